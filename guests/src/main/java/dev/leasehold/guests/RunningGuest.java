@@ -30,8 +30,8 @@ public record RunningGuest(String name, int pid, List<String> disks) {
 
   /**
    * Whether the guest has the leases of all its disks. One lease is not enough, because a guest
-   * that was started without leases gets one for a disk that is plugged in later. A guest that has
-   * only leases of other kinds, such as {@code <lease>} elements, needs at least one.
+   * that was started without leases gets a lease for a disk that is plugged in later. A guest that
+   * has only leases of other kinds, such as {@code <lease>} elements, needs at least one lease.
    *
    * @param leases the leases that this host holds
    */
@@ -54,7 +54,10 @@ public record RunningGuest(String name, int pid, List<String> disks) {
         && LeaseName.is(name(lease));
   }
 
-  /** Whether a lease is for this disk. With another lease_identity only its noted path matches. */
+  /**
+   * Whether a lease is for this disk. With a lease_identity other than "path", only the disk path
+   * that is noted with the lease matches.
+   */
   private static boolean isOf(LeaseSnapshot lease, String disk) {
     return lease.diskPath().filter(disk::equals).isPresent()
         || name(lease).equals(LeaseName.ofPath(disk));

@@ -25,13 +25,13 @@ public enum ExitCode {
   CANNOT_CREATE(73),
   /** The storage failed or did not answer in time. */
   IO_ERROR(74),
-  /** A lease is held by somebody else; it may be free later. */
+  /** Another holder has the lease, which may be free later. */
   LEASE_BUSY(75),
   /** The lockspace could not be joined. */
   JOIN_FAILED(76),
   /** A file may not be accessed. */
   NO_PERMISSION(77),
-  /** The set-up is wrong: lease directory, host id, environment. */
+  /** The setup is wrong: lease directory, host id, environment. */
   BAD_CONFIGURATION(78),
   /** The leases were lost, so the command was stopped. */
   LEASE_LOST(79),

@@ -19,8 +19,8 @@ public final class Doctor {
    * Runs all checks and returns their findings.
    *
    * @param directory the lease directory, absolute
-   * @param answers whether the storage of an additional store answers; a call to one that hangs
-   *     would hang, too
+   * @param answers whether the storage of an additional store answers; the check of a store that
+   *     hangs would hang, too
    */
   public static List<Finding> examine(
       Surroundings host, ConfigFiles files, String directory, Predicate<StoreAddress> answers) {

@@ -32,7 +32,7 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
   private static final String SANLOCK = "/etc/libvirt/qemu-sanlock.conf";
   private static final List<String> LIBVIRT = List.of("libvirtd", "virtqemud");
 
-  /** The error of the start time that the kernel reports for a process. */
+  /** The inaccuracy of the start time that the kernel reports for a process. */
   private static final Duration INEXACT = Duration.ofSeconds(2);
 
   void look() {

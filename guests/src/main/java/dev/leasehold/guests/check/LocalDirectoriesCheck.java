@@ -26,7 +26,7 @@ public final class LocalDirectoriesCheck {
 
   /**
    * Returns a warning for each named directory that is on shared storage, and a hint if guests have
-   * local disks that the key does not cover. The hint has the level OK, since nothing is wrong
+   * local disks that the setting does not cover. The hint has the level OK, since nothing is wrong
    * until another host uses the same path.
    */
   public static List<Finding> of(Surroundings host, LeaseholdConfig config, String leaseDirectory) {

@@ -104,7 +104,10 @@ public final class OutageCheck {
     }
   }
 
-  /** A line is {@code NAME: START LENGTH multipath COUNT FEATURE… …}, as dmsetup(8) prints it. */
+  /**
+   * Warns of multipath devices that do not queue I/O while they have no path. A line of dmsetup(8)
+   * is {@code NAME: START LENGTH multipath COUNT FEATURE… …}.
+   */
   private static List<Finding> multipath(SystemProgram programs) {
     return programs.run("dmsetup", "table", "--target", "multipath").orElse(List.of()).stream()
         .filter(line -> line.contains(": ") && line.contains(" multipath "))

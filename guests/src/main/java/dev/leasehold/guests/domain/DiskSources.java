@@ -98,7 +98,7 @@ record DiskSources(Path pools) {
 
   /**
    * The persistent definition of a pool, if it is unchanged since libvirt first ran in this boot.
-   * libvirt keeps no state file for a pool that it has found active then
+   * libvirt keeps no state file for a pool that it has found active at that time
    * (docs/spec/libvirt-lockd.md). A later definition may name another path than the active pool
    * has.
    */

@@ -205,7 +205,10 @@ public record Domain(
     return domain.textOf("on_reboot").strip().equals("destroy");
   }
 
-  /** libvirt keeps adding elements with paths, so every value that looks like a path counts. */
+  /**
+   * Returns every value of the definition that looks like a path. A fixed list of elements would
+   * not do, because libvirt keeps adding elements with paths.
+   */
   private static List<String> paths(XmlElement domain, DiskSources sources) {
     return domain.children().stream()
         .filter(part -> !FREE_TEXT.contains(part.name()))

@@ -7,7 +7,7 @@ import java.util.Optional;
 /**
  * What {@code virsh domcapabilities} says of one emulator and machine type.
  *
- * @param mostVcpus 0 if libvirt does not say it
+ * @param mostVcpus the highest number of vCPUs; 0 if libvirt does not report it
  * @param displays the types of {@code <graphics>}; none if libvirt does not list them
  * @param videoModels the models of {@code <video>}; none if libvirt does not list them
  */

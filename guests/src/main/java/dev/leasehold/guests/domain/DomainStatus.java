@@ -19,7 +19,7 @@ import java.util.stream.Stream;
  *
  * @param state such as {@code running} or {@code paused}
  * @param reason why the guest is in that state, such as {@code user} or {@code starting up}
- * @param pid of its process; 0 in the first moments of a start
+ * @param pid the id of its process; 0 in the first moments of a start
  * @param job what libvirt is doing with the guest
  * @param blockJobImages the images that block jobs write to, apart from the domain's mirrors: the
  *     lower images of a commit, the files of a backup, and disks that were unplugged during a job
@@ -64,8 +64,8 @@ public record DomainStatus(
   /**
    * One long operation of libvirt.
    *
-   * @param phase of a migration, such as {@code prepare} or {@code perform3}
-   * @param started tells this operation from the next one of its kind
+   * @param phase the phase of a migration, such as {@code prepare} or {@code perform3}
+   * @param started the time of its start, which tells this operation from the next one of its kind
    * @param copiesStorage whether it is a migration that copies at least one disk
    */
   public record Job(Operation operation, String phase, String started, boolean copiesStorage) {

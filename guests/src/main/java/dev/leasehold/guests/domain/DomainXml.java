@@ -24,7 +24,10 @@ public final class DomainXml {
 
   private static final Pattern AUTOMATIC_TAP = Pattern.compile("(vnet|macvtap|macvlan)[0-9]+");
 
-  /** The directory of a channel's socket has the number of the run in its name. */
+  /**
+   * Matches the path that libvirt chooses for a channel's socket. Its directory has the guest's
+   * domain id in its name, which changes at each start.
+   */
   private static final Pattern AUTOMATIC_SOCKET =
       Pattern.compile(".*/libvirt/qemu/channel/(target/domain-)?[0-9]+-[^/]*/[^/]+");
 
@@ -113,7 +116,10 @@ public final class DomainXml {
         : plain;
   }
 
-  /** A listener that is marked {@code fromConfig} has the address of the last host's qemu.conf. */
+  /**
+   * Removes the ports and addresses that libvirt has chosen for a display. A listener that is
+   * marked {@code fromConfig} has the address of the last host's qemu.conf.
+   */
   private static XmlElement display(XmlElement device) {
     XmlElement plain =
         device
@@ -171,7 +177,8 @@ public final class DomainXml {
   }
 
   /**
-   * Returns a definition that boots as the persistent one does, but keeps the devices of this one.
+   * Returns a definition that boots as the persistent definition does, but keeps the devices of
+   * this definition.
    */
   public DomainXml bootingLike(DomainXml persistent) {
     XmlElement os = persistent.root.first("os").orElse(persistent.root.without(_ -> true));

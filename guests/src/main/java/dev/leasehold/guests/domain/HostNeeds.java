@@ -15,7 +15,7 @@ import java.util.stream.Stream;
  *     it has none
  */
 public record HostNeeds(List<Need> needs, Emulation emulation, Optional<Long> hugePageKiB) {
-  /** libvirt creates the directories below these itself. */
+  /** The directories below which libvirt creates subdirectories by itself. */
   private static final List<String> LIBVIRTS_OWN =
       List.of("/var/lib/libvirt/qemu/", "/run/libvirt/", "/var/run/libvirt/", "/var/log/libvirt/");
 
@@ -110,7 +110,10 @@ public record HostNeeds(List<Need> needs, Emulation emulation, Optional<Long> hu
         .toList();
   }
 
-  /** The names are interned, because a daemon keeps the needs of all guests of the cluster. */
+  /**
+   * Makes a need of each name. The names are interned, because a daemon keeps the needs of all
+   * guests of the cluster.
+   */
   private static Stream<Need> each(Kind kind, Stream<String> names) {
     return names.filter(name -> !name.isEmpty()).map(name -> new Need(kind, name.intern()));
   }
@@ -226,14 +229,14 @@ public record HostNeeds(List<Need> needs, Emulation emulation, Optional<Long> hu
         domain.all("devices", "video", "model").map(it -> it.attribute("type").intern()).toList());
   }
 
-  /** libvirt writes every size in KiB. */
+  /** Returns the size of the guest's huge pages, which libvirt always writes in KiB. */
   private static Optional<Long> hugePageKiB(XmlElement domain) {
     return domain
         .first("memoryBacking", "hugepages")
         .map(pages -> pages.first("page").map(page -> number(page.attribute("size"))).orElse(0L));
   }
 
-  /** Returns 0 for a text that is no number. */
+  /** Parses a number, and returns 0 for a text that is no number. */
   static long number(String text) {
     return text.strip().matches("[0-9]{1,18}") ? Long.parseLong(text.strip()) : 0;
   }

@@ -33,7 +33,7 @@ public final class LibvirtFiles {
     return names.stream().sorted().toList();
   }
 
-  /** The name of what a file describes; empty for other files. */
+  /** The name of the guest, network or pool that an XML file describes; empty for other files. */
   public static Optional<String> nameOf(Path file) {
     return nameOf(file, SUFFIX);
   }
@@ -74,7 +74,7 @@ public final class LibvirtFiles {
     return names(guests, PID_SUFFIX).stream().filter(name -> hasPid(guests, name, pid)).findFirst();
   }
 
-  /** Whether the pid file of a guest names this process. The file may be a stale one. */
+  /** Whether the pid file of a guest names this process. The file may be stale. */
   public static boolean hasPid(Path guests, String name, int pid) {
     try {
       return Files.readString(guests.resolve(name + PID_SUFFIX))

@@ -20,13 +20,16 @@ import javax.xml.stream.XMLStreamReader;
 /**
  * An element of an XML document, with all that it contains. Immutable.
  *
- * @param name with its prefix, if it has one
+ * @param name the element's name, with its prefix, if it has one
  * @param text the characters directly inside the element, but not the indentation of its children
  */
 record XmlElement(
     String name, Map<String, String> attributes, String text, List<XmlElement> children) {
 
-  /** libvirt allows 200 images in a backing chain, and nests each in the one above. */
+  /**
+   * The deepest nesting that is accepted. libvirt allows 200 images in a backing chain, and nests
+   * each image in the one above.
+   */
   private static final int DEEPEST = 300;
 
   /**
@@ -118,12 +121,12 @@ record XmlElement(
     return withChildren(children.stream().filter(isDropped.negate()));
   }
 
-  /** This element with a change to each child that has a name. */
+  /** This element with a change applied to each child that has the given name. */
   XmlElement changing(String child, UnaryOperator<XmlElement> change) {
     return withChildren(children.stream().map(it -> it.name.equals(child) ? change.apply(it) : it));
   }
 
-  /** This element with the children of another element in place of its own, for these names. */
+  /** This element, with its children of these names replaced by those of another element. */
   XmlElement takingFrom(XmlElement other, Set<String> names) {
     return withChildren(
         Stream.concat(

@@ -11,10 +11,11 @@ import java.util.Optional;
 
 /**
  * What the cluster knows of the persistent definition of a guest. libvirt keeps a definition and
- * its autostart mark on each host by itself, so neither follows a guest without this.
+ * its autostart setting on each host separately, so neither would follow a guest without this
+ * record.
  *
  * @param autostart whether the guest has autostart enabled, on whichever host that was done
- * @param isMarkedThere whether libvirt had the autostart mark on the host of the recorded run
+ * @param isMarkedThere whether libvirt had autostart enabled on the host of the recorded run
  * @param hardware the newest hardware that the guest was given
  * @param edited when an administrator last changed that hardware; the epoch if no host has seen a
  *     change
@@ -45,9 +46,10 @@ public record Definition(
    * Returns what is known once the guest runs on this host.
    *
    * <p>Hosts may have differed from the beginning, as when a standby host gives the guest less
-   * memory. That is no edit. Only a definition that was written after the recorded run began is.
+   * memory. That does not count as an edit. Only a definition that was written after the recorded
+   * run began counts.
    *
-   * @param isMarked whether libvirt has the autostart mark on this host
+   * @param isMarked whether libvirt has autostart enabled on this host
    * @param stays whether the recorded run was on this host, too
    * @param arrived when the guest came to the host of the recorded run
    */

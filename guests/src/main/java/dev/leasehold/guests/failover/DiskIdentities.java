@@ -23,11 +23,14 @@ import java.util.stream.Stream;
 
 /**
  * Finds the {@link DiskIdentity} of paths on this host, and says whether they are the ones that a
- * guest had. It changes nothing. The mount table is read once, so an object serves one start or one
- * check. The methods block for as long as the storage of the paths does.
+ * guest had. This class changes nothing. The mount table is read once, so an object serves one
+ * start or one check. The methods block for as long as the storage of the paths does.
  */
 public final class DiskIdentities {
-  /** The volume descriptor of an ISO image, with its label and its time, lies in these bytes. */
+  /**
+   * The number of bytes at the start of an ISO image that contain its volume descriptor, with its
+   * label and its time.
+   */
   private static final int MEDIUM_HEAD = 64 << 10;
 
   private final DiskFacts facts;
@@ -56,7 +59,7 @@ public final class DiskIdentities {
             .filter(disk -> !domain.media().contains(disk.path()))
             .flatMap(disk -> Stream.of(List.of(disk.path()), disk.dataFiles(), disk.backing()))
             .flatMap(List::stream);
-    // Variables in libvirt's own directory are copied, so they need not be the same file.
+    // UEFI variables in libvirt's own directory are copied, so they need not be the same file.
     Stream<String> variables =
         domain
             .nvram()
@@ -139,7 +142,10 @@ public final class DiskIdentities {
         .map(_ -> "is another medium than the guest had");
   }
 
-  /** Whether libvirt has a file in the host's /tmp, while systemd gives the daemon its own. */
+  /**
+   * Whether a file exists in the host's /tmp or /var/tmp. libvirt sees such a file, but the daemon
+   * does not, because systemd gives it private directories.
+   */
   private static boolean isHiddenFromDaemon(String path) {
     return (path.startsWith("/tmp/") || path.startsWith("/var/tmp/"))
         && Files.exists(Path.of("/proc/1/root" + path));

@@ -18,11 +18,12 @@ import java.util.List;
  *
  * @param type {@link #DEVICE}, {@link #MEDIUM}, or the type of the file system, such as {@code
  *     nfs4}
- * @param id of a device its WWN or LVM UUID; of a medium a digest; of a file system the id that its
- *     NFS server gives it, its UUID, or the source of its mount if Leasehold does not know the
+ * @param id for a device its WWN or LVM UUID; for a medium a digest; for a file system the id that
+ *     its NFS server gives it, its UUID, or the source of its mount if Leasehold does not know the
  *     type. Empty if there is none
- * @param inode 0 for a device, a medium, and a file that the file server does not show to root
- * @param withLeases whether the machine that keeps the lease directory keeps this file, too
+ * @param inode the inode number; 0 for a device, a medium, and a file that the file server does not
+ *     show to root
+ * @param withLeases whether this file lies on the same machine as the lease directory
  */
 public record DiskIdentity(String path, String type, String id, long inode, boolean withLeases) {
   /** The type of a block device. */
@@ -57,7 +58,10 @@ public record DiskIdentity(String path, String type, String id, long inode, bool
     return isSameInode && !hasOtherId(here);
   }
 
-  /** Ids are comparable only within a type: a server may have two for NFS 3 and NFS 4. */
+  /**
+   * Whether the two file systems are known to have different ids. Ids are comparable only within a
+   * type, because a server may have different ids for NFS 3 and NFS 4.
+   */
   private boolean hasOtherId(DiskIdentity here) {
     return type.equals(here.type) && !id.isEmpty() && !here.id.isEmpty() && !id.equals(here.id);
   }

@@ -19,19 +19,22 @@ import java.util.function.BooleanSupplier;
  * placed just before it moves, because other hosts may be drained, fill up or die meanwhile.
  *
  * <p>Nothing here is a matter of safety: the leases follow each guest as in any migration or start.
- * An object is used once, by one thread.
+ * An instance is used once, by one thread.
  */
 public final class Drain {
   /** A migration may fail only after minutes, so a guest is offered to at most this many hosts. */
   private static final int MOST_HOSTS = 2;
 
-  /** For this many pauses a guest waits until the other hosts have checked it. */
+  /**
+   * The most calls of {@link Site#pause} for which a guest waits until the other hosts have checked
+   * it.
+   */
   private static final int PATIENCE = 30;
 
   /**
    * A guest that has a process on this host.
    *
-   * @param memory in MiB
+   * @param memory its memory in MiB
    * @param isBusy whether it is starting or migrating
    * @param isPaused whether its CPUs are stopped, so that it cannot shut down
    * @param hasFirmwareState whether it has UEFI variables or a TPM, which a definition does not
@@ -85,7 +88,7 @@ public final class Drain {
   private final Optional<String> target;
   private final boolean mayMoveCold;
 
-  /** The memory of the guests without records that each host was given, by its name. */
+  /** The MiB that each host, by its name, has taken over in guests without records. */
   private final Map<String, Long> unrecorded = new HashMap<>();
 
   /**
@@ -139,7 +142,7 @@ public final class Drain {
     return site.guests().stream().map(Tenant::name).sorted().toList();
   }
 
-  /** The order of a failover, so that the guests that count most get the room. */
+  /** The order of a failover, so that the most important guests get the free memory. */
   private Comparator<Tenant> order() throws IOException {
     Optional<FailoverFacts> facts = site.facts();
     return Comparator.<Tenant, Boolean>comparing(guest -> recordOf(guest, facts).isEmpty())
@@ -250,7 +253,8 @@ public final class Drain {
               unrecorded)
           .of(guests);
     }
-    // Only the user can name a host without an offer. Any other name on the storage may be forged.
+    // Only the user can name a host that has published no offer. Any other name on the storage may
+    // be forged.
     Optional<String> host = target.filter(name -> !excluded.contains(name));
     return guests.stream()
         .map(
@@ -266,8 +270,9 @@ public final class Drain {
   }
 
   /**
-   * Whether a host has begun a drain of its own. Each drain first marks its host and then lists its
-   * guests, so either that list has a guest that is on its way there, or this sees the mark.
+   * Whether a host has begun a drain of its own. Each drain first marks its host as drained and
+   * then lists its guests. So either that list has the guest that is on its way there, or this
+   * method sees that the host is drained.
    */
   private boolean isDrained(String host) {
     try {

@@ -15,8 +15,8 @@ import java.util.function.ToLongFunction;
 
 /**
  * Chooses the hosts to which a drain moves guests. It uses the {@link Placement} of a failover. A
- * guest without a record, such as one without leases, goes to the host with the most free memory,
- * and libvirt checks the rest. Does no I/O.
+ * guest without a record, such as a guest without leases, goes to the host with the most free
+ * memory, and libvirt checks the rest. Does no I/O.
  */
 final class DrainPlan {
   /**
@@ -45,7 +45,8 @@ final class DrainPlan {
    *
    * @param machine the id of the host that is drained
    * @param isAllowed whether the host with a name may be chosen
-   * @param unpublished by host name, the MiB of guests without records that its offer may not count
+   * @param unpublished for each host name, the MiB of guests without records that the host's offer
+   *     may not count yet
    */
   DrainPlan(
       FailoverFacts all,
@@ -68,7 +69,10 @@ final class DrainPlan {
             .toList();
   }
 
-  /** Subtracts the guests that this drain, or another one, has brought since a host's offer. */
+  /**
+   * Subtracts from a host's free memory the guests that any drain has brought to it since it
+   * published its offer.
+   */
   private static Offer lessArrivals(Offer offer, FailoverFacts facts, long unpublished) {
     long arrived =
         facts.running().stream()

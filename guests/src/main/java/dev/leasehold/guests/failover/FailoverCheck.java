@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
 
-/** Words a {@link FailoverForecast} for {@code leasehold check}. Does no I/O. */
+/** Turns a {@link FailoverForecast} into the findings of {@code leasehold check}. Does no I/O. */
 public final class FailoverCheck {
   private final FailoverFacts facts;
   private final FailoverForecast forecast;

@@ -16,7 +16,8 @@ import java.util.function.ToIntFunction;
  * What is known of all guests and hosts at one moment. {@link Placement} and {@link
  * FailoverForecast} work on this alone, and do no I/O.
  *
- * @param policies by the UUID of a guest, or by a machine; see {@link GuestStore#policies}
+ * @param policies the policies, by the UUID of a guest or by a machine id; see {@link
+ *     GuestStore#policies}
  * @param isAlive whether a generation of a host still renews its lease
  * @param rank ranks the guests by name, as {@code restart_first} says
  */

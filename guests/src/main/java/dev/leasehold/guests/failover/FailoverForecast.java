@@ -25,7 +25,7 @@ public final class FailoverForecast {
 
   private final Map<UUID, Choice> choices = new LinkedHashMap<>();
 
-  /** Plays the loss of each host. */
+  /** Simulates the loss of each host. */
   public FailoverForecast(FailoverFacts facts) {
     Placement placement = new Placement(facts);
     List<Offer> fencers = facts.liveOffers().stream().filter(Offer::fences).toList();
@@ -89,7 +89,10 @@ public final class FailoverForecast {
     return Optional.ofNullable(choices.get(guest));
   }
 
-  /** Says why a running HA guest could not fail over; empty if it could, or is no such guest. */
+  /**
+   * Says why a running HA guest could not fail over; empty if it could, or if it is not a running
+   * HA guest.
+   */
   public Optional<FailoverObstacle> obstacle(UUID guest) {
     return choice(guest).flatMap(Choice::obstacle);
   }

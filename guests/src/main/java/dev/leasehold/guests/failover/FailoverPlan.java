@@ -13,11 +13,11 @@ import java.util.stream.Stream;
 
 /**
  * This host's part of the {@link Placement} of the guests that are lost. It makes a failover end as
- * the failover check has promised, although the hosts do not talk to each other.
+ * the failover check has predicted, although the hosts do not talk to each other.
  *
  * <p>A host does not wait for the chosen host of a guest. It takes any guest, unless that would use
- * up room which the placement has given to another guest here. So a slow host delays little, and a
- * small guest does not take the only host on which a later one could run. Not thread-safe.
+ * up memory which the placement has given to another guest here. So a slow host delays little, and
+ * a small guest does not take the only host on which a later guest could run. Not thread-safe.
  */
 final class FailoverPlan {
   private final FailoverFacts facts;
@@ -54,7 +54,10 @@ final class FailoverPlan {
     return choice.target().filter(host -> host.machine().equals(machine)).isPresent();
   }
 
-  /** The guests for which this host keeps room while it considers one that is not meant for it. */
+  /**
+   * The guests for which this host reserves memory while it considers a guest that the placement
+   * has not given to it.
+   */
   private List<GuestRecord> expected(GuestRecord guest, Predicate<GuestRecord> waits) {
     Choice own = choices.get(guest.uuid());
     return own != null && isForHere(own)
@@ -84,7 +87,7 @@ final class FailoverPlan {
   }
 
   /**
-   * Whether a guest would share this host with another one of its group, although it may find a
+   * Whether a guest would share this host with another guest of its group, although it may find a
    * better host.
    *
    * @param here the guests that run on this host, or are being started on it

@@ -16,8 +16,8 @@ import java.util.stream.Collectors;
 
 /**
  * Says what keeps the cluster from surviving the loss of any one host. A host needs a moment to
- * make its first offer and to check a new guest, so those count only when they last. Does no I/O.
- * Not thread-safe.
+ * publish its first offer and to check a new guest, so a missing offer or an unchecked guest counts
+ * only after a grace period. Does no I/O. Not thread-safe.
  */
 public final class FailoverWarnings {
   private static final Duration GRACE = Duration.ofSeconds(45);
@@ -52,7 +52,10 @@ public final class FailoverWarnings {
                     Collectors.collectingAndThen(Collectors.toList(), Placement::listed))));
   }
 
-  /** Returns those of the live hosts that have had no fresh offer which this host can read. */
+  /**
+   * Returns those live hosts that have had no fresh offer, readable by this host, for the whole
+   * grace period.
+   */
   public Set<Member> withoutOffer(FailoverFacts facts, Collection<Member> live, long nanos) {
     Set<Member> offering =
         facts.liveOffers().stream().map(Offer::member).collect(Collectors.toSet());

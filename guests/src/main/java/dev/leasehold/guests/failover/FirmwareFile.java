@@ -27,8 +27,8 @@ import java.util.stream.Stream;
 /**
  * The file with the UEFI variables or the TPM state of a guest. The file and its directory belong
  * to the user as whom QEMU or swtpm runs, and a guest that has broken out is that user. So root
- * reads and writes there with that user's rights alone, follows no link in the place of the file,
- * and streams the content.
+ * reads and writes there with that user's rights alone, follows no link that replaces the file, and
+ * streams the content.
  *
  * @param ownUser the user id of a guest that has a user of its own. Its UEFI variables then belong
  *     to that user, although their directory does not. This is never root
@@ -60,7 +60,10 @@ record FirmwareFile(Content kind, Path file, OptionalInt ownUser) {
     }
   }
 
-  /** The files of a guest in libvirt's own directories. May ask a name service for its user. */
+  /**
+   * The firmware files of a guest in libvirt's own directories. May ask a name service for the
+   * guest's user.
+   */
   static List<FirmwareFile> of(Domain domain) {
     return withoutUser(domain).stream()
         .map(it -> it.kind == Content.UEFI_VARIABLES ? variables(it.file, domain) : it)
@@ -88,7 +91,10 @@ record FirmwareFile(Content kind, Path file, OptionalInt ownUser) {
             .findFirst());
   }
 
-  /** What keeps its inode while the guest runs. swtpm replaces its file at each change. */
+  /**
+   * The path whose inode stays the same while the guest runs. For a TPM that is the directory,
+   * because swtpm replaces its file at each change.
+   */
   Path place() {
     return kind == Content.TPM_STATE ? parentOf(file) : file;
   }
@@ -109,7 +115,10 @@ record FirmwareFile(Content kind, Path file, OptionalInt ownUser) {
     }
   }
 
-  /** libvirt takes the user of a label for a name first, unless it begins with a plus sign. */
+  /**
+   * Resolves the user of a security label. libvirt tries it as a name first, unless it begins with
+   * a plus sign.
+   */
   private static Optional<Integer> uidOf(String user) {
     Optional<Account> named = user.startsWith("+") ? Optional.empty() : Account.ofUser(user);
     try {
@@ -228,7 +237,10 @@ record FirmwareFile(Content kind, Path file, OptionalInt ownUser) {
     }
   }
 
-  /** Only root can write the directory above, so a link in the place of this one is root's. */
+  /**
+   * Opens the directory of all TPM states. Only root can write its parent, so a link in its place
+   * was made by root, and is followed.
+   */
   private static OpenDirectory openStates(Path states, boolean creates) throws IOException {
     try (OpenDirectory above = OpenDirectory.open(parentOf(states))) {
       return creates && above.find(nameOf(states)).isEmpty()
@@ -237,7 +249,10 @@ record FirmwareFile(Content kind, Path file, OptionalInt ownUser) {
     }
   }
 
-  /** A link to the share is followed, but none on the share, where others can make links. */
+  /**
+   * Opens the TPM directory of one guest. A link on a local file system is followed, but not a link
+   * on shared storage, where others can create links.
+   */
   private static OpenDirectory openGuest(OpenDirectory states, String name, boolean creates)
       throws IOException {
     if (states.find(name).filter(it -> !it.isDirectory()).isPresent()

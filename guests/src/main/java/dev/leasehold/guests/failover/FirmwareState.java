@@ -22,14 +22,17 @@ import java.util.stream.Stream;
 
 /**
  * The UEFI variables and the TPM state of a guest, which follow it from host to host in its {@link
- * GuestArchive}. libvirt would silently make new ones on a host that lacks them, and would use the
- * old ones of a host on which the guest ran before.
+ * GuestArchive}. libvirt would silently create new state on a host that lacks it, and would use the
+ * stale state of a host on which the guest ran before.
  */
 public final class FirmwareState {
-  /** A file can change again within one tick of the clock that stamps it. */
+  /**
+   * How long a file counts as recently changed. A file can change again within one tick of the
+   * clock that stamps it.
+   */
   private static final Duration SETTLED = Duration.ofSeconds(1);
 
-  /** How often files are read that change while they are read. */
+  /** The most attempts to read files that change while they are read. */
   private static final int MOST_READS = 3;
 
   private FirmwareState() {}
@@ -61,7 +64,7 @@ public final class FirmwareState {
   /**
    * Makes an archive of a guest's definitions and its present state.
    *
-   * @param definitions by the names of their parts
+   * @param definitions the definitions, by the names of their entries in the archive
    * @throws IOException if a file cannot be copied; the message names the file as a noun phrase
    */
   static GuestArchive pack(Domain domain, Map<String, byte[]> definitions) throws IOException {
@@ -129,8 +132,8 @@ public final class FirmwareState {
   /**
    * Gives a guest that is about to boot on this host the state that it ran with last. Files that
    * are at least as new as the archive stay as they are: those of the guest's last host, and those
-   * on storage which that host shares with this one. The caller holds the guest's leases, or its
-   * claim.
+   * on storage which that host shares with this one. The caller holds the guest's leases, or the
+   * claim to restart it.
    *
    * @param domain the definition that is started
    * @param isHome whether the guest ran last on this host

@@ -20,8 +20,8 @@ import java.util.zip.ZipOutputStream;
 
 /**
  * What another host needs to start a guest: its definitions and its {@link FirmwareState}, as a zip
- * archive. Only the compressed form is held in memory. The variables have 64 MiB on ARM, but less
- * than one MiB of that is not padding. Immutable.
+ * archive. Only the compressed form is held in memory. The UEFI variables have 64 MiB on ARM, but
+ * less than one MiB of that is not padding. Immutable.
  */
 public final class GuestArchive {
   /** The name of the zip entry with the domain XML that the guest ran with. */
@@ -44,7 +44,7 @@ public final class GuestArchive {
 
   private final byte[] zip;
 
-  /** Takes the bytes of an archive whose seal was checked. */
+  /** Takes the bytes of an archive that was authenticated with the cluster key. */
   GuestArchive(byte[] zip) {
     this.zip = zip;
   }
@@ -80,7 +80,7 @@ public final class GuestArchive {
   }
 
   /**
-   * Copies a stream that somebody else may lengthen meanwhile.
+   * Copies a stream that another process may lengthen meanwhile.
    *
    * @throws IOException also after {@code most} bytes, or as soon as {@code isFull} holds
    */

@@ -26,7 +26,7 @@ public final class GuestChecker {
   /** A round ends after this time, so that its verdicts are published and new guests come first. */
   private static final Duration ROUND = Duration.ofSeconds(1);
 
-  /** Routine work rests this many times as long as it took. */
+  /** The pause after routine work is this many times as long as the work took. */
   private static final int REST_FACTOR = 300;
 
   private static final Duration SHORTEST_REST = Duration.ofSeconds(2);
@@ -63,7 +63,7 @@ public final class GuestChecker {
   /**
    * A guest that was examined.
    *
-   * @param kept has only the definitions
+   * @param kept its record, and an archive that has only the definitions
    * @param storage see {@link Site#storageVersion}
    */
   private record Checked(
@@ -80,10 +80,13 @@ public final class GuestChecker {
   private long inventoryDue;
   private long routineDue;
 
-  /** Every second routine examination is that of a guest with an obstacle, which may be mended. */
+  /**
+   * Whether the routine examination is that of a guest with an obstacle. Every second one is,
+   * because the obstacle may have been removed.
+   */
   private boolean isTurnOfObstacle;
 
-  /** Has checked no guest yet. */
+  /** Creates a checker that has checked no guest yet. */
   public GuestChecker(Site site) {
     this.site = site;
     this.inventoryDue = site.nanos();

@@ -225,7 +225,10 @@ public record GuestFiles(String name, DomainStatus status) {
     return domain.nvram().filter(path -> VARIABLES.equals(path.getParent()));
   }
 
-  /** A value that changes whenever {@link #pack} may give another archive. Reads no file. */
+  /**
+   * A value that changes whenever {@link #pack} may give another archive. Reads the contents of no
+   * file.
+   */
   public List<Object> version() {
     return List.of(outline(), versionWithinOutline());
   }
@@ -237,7 +240,8 @@ public record GuestFiles(String name, DomainStatus status) {
 
   /**
    * The part of the {@link #version} that decides whether a failover is safe. Only an administrator
-   * can change it, whereas the guest can change its variables and its balloon at any rate.
+   * can change it, whereas the guest can change its UEFI variables and its memory balloon at any
+   * rate.
    */
   public List<Object> outline() {
     return List.of(

@@ -18,9 +18,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * What all hosts know of the last run of a guest. The leases say whether the guest is lost, so a
- * record of an earlier run starts nothing: its lease versions are old. Leases can be forged,
- * however. That is why the record also says when the run has {@linkplain Run#end ended}.
+ * What all hosts know of the last run of a guest, which is the life of one QEMU process. The leases
+ * say whether the guest is lost, so a record of an earlier run causes no failover, because its
+ * lease versions are old. Leases can be forged, however. That is why the record also says when the
+ * run has {@linkplain Run#end ended}.
  *
  * @param leases the exclusive leases of the guest's disks
  * @param restarts the times of the last few failovers of the guest
@@ -53,7 +54,7 @@ public record GuestRecord(
    * @param disks the disks that only this guest writes to
    * @param network the writable network disks, which have no leases
    * @param below the images that its disks are based on
-   * @param former disks that it had before these, the latest first
+   * @param former the disks that it had earlier, the latest first
    * @param identities what its disks, directories and media were on its host
    * @param paths where each path of the definition led when libvirt opened it
    * @param bound what binds the guest to its host, such as a local disk; empty if nothing does
@@ -138,7 +139,7 @@ public record GuestRecord(
    * The lease of a disk, in the version that the guest had. Versions are comparable only within one
    * store, because a lease that moves to another store starts to count anew.
    *
-   * @param additional empty if the lease lies in the primary store
+   * @param additional its additional store; empty if the lease lies in the primary store
    */
   public record RecordedLease(String name, String disk, long lver, Optional<InStore> additional) {
     /** A lease in the primary store. */
@@ -151,7 +152,10 @@ public record GuestRecord(
       return additional.map(InStore::lockspace).orElse(LeaseholdConfig.LOCKSPACE);
     }
 
-    /** This lease in another version, with the host that is about to take the next one, if any. */
+    /**
+     * This lease in another version, with the host that is about to acquire the next version, if
+     * any.
+     */
     RecordedLease with(long version, Optional<Member> starter) {
       return new RecordedLease(
           name,
@@ -185,7 +189,10 @@ public record GuestRecord(
     return guest.uuid();
   }
 
-  /** Whether definition and leases name the same disks: not so in a snapshot or a block job. */
+  /**
+   * Whether the definition and the leases name the same disks. They do not during a snapshot or a
+   * block job.
+   */
   public boolean isWhole() {
     return leases.stream()
         .map(RecordedLease::disk)
@@ -286,7 +293,10 @@ public record GuestRecord(
     return new GuestRecord(edited, run, remaining, restarts, tried, starter);
   }
 
-  /** A record that names no host and no disks: no host starts the guest, and none refuses it. */
+  /**
+   * Returns a record that names no host and no disks, so that no host restarts the guest, and none
+   * refuses a definition of it.
+   */
   public GuestRecord forgotten() {
     List<String> none = List.of();
     return new GuestRecord(
@@ -326,8 +336,8 @@ public record GuestRecord(
   }
 
   /**
-   * Whether the guest was stopped for a shutdown of this very host. To start it here is then no
-   * failover, but what libvirt-guests would do.
+   * Whether the guest was stopped for a shutdown of this very host. Starting it here is then no
+   * failover, but only what libvirt-guests would do.
    */
   public boolean isAfterRebootOf(String machine, Member member) {
     return run.end() == End.HOST_SHUTDOWN && isAtHome(machine, member);
@@ -435,8 +445,9 @@ public record GuestRecord(
   }
 
   /**
-   * Whether a definition may be older than what this record remembers of the guest's disks. One
-   * that has the last change of the hardware is not, as after {@code attach-disk --config}.
+   * Whether a definition may be older than what this record remembers of the guest's disks. A
+   * definition that has the last change of the hardware is not older, as after {@code attach-disk
+   * --config}.
    */
   private boolean predatesHistory(Instant written) {
     Instant lastEdit = guest.definition().edited();
@@ -448,7 +459,7 @@ public record GuestRecord(
     try {
       return !Files.notExists(Path.of(disk));
     } catch (InvalidPathException e) {
-      return true; // this host cannot ask for that path
+      return true; // this locale cannot encode the path
     }
   }
 }

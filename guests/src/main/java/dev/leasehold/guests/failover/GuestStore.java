@@ -45,8 +45,9 @@ import java.util.function.UnaryOperator;
 
 /**
  * The records for failover in the primary store (docs/guide/high-availability.md, "What is kept").
- * libvirt runs as root what they say, so each is one of the {@link SealedFiles}. The file of a
- * guest has its record as the head and its {@link GuestArchive} as the body.
+ * libvirt starts the definitions in them as root, so each record is encrypted and authenticated
+ * with the cluster key ({@link SealedFiles}). The file of a guest has its record as the head and
+ * its {@link GuestArchive} as the body.
  *
  * <p>A file is refused if its seal is wrong, or if this host has seen a newer record of the guest.
  * A refused file counts as missing. A host that cannot update the record of a running guest, for
@@ -64,7 +65,10 @@ public final class GuestStore {
   private static final RecordKind GUEST_KIND = new RecordKind("guest", 1);
   private static final RecordKind OFFER_KIND = new RecordKind("offer", 1);
 
-  /** A policy was only a pause at first. It keeps that name, so that older hosts see its pause. */
+  /**
+   * The record kind of a policy. It is still called "pause", as in the first version, so that hosts
+   * with that version see the pause.
+   */
   private static final RecordKind POLICY_KIND = new RecordKind("pause", 1);
 
   private static final String GUEST = "guest-";
@@ -116,7 +120,7 @@ public final class GuestStore {
       return at.plus(FRESH).isAfter(now);
     }
 
-    /** Returns this offer with other room. */
+    /** Returns this offer with another amount of free memory. */
     Offer withRoom(Room left) {
       return new Offer(machine, host, member, at, left, fences, verdicts, keys);
     }
@@ -135,7 +139,7 @@ public final class GuestStore {
   /**
    * The result of reading the files of all guests and hosts once.
    *
-   * @param refused the first files of guests that are refused for another cause than their key
+   * @param refused the first files of guests that are refused for a cause other than their key
    * @param foreignKeys the ids of a few keys that this host lacks, and with which files claim to be
    *     sealed
    */
@@ -202,7 +206,10 @@ public final class GuestStore {
     return all(guestCache, listed.number(), () -> guestStamps(listed.stamps()), this::readRecord);
   }
 
-  /** A withdrawal changes what the record of a guest says, so it is part of that record's stamp. */
+  /**
+   * Returns the version stamp of each guest record. A withdrawal changes what the record says, so
+   * it is part of that record's stamp.
+   */
   private static Map<String, ?> guestStamps(SortedMap<String, ?> all) {
     Map<String, Object> stamps = new LinkedHashMap<>();
     withPrefix(all, GUEST)
@@ -304,7 +311,7 @@ public final class GuestStore {
 
   /**
    * Fails if a record is sealed with a foreign key that the offer of another host uses too. This
-   * host cannot tell which of the two keys is the wrong one, so it leaves the record alone.
+   * host cannot tell which of the two keys is wrong, so it leaves the record alone.
    */
   private void requireReplaceable(String name, String machine, List<String> own)
       throws IOException {
@@ -334,7 +341,8 @@ public final class GuestStore {
         listing.announceChange();
       }
     } catch (DamagedRecordException | RecordDirectory.NoDirectoryException e) {
-      // A link or a directory is in the way, so there is no record that any host would believe.
+      // A link or a directory is in the record's place, so there is no record that any host would
+      // accept.
     }
   }
 
@@ -414,8 +422,8 @@ public final class GuestStore {
 
   /**
    * What was known of a record before its file was opened. A newer record may be written while the
-   * file is read. The higher serial number of that one must not make the record that was read
-   * suspicious, and the end of its withdrawal must not make it valid.
+   * file is read. The higher serial number of the newer record must not make the record that was
+   * read look like a replay, and the end of the withdrawal must not make it valid.
    *
    * @param serial the highest serial number that this host had seen
    */
@@ -432,7 +440,8 @@ public final class GuestStore {
     Fields fields = GUEST_KIND.decode(head);
     GuestRecord record = parse(fields);
     long serial = fields.get("serial", Long::parseLong);
-    // No later record could have a higher number than the highest possible one.
+    // Refuse an absurd serial number, because no later record could exceed the highest possible
+    // one.
     if (serial > serialOf(Instant.now().plus(CENTURY))) {
       throw new DamagedRecordException("its serial number is impossible");
     }
@@ -544,7 +553,8 @@ public final class GuestStore {
   /** Removes the offer and the policy of a machine that is retired. Needs no key. */
   public void removeHost(String machine) throws IOException {
     directory.remove(POLICY + machine);
-    directory.remove(HOST + machine); // last, because a repetition finds the machine by its offer
+    // This comes last, because a repeated command finds the machine by its offer.
+    directory.remove(HOST + machine);
     listing.announceChange();
   }
 
@@ -555,7 +565,10 @@ public final class GuestStore {
     return hosts().values();
   }
 
-  /** Offers set no change mark: in a large cluster, one of them is renewed every few seconds. */
+  /**
+   * Reads all offers. They are listed at each call and set no change mark ({@link RecordListing}),
+   * because in a large cluster some offer is renewed every few seconds.
+   */
   private Contents<Offer> hosts() throws IOException {
     Map<String, ?> stamps = directory.stamps(HOST);
     return all(offerCache, new Object(), () -> stamps, GuestStore::readOffer);
@@ -692,8 +705,8 @@ public final class GuestStore {
   }
 
   /**
-   * Reseals all files that this host can open with other keys. Daemons may write meanwhile, and
-   * none of their writes is undone.
+   * Seals all files that this host can open again, with the keys {@code next}. Daemons may write
+   * meanwhile, and none of their writes is undone.
    */
   public void sealAllWith(ClusterKey next) throws IOException {
     for (String name : directory.names("")) {
@@ -738,7 +751,7 @@ public final class GuestStore {
     }
   }
 
-  /** The contents of the files of a listing. If it has none, this needs no key. */
+  /** The contents of the files of a listing. An empty listing needs no key. */
   private <T> Contents<T> all(
       RecordCache<T> cache, Object listed, Supplier<Map<String, ?>> stamps, Decoder<T> decoder)
       throws IOException {

@@ -28,7 +28,9 @@ public final class HostInventory {
   private static final List<String> PROGRAMS =
       List.of("usr/bin", "usr/sbin", "usr/local/bin", "usr/local/sbin");
 
-  /** The first such element of a definition or a status file is that of the guest. */
+  /**
+   * Matches a UUID element. The first one in a definition or a status file is that of the guest.
+   */
   private static final Pattern UUID_ELEMENT = Pattern.compile("<uuid>([^<]*)</uuid>");
 
   /** A line of /proc/net/tcp for a socket in the state LISTEN (proc_net(5)). */
@@ -132,7 +134,10 @@ public final class HostInventory {
     return has(secrets(), uuid);
   }
 
-  /** The value lies beside the definition, under a suffix that depends on libvirt's version. */
+  /**
+   * Whether a secret has a value. The value's file lies beside the definition, under a suffix that
+   * depends on libvirt's version.
+   */
   private boolean hasValue(String uuid) {
     return tables.computeIfAbsent("secrets", _ -> namesIn(secrets())).stream()
         .anyMatch(file -> file.startsWith(uuid + ".") && !file.endsWith(".xml"));
@@ -156,7 +161,10 @@ public final class HostInventory {
         .anyMatch(line -> line.lookingAt() && Long.parseLong(line.group(1), 16) == port);
   }
 
-  /** The highest number of a processor or a NUMA node; any number if the kernel does not say it. */
+  /**
+   * The highest number of a processor or a NUMA node; {@link Long#MAX_VALUE} if the kernel does not
+   * report it.
+   */
   private long last(String kind) {
     return lines("sys/devices/system/" + kind + "/online").stream()
         .map(ranges -> ranges.replaceAll(".*[-,]", ""))
@@ -224,7 +232,9 @@ public final class HostInventory {
     return root.resolve("run/libvirt/qemu");
   }
 
-  /** Whether libvirt would refuse a guest, because another one has either its name or its UUID. */
+  /**
+   * Whether libvirt would refuse a guest, because another guest has either its name or its UUID.
+   */
   boolean conflictsWith(UUID uuid, String name) {
     String id = uuid.toString();
     return Stream.of(root.resolve("etc/libvirt/qemu"), running())

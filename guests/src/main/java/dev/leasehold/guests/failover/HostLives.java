@@ -33,7 +33,7 @@ public final class HostLives {
   private final Name lockspace;
   private final int ioTimeout;
 
-  /** When each host was last known to live. */
+  /** When each host was last known to be alive. */
   private final RecentMembers<Instant> lastHeartbeat = new RecentMembers<>();
 
   /** When the disks of unresponsive hosts become free, by the boot-time clock. */
@@ -42,7 +42,7 @@ public final class HostLives {
   /**
    * Watches the hosts of a store, whenever the engine has joined it.
    *
-   * @param ioTimeout in seconds, for a host that does not tell its own
+   * @param ioTimeout the io timeout in seconds that is assumed for a host whose record has none
    */
   public HostLives(LeaseManager manager, Clock clock, StoreAddress store, int ioTimeout) {
     this.manager = manager;
@@ -100,8 +100,8 @@ public final class HostLives {
     }
     return switch (liveness) {
       case ALIVE, UNKNOWN -> Life.LIVES;
-      // In the format of sanlock 3, a fenced host's record is a released one with the fencer's
-      // name.
+      // In the format of sanlock 3, a fenced host's record is a released record with the name of
+      // the host that fenced it.
       case LEFT -> HostNames.fencer(host.ownerName()).isPresent() ? Life.OFF : Life.LEFT;
       case FENCED -> Life.OFF;
       case LATE, UNRESPONSIVE, DEAD -> {
@@ -112,7 +112,10 @@ public final class HostLives {
     };
   }
 
-  /** Reads a host's delta lease now. The next renewal would show it up to two io timeouts later. */
+  /**
+   * Reads a host's delta lease now, and returns the host's state. This host's next renewal would
+   * show that state up to two io timeouts later.
+   */
   private Life confirmed(HostView host, Liveness ifUnchanged) {
     try {
       LockspaceOnDisk record =
@@ -133,7 +136,7 @@ public final class HostLives {
     }
   }
 
-  /** When {@link #cluster} last knew a host to live; empty if it never did. */
+  /** When {@link #cluster} last knew a host to be alive; empty if it never did. */
   public Optional<Instant> lastHeartbeat(Member host) {
     return lastHeartbeat.find(host);
   }

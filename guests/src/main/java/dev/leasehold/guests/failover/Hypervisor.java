@@ -19,13 +19,13 @@ import java.util.stream.Stream;
  * libvirt is asked seldom. Blocks while libvirt does. Not thread-safe.
  */
 public final class Hypervisor {
-  /** For this long the answer to a question is kept if it was yes. */
+  /** How long the answer to a question is cached if it was yes. */
   private static final Duration YES = Duration.ofMinutes(20);
 
-  /** For this long the answer to a question is kept if it was no. */
+  /** How long the answer to a question is cached if it was no. */
   private static final Duration NO = Duration.ofMinutes(1);
 
-  /** For this long libvirt is left alone after it has given no answer. */
+  /** How long libvirt is not asked again after it has given no answer. */
   private static final Duration SILENCE = Duration.ofSeconds(5);
 
   private static final FailoverObstacle SILENT =
@@ -67,7 +67,7 @@ public final class Hypervisor {
   private long silentUntil;
 
   /**
-   * Knows no answers yet.
+   * Creates an instance without cached answers.
    *
    * @param nanos a clock that never jumps
    */
@@ -119,7 +119,10 @@ public final class Hypervisor {
                     "QEMU lacks the " + noun + " " + need, "install the same QEMU on all hosts"));
   }
 
-  /** Any other refusal means that libvirt cannot compare CPUs here, as on some architectures. */
+  /**
+   * Says why this host cannot provide the guest's CPU model. Any other refusal by virsh is ignored,
+   * because it means that libvirt cannot compare CPUs here, as on some architectures.
+   */
   private Optional<FailoverObstacle> lacksCpu(Emulation guest) {
     List<String> command = new ArrayList<>(command("hypervisor-cpu-compare", "--emulator", guest));
     command.add("--file=/dev/stdin");
@@ -137,7 +140,10 @@ public final class Hypervisor {
         });
   }
 
-  /** Says so if libvirt has no secret with this UUID or usage. Ephemeral secrets have no file. */
+  /**
+   * Returns an obstacle if libvirt has no secret with this UUID or usage. libvirt must be asked,
+   * because ephemeral secrets have no file.
+   */
   Optional<FailoverObstacle> lacksSecret(String name) {
     return judge(
         new Question(List.of("secret-list"), ""),
@@ -160,7 +166,10 @@ public final class Hypervisor {
     return Optional.of(new FailoverObstacle(cause, remedy));
   }
 
-  /** An old answer serves while libvirt gives no new one, as during its restart. */
+  /**
+   * Applies {@code verdict} to libvirt's answer to a question. An old answer is used while libvirt
+   * gives no new one, as during its restart.
+   */
   private Optional<FailoverObstacle> judge(
       Question question, Function<Known, Optional<FailoverObstacle>> verdict) {
     long now = nanos.getAsLong();
@@ -185,7 +194,8 @@ public final class Hypervisor {
         verb.equals("domcapabilities") && answer.isYes()
             ? new Known(new Answer(true, ""), DomainCapabilities.parse(answer.text()), until)
             : new Known(answer, Optional.empty(), until);
-    known.values().removeIf(old -> now - old.until() > YES.toNanos()); // No guest needs these.
+    // No guest has needed these answers for long.
+    known.values().removeIf(old -> now - old.until() > YES.toNanos());
     known.put(question, next);
     return next;
   }

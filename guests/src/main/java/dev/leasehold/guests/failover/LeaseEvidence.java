@@ -16,15 +16,16 @@ import java.util.Optional;
  * model of these rules.
  *
  * <p>A lease is <i>untouched</i> if no guest has used it since the recorded run, and the run has
- * not given it back on purpose. That is so if the run still has it, or if the record's starter has
- * acquired it: the record would have been replaced if the guest had run then.
+ * not released it on purpose. That is so if the run still has it, or if the host that tried to
+ * restart the guest (the record's starter) has acquired it: the record would have been replaced if
+ * the guest had run then.
  *
  * <p>A lease that is free in the recorded version needs an explanation. A host that loses one store
  * stops the guest, and releases its leases in the other stores as it does after a shutdown. It
  * explains that in the record, as {@link GuestRecord.End#STORE_LOST}. It cannot do so if the lost
  * store is the primary one, so a lease that was left behind there explains the free leases in
  * additional stores. A lease that was left behind elsewhere explains nothing: a guest without a
- * lease in the primary store may have outlived its record, and may have left a disk since.
+ * lease in the primary store may have outlived its record, and may have stopped using a disk since.
  *
  * @param untouched the untouched leases, in their present versions
  * @param inUse whether a host that is not known to be dead holds one of the guest's leases
@@ -75,7 +76,10 @@ record LeaseEvidence(List<RecordedLease> untouched, boolean inUse) {
     return leader.equals(new Leader(record.ownerOf(lease), lease.lver(), false));
   }
 
-  /** The untouched leases, as the record of a start by this host has them. */
+  /**
+   * The untouched leases, in the form for the record that this host writes when it starts the
+   * guest.
+   */
   List<RecordedLease> forStartBy(Cluster hosts) {
     return untouched.stream()
         .map(lease -> lease.with(lease.lver(), hosts.in(lease.lockspace()).map(Cluster::me)))

@@ -30,8 +30,9 @@ public final class OwnGuestCheck {
   }
 
   /**
-   * QEMU locks its images. An NFS 4 server drops the locks of a dead client after its lease time,
-   * which only delays a failover. An NFS 3 server keeps them until that client has booted again.
+   * Returns an obstacle if QEMU's locks on the guest's images would outlast the death of this host.
+   * An NFS 4 server drops the locks of a dead client after its lease time, which only delays a
+   * failover. An NFS 3 server keeps them until that client has booted again.
    */
   private static Optional<FailoverObstacle> lastingLocks(GuestRecord record, Mounts mounts) {
     return record.guest().disks().stream()

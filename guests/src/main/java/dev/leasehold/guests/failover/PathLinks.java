@@ -29,7 +29,7 @@ import java.util.stream.Stream;
 public record PathLinks(String path, List<String> links) {
   private static final Path ROOT = Path.of("/");
 
-  /** The kernel follows no more links in one path. */
+  /** The most links that the kernel follows in one path. */
   private static final int MOST_LINKS = 40;
 
   /** Copies the list. */
@@ -128,7 +128,10 @@ public record PathLinks(String path, List<String> links) {
                     .equals(Files.getAttribute(leases, "unix:dev"))));
   }
 
-  /** These directories have links such as {@code /usr/bin/kvm}. Whoever can write them is root. */
+  /**
+   * Whether a directory belongs to the operating system. Such directories have links like {@code
+   * /usr/bin/kvm}, and only root can write them.
+   */
   private static boolean isOfTheSystem(Path directory) {
     return Stream.of("/usr", "/etc").anyMatch(directory::startsWith)
         || List.of(ROOT, Path.of("/var")).contains(directory);

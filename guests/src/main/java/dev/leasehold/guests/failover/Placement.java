@@ -14,8 +14,8 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * Chooses a new host for each guest that leaves its own. The failover check, a real failover and a
- * drain all use this choice.
+ * Chooses a new host for each guest that leaves its present host. The failover check, a real
+ * failover and a drain all use this choice.
  *
  * <p>The guests are placed one by one, in the order of a failover. A host can take a guest if it is
  * neither paused nor drained, has checked the guest and found no obstacle, and still has room for
@@ -23,7 +23,7 @@ import java.util.stream.Collectors;
  * the one with the most free memory. Does no I/O. Immutable.
  */
 public final class Placement {
-  /** An obstacle names what at most this many groups of hosts lack. */
+  /** The most groups of hosts for which an obstacle names what they lack. */
   private static final int MOST_CAUSES = 3;
 
   /** An obstacle names at most this many hosts with the same cause. */
@@ -160,7 +160,7 @@ public final class Placement {
     }
   }
 
-  /** Words the obstacles of several hosts as one: {@code on kvm2, kvm3: ...; on kvm4: ...}. */
+  /** Combines the obstacles of several hosts into one: {@code on kvm2, kvm3: ...; on kvm4: ...}. */
   private static FailoverObstacle summary(
       List<Offer> hosts, Function<Offer, Optional<FailoverObstacle>> obstacleOf) {
     Map<FailoverObstacle, List<String>> names = new LinkedHashMap<>();

@@ -21,10 +21,13 @@ public final class QemuLog {
           ? Path.of("/var/log/libvirt/qemu")
           : ConfigFiles.LIBVIRT.resolve("log");
 
-  /** libvirt's last line follows the last words of QEMU, so only the end of the log is read. */
+  /**
+   * How many bytes at the end of the log are read. libvirt's last line follows the last output of
+   * QEMU.
+   */
   private static final int TAIL_BYTES = 16 << 10;
 
-  /** A line of libvirt about the begin or the end of a process. */
+  /** Matches a line of libvirt about the start or the end of a process. */
   private static final Pattern MARK =
       Pattern.compile(
           "^\\d{4}-\\d\\d-\\d\\d [\\d:.+-]+: (starting up|shutting down, reason=\\w+)",

@@ -11,7 +11,7 @@ import java.util.SequencedMap;
  * new generations without end, so older members are forgotten. Thread-safe.
  */
 final class RecentMembers<T> {
-  /** Two generations for each host id of a lockspace. */
+  /** The most members that are kept, which is two generations for each host id of a lockspace. */
   static final int MOST = 4000;
 
   private final SequencedMap<Member, T> values = new LinkedHashMap<>();

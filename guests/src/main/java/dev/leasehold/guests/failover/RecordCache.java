@@ -54,9 +54,11 @@ final class RecordCache<T> {
   /**
    * Returns the records of a listing, and forgets all others.
    *
-   * @param listing identifies the listing; for the same one, the last result is returned at once
+   * @param listing identifies the listing; for the same listing, the last result is returned at
+   *     once
    * @param stamps gives the version stamp of each record of that listing, by its name
-   * @param keys what the reader opens records with; if it changes, all records are read again
+   * @param keys the keys with which the reader opens records; if they change, all records are read
+   *     again
    */
   synchronized Contents<T> update(
       Object listing, Supplier<Map<String, ?>> stamps, Object keys, Reader<T> reader)

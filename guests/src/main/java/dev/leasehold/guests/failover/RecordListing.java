@@ -51,7 +51,10 @@ final class RecordListing {
     this.directory = directory;
   }
 
-  /** Uses a listing again while the change mark stays the same. Without this, each call lists. */
+  /**
+   * Lets a listing be reused while the change mark stays the same. Without this, each call of
+   * {@link #current} lists the records.
+   */
   void reuse(LongSupplier nanos) {
     clock = Optional.of(nanos);
     isOutdated = true;
@@ -84,7 +87,8 @@ final class RecordListing {
           .readPart(MARK, in -> HexFormat.of().formatHex(in.readNBytes(MARK_BYTES)))
           .orElse("");
     } catch (DamagedRecordException | AccessDeniedException e) {
-      return UUID.randomUUID().toString(); // Something is in the mark's way, so each poll lists.
+      // The change mark cannot be read, so each poll lists the records.
+      return UUID.randomUUID().toString();
     }
   }
 

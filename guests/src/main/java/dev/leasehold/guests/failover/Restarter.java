@@ -33,14 +33,15 @@ import java.util.stream.Stream;
  * its record has them: the guest has not released them, and nobody has acquired them since. A guest
  * whose record says that it {@linkplain GuestRecord.End#isUnintended ended unintentionally} is lost
  * too, if nobody has acquired its leases since it released them. With several stores, only those
- * count in which the guest has leases ({@link LeaseEvidence}). Hosts do not talk to each other.
- * Each goes through the lost guests in the same order, and takes the next guest for which it has
- * room and gets the claim, which is a lease too. It passes over a guest that does not fit its
- * {@link FailoverPlan}.
+ * count in which the guest has leases ({@link LeaseEvidence}).
  *
- * <p>This class does not keep two writers off a disk. The leases of the disks do that, which
- * libvirt asks for as at any start. One task calls {@link #look}, and a separate task for each
- * guest calls {@link #attempt}.
+ * <p>Hosts do not talk to each other. Each goes through the lost guests in the same order, and
+ * takes the next guest for which it has room and gets the claim, a lease that lets only one host
+ * restart that guest. It passes over a guest that does not fit its {@link FailoverPlan}.
+ *
+ * <p>This class does not prevent split brain. The leases of the disks do that, and libvirt asks for
+ * them as at any start. One task calls {@link #look}, and a separate task for each guest calls
+ * {@link #attempt}.
  */
 public final class Restarter {
   /**
@@ -56,7 +57,8 @@ public final class Restarter {
   static final Duration HOME_FIRST = Duration.ofSeconds(60);
 
   /**
-   * How long another host has to start a guest that this one cannot, before it is reported down.
+   * How long other hosts get to start a guest that this host cannot start, before the guest is
+   * reported as down.
    */
   private static final Duration UNTOLD = Duration.ofSeconds(15);
 
@@ -64,8 +66,8 @@ public final class Restarter {
   private static final Duration OVERDUE = Duration.ofMinutes(2);
 
   /**
-   * For this long a host leaves a guest to the others if it has another guest of the same group.
-   * The hosts see the end of a lease up to two io timeouts apart.
+   * How long a host that has another guest of the same group leaves a guest to the other hosts. The
+   * hosts see the end of a lease up to two io timeouts apart.
    */
   static final Duration APART = Duration.ofSeconds(30);
 
@@ -80,7 +82,8 @@ public final class Restarter {
     /** The host has missed a renewal, and may still write. */
     SILENT,
     /**
-     * The host's lease has run out: it has ended its guests, or its watchdog, if any, has reset it.
+     * The host's lease has expired, so it has stopped its guests, or its watchdog, if any, has
+     * reset it.
      */
     DEAD,
     /**
@@ -102,7 +105,7 @@ public final class Restarter {
   /**
    * What the leader record of a lease says.
    *
-   * @param owner who has it, or had it last
+   * @param owner the host that holds the lease, or held it last
    */
   public record Leader(Member owner, long lver, boolean free) {
     /** Converts a leader record; empty if the lease was never taken or its owner id is invalid. */
@@ -146,7 +149,10 @@ public final class Restarter {
     /** Formats a time for messages. */
     String shown(Instant at);
 
-    /** Returns the records of all guests. They may be some seconds old, and decide no start. */
+    /**
+     * Returns the records of all guests. They may be some seconds old, so no start may be decided
+     * by them.
+     */
     List<GuestRecord> records() throws IOException;
 
     /** Reads the current record of one guest from the storage, and never from a cache. */
@@ -162,7 +168,8 @@ public final class Restarter {
 
     /**
      * Like {@link #leader}, but reads the whole lease, and counts the version for which a host has
-     * begun a ballot. If that host has failed or died in it, the next start skips that version.
+     * begun a ballot. If that host has failed or died in the ballot, the next start skips that
+     * version.
      */
     Optional<Leader> leaderAfterBallot(RecordedLease lease) throws IOException;
 
@@ -220,7 +227,8 @@ public final class Restarter {
    *
    * @param me this host, in the primary store
    * @param all the state of the last generation of each host id, in the primary store
-   * @param additional the same for each additional store that this host can use, by its lockspace
+   * @param additional the state of the hosts in each additional store that this host can use, by
+   *     its lockspace
    */
   public record Cluster(Member me, Map<Member, Life> all, Map<String, Cluster> additional) {
     /** The states by what they prove about the end of a guest, the weakest first. */
@@ -241,8 +249,8 @@ public final class Restarter {
 
     /**
      * What has become of the host of a guest, in the stores in which that guest has leases. A guest
-     * survives the loss of any other store, and is stopped by the loss of any of its own. For a
-     * store that this host cannot use, the primary store stands in.
+     * survives the loss of any other store, and is stopped by the loss of any of these stores. For
+     * a store that this host cannot use, the primary store stands in.
      */
     public Life life(GuestRecord guest) {
       Life inPrimary = life(guest.run().member());
@@ -304,7 +312,7 @@ public final class Restarter {
   private final ToIntFunction<String> rank;
   private final Map<UUID, Down> down = new ConcurrentHashMap<>();
 
-  /** Records whose guests are not lost, and never will be: lease versions only grow. */
+  /** The records whose guests are not lost, and never will be, because lease versions only grow. */
   private final Set<GuestRecord> over = new HashSet<>();
 
   private volatile Optional<Cluster> cluster = Optional.empty();
@@ -494,7 +502,8 @@ public final class Restarter {
       return !site.replace(record, with(record, List.of(), record.restarts(), Optional.empty()));
     }
     if (isHaOff(record)) {
-      // The guest's host can no longer note the choice, which is final for this loss.
+      // The guest's own host can no longer record that HA is off, so this host does. That is final
+      // for this loss.
       isOutdated = true;
       return !site.replace(record, record.ended(GuestRecord.End.ON_PURPOSE));
     }
@@ -525,7 +534,9 @@ public final class Restarter {
     return true;
   }
 
-  /** Whether another host is the better one for a guest, so that this host passes it over now. */
+  /**
+   * Whether another host is better suited for a guest, so that this host skips the guest for now.
+   */
   private boolean isLeftToOthers(GuestRecord record, Down guest, Cluster hosts, long room)
       throws IOException {
     if (record.isAtHome(machine, hosts.me())) {
@@ -599,8 +610,8 @@ public final class Restarter {
 
   /**
    * Whether a guest that was stopped for the maintenance of its host is not to be started here yet.
-   * The host itself waits until it has joined anew. The others give it the time for a reboot,
-   * unless it is confirmed as fenced, or has handed the guest over in a drain.
+   * The guest's own host waits until it has joined anew. The other hosts give it the time for a
+   * reboot, unless it is confirmed as fenced, or has handed the guest over in a drain.
    */
   private boolean waitsForMaintenance(GuestRecord record, Down guest, Cluster hosts, long now) {
     GuestRecord.Run run = record.run();
@@ -644,7 +655,8 @@ public final class Restarter {
       return false;
     }
     if (record.run().end() == GuestRecord.End.STORE_LOST && life == Life.DEAD) {
-      return hasJustJoined(record, now); // Its host lives, but has not got that store back.
+      // The guest's host is alive, but has not got that store back.
+      return hasJustJoined(record, now);
     }
     return hasJustJoined(record, now)
         || (now - guest.since < HOME_FIRST.toNanos()
@@ -670,7 +682,8 @@ public final class Restarter {
       return Optional.of("this host is drained; to let it take guests: leasehold drain --end");
     }
     Optional<Instant> paused = pausedUntil(record);
-    // A host rejoins only after its guests have ended, and an earlier starter has checked this.
+    // A host rejoins only after its guests have ended. If the record was tried before, the host
+    // that tried it has checked the end.
     boolean hasEnded =
         record.run().end().isUnintended()
             || life == Life.OFF
@@ -720,7 +733,8 @@ public final class Restarter {
   }
 
   /**
-   * Says why this host lacks the memory for a guest. Its own guests always fit, as they did before.
+   * Says why this host lacks the memory for a guest. A guest that ran on this host always fits, as
+   * it did before.
    */
   private Optional<String> noRoom(GuestRecord record, Cluster hosts, long room) {
     return record.isAtHome(machine, hosts.me()) || record.guest().memory() <= Math.max(0, room)
@@ -802,10 +816,11 @@ public final class Restarter {
       Optional<String> failure = start.run(begun);
       if (failure.isEmpty()) {
         guest.started = true;
-        isOutdated = true; // Its new record says that it runs here.
+        isOutdated = true; // The guest's new record says that it runs here.
         site.restarted(chosen);
       } else {
-        // Record the present versions, so that a later one is not attributed to this attempt.
+        // Record the present lease versions, so that a later version is not attributed to this
+        // attempt.
         List<RecordedLease> now = found(begun, hosts).untouched();
         boolean _ =
             now.size() == begun.leases().size()
@@ -844,7 +859,8 @@ public final class Restarter {
     /** The guest is started, as libvirt would start it. */
     STARTS,
     /**
-     * Another host was the last to run the guest or to use one of its disks, or it was forgotten.
+     * Another host was the last to run the guest or to use one of its disks, or the guest's record
+     * was removed with {@code --forget}.
      */
     MOVED,
     /** The guest is lost, and is restarted by the rules of failover. */
@@ -895,10 +911,11 @@ public final class Restarter {
   }
 
   /**
-   * How the restart of a lost guest stands.
+   * The state of the restart of a lost guest.
    *
    * @param obstacle why the guest is not restarted, once it was reported as down
-   * @param waitsUntil the end of the time that the guest's host has for its reboot, while it runs
+   * @param waitsUntil the end of the time that the guest's host has for its reboot; empty if there
+   *     is no such time, or it is over
    */
   public record Lost(Optional<String> obstacle, Optional<Instant> waitsUntil) {}
 

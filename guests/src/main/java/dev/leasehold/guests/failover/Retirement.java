@@ -15,12 +15,12 @@ import java.util.function.Predicate;
 /**
  * What the records of failover still have of a host that is to be retired.
  *
- * @param machines the ids of the machines with that host's name that do not live. A host that was
- *     reinstalled has left one of these behind
+ * @param machines the ids of the machines with that host's name that are not alive. A host that was
+ *     reinstalled has left such an id behind
  * @param guests the guests that ran last on those machines, sorted by name
  */
 public record Retirement(Set<String> machines, List<GuestRecord> guests) {
-  /** What a cluster without failover has of any host. */
+  /** The retirement of any host in a cluster without failover, which has nothing to remove. */
   public static final Retirement NOTHING = new Retirement(Set.of(), List.of());
 
   /**

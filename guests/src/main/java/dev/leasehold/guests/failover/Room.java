@@ -7,7 +7,8 @@ import java.util.Optional;
 /**
  * The memory that a host has for further guests.
  *
- * @param memory in MiB; negative if the host has less than its {@code restart_reserve}
+ * @param memory the free memory in MiB; negative if the host has less than its {@code
+ *     restart_reserve}
  * @param hugePages the free huge pages of each size
  */
 public record Room(long memory, List<HugePages> hugePages) {

@@ -14,9 +14,9 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * The records of the {@link GuestStore} as files, sealed with the cluster key. Whoever can write to
- * the shared storage can remove such a file, but can neither read nor forge it
- * (docs/guide/cluster-key.md).
+ * The records of the {@link GuestStore} as files, sealed (encrypted and authenticated) with the
+ * cluster key. Whoever can write to the shared storage can remove such a file, but can neither read
+ * nor forge it (docs/guide/cluster-key.md).
  *
  * <p>A file has a line with its format, the length of its sealed head (four bytes, big-endian), the
  * sealed head, and the sealed body. So a poll can check and read the head alone. The head is bound
@@ -50,7 +50,7 @@ record SealedFiles(Records directory, ClusterKey key, UUID cluster) {
    *
    * @param sealedHead differs after each write of the file, also if the content is the same
    */
-  @SuppressWarnings("ArrayRecordComponent") // it is passed on once, and never compared
+  @SuppressWarnings("ArrayRecordComponent") // the record is passed on once, and never compared
   record Unsealed(byte[] head, byte[] body, byte[] sealedHead) {}
 
   /**
@@ -151,7 +151,7 @@ record SealedFiles(Records directory, ClusterKey key, UUID cluster) {
     return directory.readPart(name, in -> Arrays.equals(sealedHead(in), expected)).orElse(false);
   }
 
-  /** Writes a file that opens under the name {@code name}, and returns its sealed head. */
+  /** Writes a file that is valid only under the name {@code name}, and returns its sealed head. */
   private byte[] writeAs(String fileName, String name, byte[] head, byte[] body)
       throws IOException {
     if (head.length > MOST_HEAD) {

@@ -13,8 +13,8 @@ import java.util.UUID;
 
 /**
  * The highest serial number that this host has seen in the record of each guest. Whoever can write
- * to the shared storage can put an old record back, and its seal is still good. Only a memory
- * outside that storage can tell. Thread-safe.
+ * to the shared storage can put an old record back, and its seal is still good. Only a number that
+ * is kept outside that storage can reveal such a replay. Thread-safe.
  */
 final class SerialMemory {
   private static final RecordKind KIND = new RecordKind("serial", 1);
@@ -28,7 +28,9 @@ final class SerialMemory {
     this.records = RecordDirectory.runtime(directory, 256);
   }
 
-  /** The highest serial number of a record; 0 if none was seen, or if the memory of it is lost. */
+  /**
+   * The highest serial number of a record; 0 if none was seen, or if its file on this host is lost.
+   */
   long highest(UUID cluster, String name) {
     try {
       Optional<Fields> seen =

@@ -15,7 +15,7 @@ import java.util.Optional;
 
 /**
  * Decides why this host cannot start a guest. The failover check and the real failover both use
- * this class, so they cannot differ. An object holds what was found on the guest's storage, which
+ * this class, so they cannot differ. An instance holds what was found on the guest's storage, which
  * is slow to ask. It can be compared with the {@link HostInventory} as often as needed. Immutable.
  */
 public final class StartCheck {
@@ -66,14 +66,15 @@ public final class StartCheck {
     try {
       return Files.notExists(Path.of(path));
     } catch (InvalidPathException e) {
-      return false; // This locale cannot ask for that path.
+      return false; // This locale cannot encode the path.
     }
   }
 
   /**
    * Says why a failover does not even ask libvirt to start the guest here.
    *
-   * @param isHome whether the guest ran on this host, which has what it had then
+   * @param isHome whether the guest ran on this host, which is assumed to still have what the guest
+   *     needs
    */
   public Optional<FailoverObstacle> obstacle(HostInventory host, boolean isHome) {
     String name = record.guest().name();
@@ -99,7 +100,10 @@ public final class StartCheck {
         () -> needs.needs().stream().flatMap(need -> host.lacks(need).stream()).findFirst());
   }
 
-  /** An administrator who has changed its disks here since its last run began has taken charge. */
+  /**
+   * Whether an administrator has changed the guest's disks on this host since its last run began,
+   * and so has taken charge of it.
+   */
   private boolean hasOtherDisksHere() {
     GuestRecord.Traits last = record.guest();
     if (GuestFiles.changed(GuestFiles.defined(last.name()))

@@ -15,7 +15,7 @@ import java.util.Optional;
 
 /**
  * How this host would start a lost guest. Making a plan changes nothing, so the failover check and
- * the real start use the same one. It blocks for as long as the guest's storage does.
+ * the real start use the same plan. It blocks for as long as the guest's storage does.
  *
  * <p>The guest starts with the hardware that it ran with, less what belonged only to its last run
  * or its last host. A CD that this host lacks is ejected.
@@ -33,7 +33,10 @@ public record StartPlan(
     List<String> leftOut,
     Optional<String> refusal) {
 
-  /** A pool that is defined may not be active yet, and an active one need not be defined. */
+  /**
+   * The directories of guests beside which pools are looked up. Both are needed, because a defined
+   * pool may not be active yet, and an active pool need not be defined.
+   */
   private static final List<Path> POOLS_BESIDE =
       List.of(ConfigFiles.RUNNING_GUESTS, GuestFiles.DEFINITIONS);
 
@@ -49,9 +52,11 @@ public record StartPlan(
   }
 
   /**
-   * Like {@link #of(GuestStore.Kept, boolean, Path)}, but respects an administrator's ejections.
+   * Like {@link #of(GuestStore.Kept, boolean, Path)}, but leaves out the CDs that an administrator
+   * has ejected.
    *
-   * @param edited this host's definition of the guest, if it is newer than the kept one
+   * @param edited this host's definition of the guest, if it is newer than the definition in the
+   *     record
    */
   public static StartPlan of(
       GuestStore.Kept kept, boolean isHome, Path leases, Optional<DomainXml> edited)

@@ -54,7 +54,7 @@ public final class StoreLives {
   /**
    * Watches the stores of a cluster.
    *
-   * @param ioTimeout in seconds, for a host that does not tell its own
+   * @param ioTimeout the io timeout in seconds that is assumed for a host whose record has none
    */
   public StoreLives(
       LeaseManager manager, Clock clock, StoreAddress primary, ListedStores listed, int ioTimeout) {
@@ -69,7 +69,10 @@ public final class StoreLives {
     return lives.computeIfAbsent(primary, watcher);
   }
 
-  /** The hosts of the store with this lockspace; empty if that is an additional one and is away. */
+  /**
+   * The hosts of the store with this lockspace; empty if that is an additional store that this host
+   * cannot use now.
+   */
   public Optional<HostLives> in(String lockspace) {
     return lockspace.equals(primary.lockspace())
         ? Optional.of(primary())
@@ -155,7 +158,7 @@ public final class StoreLives {
         lease.where().id().resource().toString(), disk, lease.lver(), additional);
   }
 
-  /** When the host of a guest was last known to live in all stores of that guest. */
+  /** When the host of a guest was last known to be alive in all stores of that guest. */
   public Optional<Instant> lastHeartbeat(GuestRecord guest) {
     return guest.leases().stream()
         .flatMap(

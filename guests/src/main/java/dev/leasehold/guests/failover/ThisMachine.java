@@ -64,7 +64,10 @@ public record ThisMachine(String id, String name) {
     return Files.exists(state.resolve(DIRECTORY).resolve(RECORD));
   }
 
-  /** The random number, with the name and the network cards of the host that has chosen it. */
+  /**
+   * The random number that identifies this machine, with the name and the network cards of the host
+   * that has chosen it.
+   */
   private record Origin(String seed, String name, List<String> networkCards) {}
 
   private static Origin origin(Records records, String name, Set<String> networkCards)
@@ -80,7 +83,7 @@ public record ThisMachine(String id, String name) {
         }
       }
     } catch (DamagedRecordException e) {
-      // The number is lost, so this host counts as a new one.
+      // The random number is lost, so this host counts as a new host.
     }
     List<String> cards = List.copyOf(networkCards);
     Fields fields = new Fields().put("seed", seed).put("name", name).putAll("network_card", cards);

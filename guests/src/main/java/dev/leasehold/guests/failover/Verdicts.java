@@ -18,7 +18,7 @@ import java.util.Optional;
 /**
  * What one host has found when it checked the guests of the cluster against itself. It publishes
  * this in its offer. For a guest of another host, an obstacle is why this host cannot start it. For
- * a guest of its own, an obstacle is why no other host could start it after this one has died.
+ * a guest of its own, an obstacle is why no other host could start it after this host has died.
  *
  * <p>A verdict holds for one version of a guest's record, which a fingerprint of six bytes names.
  * So a guest that has changed counts as unchecked, and 2,000 guests take 16 KiB. Immutable.
@@ -29,7 +29,7 @@ public final class Verdicts {
 
   private static final int FINGERPRINT_BYTES = 6;
 
-  /** An offer words at most this many different obstacles, so that it stays small. */
+  /** The most different obstacles that an offer spells out, so that it stays small. */
   private static final int MOST_OBSTACLES = 100;
 
   private static final int LONGEST_TEXT = 500;
@@ -80,8 +80,8 @@ public final class Verdicts {
   }
 
   /**
-   * Names a guest with its host, its process and its definitions. The value stays the same when the
-   * guest is lost, and when a host tries to start it.
+   * Returns a hash of a guest's UUID, host, process and definitions. The value stays the same when
+   * the guest is lost, and when a host tries to start it.
    */
   public static long fingerprintOf(GuestRecord guest) {
     long mixed = 0;

@@ -6,7 +6,7 @@ import java.util.Optional;
 
 /**
  * The rules that forbid the failover of a guest, whatever the other hosts have. {@link Restarter}
- * applies them to a guest that is lost, and {@link FailoverForecast} to one that still runs.
+ * applies them to a guest that is lost, and {@link FailoverForecast} to a guest that still runs.
  */
 enum Veto {
   /** An administrator has paused failover. */
@@ -19,7 +19,7 @@ enum Veto {
   BOUND,
   /** Nothing proves that the guest has ended on its old host. */
   NOT_FENCED,
-  /** The guest has had its restarts for this hour. */
+  /** The guest has been restarted {@link Restarter#MOST_RESTARTS} times within the last hour. */
   TOO_OFTEN;
 
   /**
@@ -53,7 +53,7 @@ enum Veto {
         : Optional.of(TOO_OFTEN);
   }
 
-  /** Words this veto for a guest that still runs. */
+  /** Describes this veto for a guest that still runs. */
   FailoverObstacle beforeLoss(GuestRecord record) {
     return switch (this) {
       case PAUSED ->

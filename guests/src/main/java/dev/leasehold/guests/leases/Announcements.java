@@ -22,7 +22,7 @@ final class Announcements {
   private final Map<Wanted.Key, Announcement> byKey = new LinkedHashMap<>();
 
   /**
-   * @param before the status file when libvirt asked
+   * @param before the status file as it was when libvirt asked
    * @param withdrawn whether libvirt has released the image or lease element since
    */
   private record Announcement(Wanted wanted, Optional<DomainStatus> before, boolean withdrawn) {}

@@ -32,7 +32,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * disk that another process has changed: with stale memory state, or by a definition from before a
  * snapshot (docs/guide/libvirt.md).
  *
- * <p>All methods block on storage. One call at a time.
+ * <p>All methods block on storage. Only one call may run at a time.
  */
 final class DiskHistory {
   private static final DateTimeFormatter TIME =
@@ -161,7 +161,8 @@ final class DiskHistory {
 
   /**
    * Refuses a paused process that has been without a disk's lease, if another process has run on
-   * the disk meanwhile. That can be the source of a migration, or a guest from before the set-up.
+   * the disk meanwhile. The paused process can be the source of a migration, or a guest from before
+   * the setup.
    */
   void requireNoLaterWriter(Need lease) throws LeaseFailure {
     Optional<LastWriter> last = read(lease);
@@ -288,7 +289,8 @@ final class DiskHistory {
    * record.
    */
   void leave(Wanted wanted, Need lease, GuestNeeds needs) {
-    // If the disk stays and the image goes, a block job has made the disk independent of it.
+    // If the guest keeps the disk but no longer uses the backing file, a block job has made the
+    // disk independent of that file.
     if (wanted instanceof Wanted.Backing(String path, Wanted.Disk disk)
         && needs.wanted().containsKey(disk.key())) {
       boolean _ = make(new Change(path, "", false), lease);

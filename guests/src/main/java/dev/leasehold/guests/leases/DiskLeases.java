@@ -45,9 +45,9 @@ public final class DiskLeases implements AutoCloseable {
   /**
    * What the leases of guests need from the host.
    *
-   * @param tasks the same as the engine uses
-   * @param processes the same as the engine uses
-   * @param clock the same as the engine uses
+   * @param tasks the engine's tasks
+   * @param processes the engine's access to processes
+   * @param clock the engine's clock
    * @param guests where libvirt keeps the status files of guests that have a process
    */
   public record World(
@@ -128,7 +128,7 @@ public final class DiskLeases implements AutoCloseable {
 
   /**
    * Finds guests whose processes have never asked this daemon for leases, such as those from before
-   * the set-up. They get their leases in the background.
+   * the setup. They get their leases in the background.
    */
   public void adoptUnknownGuests() {
     if (!cluster.isAnyJoined()) {

@@ -6,9 +6,9 @@ import java.util.UUID;
 /**
  * A guest as libvirt registers it.
  *
- * @param uuid of the guest
- * @param name of the guest
- * @param pid of its QEMU process
+ * @param uuid the guest's UUID
+ * @param name the guest's name
+ * @param pid the id of its QEMU process
  */
 public record Guest(UUID uuid, String name, int pid) {
   @Override

@@ -34,8 +34,9 @@ final class GuestFollower implements AutoCloseable {
   private static final Duration FIRST_RETRY = Duration.ofMillis(20);
 
   /**
-   * libvirt makes one call for each disk, a millisecond apart, and the guest waits for the last of
-   * them. So a comparison begins only after a pause of this length, or after {@link #BURST} pauses.
+   * The pause in libvirt's calls after which a comparison begins; it begins anyway after {@link
+   * #BURST} such waits. libvirt makes one call for each disk, a millisecond apart, and the guest
+   * waits for the last of them.
    */
   private static final Duration QUIET = Duration.ofMillis(10);
 

@@ -31,7 +31,7 @@ import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
- * The QEMU process of one guest. This is the one place that compares the leases that a guest has
+ * The QEMU process of one guest. This is the only class that compares the leases that a guest has
  * with those that it needs, and corrects the difference.
  *
  * <p><b>The process has the leases of its disks from before QEMU is executed until it cannot write
@@ -41,7 +41,7 @@ import java.util.concurrent.locks.ReentrantLock;
  * time, too. Only a migration takes leases from a live process ({@link Handover}). The engine
  * watches the process, and releases its leases when it has ended.
  *
- * <p>Thread-safe: one command at a time. Commands block on storage.
+ * <p>Thread-safe: it runs one command at a time. Commands block on storage.
  */
 final class GuestHolder {
   /** For how long the destination of a migration waits for the source to offer the leases. */
@@ -176,9 +176,9 @@ final class GuestHolder {
   }
 
   /**
-   * Whether libvirt's job may be the one that has made this process, or a later start. The state
-   * alone does not tell: a guest that was restored paused looks as if it were starting for as long
-   * as it stays paused.
+   * Whether libvirt's job may be the job that has created this process, or a later start. The state
+   * alone does not tell, because a guest that was restored paused looks as if it were starting for
+   * as long as it stays paused.
    */
   private boolean mayBeOwnStart(DomainStatus status) {
     if (startedBy.filter(status.job()::isSame).isPresent()) {
@@ -275,8 +275,9 @@ final class GuestHolder {
   }
 
   /**
-   * An incoming QEMU takes every lease that is free: those of backing files, and of disks that the
-   * migration copies. The source keeps the disks that both sides share until the switch-over.
+   * Acquires, for an incoming QEMU, every lease that is free: those of backing files, and of disks
+   * that the migration copies. The source keeps the disks that both sides share until the
+   * switch-over.
    */
   private void prepareArrival(GuestNeeds needs, DomainStatus status) throws LeaseFailure {
     List<Wanted> shared = needs.wanted().values().stream().filter(Wanted::shared).toList();
@@ -328,7 +329,7 @@ final class GuestHolder {
    * Answers libvirt's request for one disk or lease element: libvirt is about to let QEMU open it,
    * or to start the guest's CPUs.
    *
-   * @return whether the guest did not have it before, or has not run with it yet
+   * @return whether the guest did not have the disk or element before, or has not run with it yet
    * @throws LeaseFailure if libvirt must not continue
    */
   boolean acquire(Wanted asked) throws LeaseFailure {
@@ -353,7 +354,10 @@ final class GuestHolder {
     }
   }
 
-  /** At a start, libvirt may ask for a transient disk's image as if the guest wrote to it. */
+  /**
+   * Whether a shared image is that of a transient disk. At a start, libvirt may ask for such an
+   * image as if the guest wrote to it.
+   */
   private static boolean isTransient(Wanted shared, GuestNeeds needs) {
     return needs.isStarting() && shared instanceof Wanted.Disk;
   }
@@ -407,7 +411,8 @@ final class GuestHolder {
   }
 
   private Check staleProcessCheck(GuestNeeds needs) {
-    // A guest that runs writes anyway. For a destination the last writer is its own source.
+    // A guest that runs writes anyway, so a refusal would not help. For the destination of a
+    // migration, the last writer is its own source.
     if (needs.runs() || needs.is(Operation.MIGRATION_IN) || migration.isHeld()) {
       return Check.NONE;
     }
@@ -452,7 +457,8 @@ final class GuestHolder {
     try {
       handover.statusWritten(statusWritten());
       if (held.areUnknown()) {
-        return Outcome.NOT_KNOWN_YET; // in an outage of the storage that may take many minutes
+        // in a storage outage, reading the leases may take many minutes
+        return Outcome.NOT_KNOWN_YET;
       }
       Optional<DomainStatus> status = status().filter(it -> !it.hasEnded());
       // A start takes its leases by itself, with the checks that a start needs.
@@ -536,7 +542,8 @@ final class GuestHolder {
    */
   private boolean giveUpUnneeded(GuestNeeds needs, Role role) throws LeaseFailure {
     if (role == Role.OFFERING || role == Role.YIELDING) {
-      // If another process is in the record later, the guest has run there.
+      // Record this process as the last writer. If the record later names another process, the
+      // guest has run in that one.
       boolean _ = history.update(needs, leases, true);
     }
     Set<ResourceId> unneeded = formerLeases(needs);
@@ -584,8 +591,8 @@ final class GuestHolder {
   }
 
   /**
-   * Gives up the offered leases that the destination shares. It takes its shares only when this
-   * process has made its images inactive.
+   * Releases the offered leases that the destination of the migration shares by now. The
+   * destination takes its shares only when this process has made its images inactive.
    */
   private void releaseWhatIsTaken(GuestNeeds needs) {
     held.release(

@@ -21,10 +21,10 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Translates between the {@link Wanted} things of one process (disks, backing files, lease
- * elements) and its leases: which leases a thing needs, in which store they lie, and which of them
- * the process holds. It takes the leases of several things together, all or none. Not thread-safe;
- * blocks on storage.
+ * Translates between what one process wants leases for (each {@link Wanted} is a disk, a backing
+ * file or a lease element) and its leases: which leases each needs, in which store they lie, and
+ * which of them the process holds. It acquires the leases of several together, all or none. Not
+ * thread-safe; blocks on storage.
  */
 final class GuestLeases {
   /** After a wait of this length, another guest may have come and gone since the checks. */
@@ -35,7 +35,7 @@ final class GuestLeases {
 
   /**
    * The leases of each wanted image or lease element, with their stores. The first lease of each
-   * list is its own.
+   * list is the lease that is named after the path or key itself.
    */
   private final Map<Wanted, List<Need>> plans = new LinkedHashMap<>();
 
@@ -54,9 +54,10 @@ final class GuestLeases {
   /**
    * How leases are to be taken.
    *
-   * @param options if they wait for hosts that may be dead, a join is waited for, too
+   * @param options the engine's options; if they wait for hosts that may be dead, an unfinished
+   *     join is awaited, too
    * @param sameGuest for how long to wait for another process of this guest to give a lease up
-   * @param inherited the leases of the process before this one, which are to be adopted
+   * @param inherited the leases of the guest's previous process, which are to be adopted
    * @param shareIsEnough whether a lease that the source of a migration offers is taken as it is
    */
   record Terms(
@@ -87,7 +88,10 @@ final class GuestLeases {
       return !options.choices().contains(Choice.OWNER_NOWAIT);
     }
 
-    /** An inherited lease can be adopted only in the mode that it has. */
+    /**
+     * The mode in which a lease is acquired first. An inherited lease can be adopted only in the
+     * mode that it has.
+     */
     private HoldMode firstMode(Need need) {
       return inherited.stream()
           .filter(lease -> lease.where().id().equals(need.id()))
@@ -102,9 +106,11 @@ final class GuestLeases {
     this.held = held;
   }
 
-  // ---- which leases a thing needs, and where they lie ----
+  // ---- which leases an image or lease element needs, and where they lie ----
 
-  /** The leases that these things need; a thing that needs none is left out. */
+  /**
+   * The leases that these images and lease elements need. Those that need no lease are left out.
+   */
   Map<Wanted, List<Need>> plan(Collection<Wanted> things, Terms terms) throws LeaseFailure {
     Map<Wanted, List<Need>> found = new LinkedHashMap<>();
     for (Wanted wanted : things) {
@@ -178,8 +184,9 @@ final class GuestLeases {
   }
 
   /**
-   * The leases that the process holds for a thing. They may differ from those that it needs, such
-   * as after a change of the configuration; then it keeps them until it has the others.
+   * The leases that the process holds for an image or lease element. They may differ from those
+   * that it needs, such as after a change of the configuration. The process then keeps them until
+   * it has the new leases.
    */
   List<Need> heldFor(Wanted wanted) {
     List<Need> planned = plans.getOrDefault(wanted, List.of());
@@ -195,7 +202,8 @@ final class GuestLeases {
   }
 
   /**
-   * Forgets the things that the guest does not want any more, and returns them with their leases.
+   * Forgets the images and lease elements that the guest does not need any more, and returns them
+   * with their leases.
    */
   Map<Wanted, List<Need>> forgetAllBut(GuestNeeds needs) {
     Map<Wanted, List<Need>> former = new LinkedHashMap<>(plans);
@@ -206,7 +214,7 @@ final class GuestLeases {
 
   // ---- taking leases ----
 
-  /** Gives the process the leases of all these things, or of none. */
+  /** Gives the process the leases of all these images and lease elements, or of none. */
   void take(Collection<Wanted> things, Terms terms) throws LeaseFailure {
     Map<Wanted, List<Need>> planned = plan(things, terms);
     try {

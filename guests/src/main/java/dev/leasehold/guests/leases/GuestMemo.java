@@ -12,7 +12,7 @@ import java.util.stream.Stream;
 
 /**
  * The {@link Announcements} of a guest as a text that outlives the daemon. It has a line for each
- * announced thing, whose words are escaped as in a URL.
+ * announced image or lease element, whose words are escaped as in a URL.
  */
 final class GuestMemo {
   private static final String DISK = "disk";

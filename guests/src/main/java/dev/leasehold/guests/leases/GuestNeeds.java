@@ -53,7 +53,10 @@ record GuestNeeds(
     return wanted.values().stream().filter(thing -> !thing.shared()).toList();
   }
 
-  /** Whether the guest itself uses a thing, and not only its disks or its block jobs do. */
+  /**
+   * Whether an image or lease element is a device of the guest, and not only a backing file or the
+   * image of a block job.
+   */
   boolean isDevice(Wanted thing) {
     return Planner.isImage(thing)
         ? disks().anyMatch(disk -> thing.key().equals(new Wanted.DiskKey(disk.path())))

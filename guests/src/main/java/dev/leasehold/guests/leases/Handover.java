@@ -9,7 +9,7 @@ import java.util.function.BooleanSupplier;
 
 /**
  * The role of one QEMU process in a migration, which decides what happens to the guest's exclusive
- * leases (docs/decisions/0081).
+ * leases (docs/decisions/0081-leases-belong-to-the-process.md).
  *
  * <p>The role follows from libvirt's status file. libvirt's calls come a moment before it writes
  * that file, so they count as news about the CPUs. Nothing here has to outlive the daemon.
@@ -37,7 +37,10 @@ final class Handover {
   /** The migration that the following fields are about. */
   private Optional<DomainStatus.Job> migration = Optional.empty();
 
-  /** Stays true after the destination has ended: the leases must not be freed because of that. */
+  /**
+   * Whether the migration has had a destination with Leasehold. This stays true after the
+   * destination has ended, because the leases must not be freed for that reason.
+   */
   private boolean hadDestination;
 
   private boolean wasOffered;

@@ -205,8 +205,9 @@ final class HeldLeases {
   }
 
   /**
-   * Acquires leases in parallel. If one is refused, only that one is tried again and again: each
-   * acquisition gives a lease a new version, and a failover relies on getting the very next one.
+   * Acquires leases in parallel. If a lease is refused, only that lease is retried, because each
+   * acquisition gives a lease a new version, and a failover relies on getting the very next
+   * version.
    */
   private Optional<Refusal> acquireTogether(
       List<LeaseRequest> requests, AcquireOptions options, Duration sameGuest) throws LeaseFailure {
@@ -261,7 +262,7 @@ final class HeldLeases {
   /**
    * Converts a shared lease to an exclusive one.
    *
-   * @param patience for how long to try again while somebody else shares the lease
+   * @param patience for how long to try again while another holder shares the lease
    */
   void strengthen(Need need, Duration patience) throws LeaseFailure {
     Retries retries = new Retries();
@@ -280,7 +281,8 @@ final class HeldLeases {
   /**
    * Converts exclusive leases to shared ones, all at the same time.
    *
-   * @return false if one of them stays exclusive. That is safe, because it only keeps others off
+   * @return false if one of them stays exclusive. That is safe, because it only keeps other guests
+   *     off the disk
    */
   boolean weaken(List<ResourceId> leases) {
     try {

@@ -22,7 +22,8 @@ public record LossProgram(LeaseholdConfig config) {
   /** The program for a guest; empty if the guest is ended by plain signals. */
   Optional<KillPath> of(UUID guest) {
     return script(config.lostLeaseAction(), guest)
-        // Escaped, so that the arguments are split where we want it (wire.md 4.3).
+        // The script is escaped, so that the arguments are split only where we want it
+        // (docs/spec/wire.md 4.3).
         .map(script -> "-c " + script.replaceAll("[\\\\ ]", "\\\\$0"))
         .map(arguments -> new KillPath("/bin/sh", arguments, false));
   }

@@ -17,8 +17,8 @@ import java.util.UUID;
 /**
  * The migration lease of a guest, as one of its processes sees it. It is an ordinary lease without
  * a disk, in the primary store. The guest's incoming QEMU holds it from before it is executed until
- * it has the guest's disks for itself (docs/decisions/0081). It tells the source where the guest
- * goes, and it tells everybody else to keep off the disks.
+ * it has the guest's disks for itself (docs/decisions/0081-leases-belong-to-the-process.md). It
+ * tells the source where the guest goes, and it tells everybody else to keep off the disks.
  *
  * <p>Where the primary store cannot be reached, a migration does without it: the source then
  * releases its leases at the switch-over. The methods block on storage.

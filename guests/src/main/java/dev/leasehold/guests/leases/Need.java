@@ -10,7 +10,7 @@ import dev.leasehold.lease.HoldMode;
 import java.util.Optional;
 
 /**
- * One lease that a wanted thing needs.
+ * One lease that a disk, a backing file or a lease element needs.
  *
  * @param where the lease
  * @param mode the weakest mode that is enough

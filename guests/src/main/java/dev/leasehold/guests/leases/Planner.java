@@ -70,13 +70,17 @@ final class Planner {
     }
   }
 
-  /** Adds a thing, unless it is there already in a use that is at least as strong. */
+  /**
+   * Adds an image or lease element, unless it is there already in a use that is at least as strong.
+   */
   static void add(Map<Wanted.Key, Wanted> wanted, Wanted thing) {
     wanted.merge(
         thing.key(), thing, (known, next) -> known.shared() && !next.shared() ? next : known);
   }
 
-  /** Whether a thing is a file or a device, and not a lease element. */
+  /**
+   * Whether this is a disk that is a file or a device, and not a backing file or a lease element.
+   */
   static boolean isImage(Wanted wanted) {
     return wanted instanceof Wanted.Disk disk && !GuestLease.is(disk.path());
   }
@@ -87,8 +91,9 @@ final class Planner {
   }
 
   /**
-   * The leases of a thing in the primary store, its own first; none if it needs none. May access
-   * the disk, and fails if the disk's storage does not answer in time.
+   * The leases of an image or lease element in the primary store, beginning with the lease that is
+   * named after its path; none if it needs none. May access the disk, and fails if the disk's
+   * storage does not answer in time.
    */
   List<Need> needs(Wanted wanted) throws LeaseFailure {
     return files.get(wanted.described(), () -> needsNow(wanted));
@@ -111,7 +116,8 @@ final class Planner {
   }
 
   /**
-   * The leases of a backing file. Without a safe identity its path is used, so the guest can start.
+   * The leases of a backing file. If the file has no safe identity, its path is used, so that the
+   * guest can start.
    */
   private List<Need> backing(String path) {
     try {

@@ -22,7 +22,7 @@ final class Refusals {
    * The failure for a refused acquisition.
    *
    * @param guest the guest that asked
-   * @param things what the leases were asked for
+   * @param things the images and lease elements for which the leases were requested
    */
   static LeaseFailure of(Refusal refusal, Guest guest, Collection<Wanted> things, Planner planner) {
     if (isBusy(refusal.code())) {

@@ -30,12 +30,15 @@ record SavedMemory(Path file, Instant written) {
    */
   private static final int HEAD = 4096;
 
-  /** A process can have millions of descriptors. Those that it has inherited come first. */
+  /**
+   * The most descriptors that are examined. A process can have millions, but those that it has
+   * inherited come first.
+   */
   private static final int MOST_DESCRIPTORS = 20_000;
 
   /**
-   * Looks for the file among those that a starting guest has open. Blocks for as long as their
-   * storage does.
+   * Looks for the file of saved memory among those that a starting guest has open. Blocks for as
+   * long as their storage does.
    *
    * @param guest a guest whose process has not executed QEMU yet, and still has libvirt's open
    *     files

@@ -21,7 +21,10 @@ import java.util.Map;
  * waits for an unresponsive host to count as dead. There is one line for each lease. Thread-safe.
  */
 final class WaitsInLog implements AcquireProgress {
-  /** The report at which the line is logged. Before that, a live owner may renew at any moment. */
+  /**
+   * The number of the progress report at which the line is logged. Before that, a live owner may
+   * renew at any moment.
+   */
   private static final int CALLS_BEFORE_A_WORD = 3;
 
   private final Guest guest;

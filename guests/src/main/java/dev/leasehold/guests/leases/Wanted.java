@@ -7,16 +7,16 @@ import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.engine.resource.ResourceId;
 import java.util.UUID;
 
-/** One thing that a guest needs leases for: a disk, a backing file, or a lease element. */
+/** Something that a guest needs leases for: a disk, a backing file, or a lease element. */
 public sealed interface Wanted {
 
-  /** Identifies the thing, whatever use the guest makes of it. */
+  /** Identifies the image or lease element, whatever use the guest makes of it. */
   Key key();
 
-  /** Whether other guests may have the thing, too. */
+  /** Whether other guests may use the image or lease element, too. */
   boolean shared();
 
-  /** The thing in words, for messages. */
+  /** Describes the image or lease element, for messages. */
   default String described() {
     return key().described();
   }
@@ -29,12 +29,12 @@ public sealed interface Wanted {
         : new Element(file, lockspace, key, shared);
   }
 
-  /** The identity of a wanted thing. */
+  /** The identity of an image or a lease element. */
   sealed interface Key {
-    /** The thing in words, for messages. */
+    /** Describes the image or lease element, for messages. */
     String described();
 
-    /** Whether a lease is for this thing, as far as the lease itself tells. */
+    /** Whether a lease is for this image or lease element, as far as the lease itself tells. */
     boolean isOf(LeaseSnapshot lease);
   }
 
@@ -67,7 +67,7 @@ public sealed interface Wanted {
   /**
    * An image that the guest has as a disk, or that one of its block jobs writes to.
    *
-   * @param path as the XML has it; absolute
+   * @param path the absolute path, as the XML has it
    */
   record Disk(String path, boolean shared) implements Wanted {
     @Override

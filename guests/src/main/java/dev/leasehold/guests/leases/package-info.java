@@ -3,8 +3,8 @@
  * The leases of a guest's QEMU process: which it needs, when it gets them and gives them up, and
  * why a start is refused, with a message that says what to do.
  *
- * <p>This package must know nothing of sockets or messages, and nothing of stores but what {@link
- * dev.leasehold.cluster.Cluster} answers.
+ * <p>This package must know nothing of sockets or their protocols, and nothing of stores but what
+ * {@link dev.leasehold.cluster.Cluster} answers.
  */
 @NullMarked
 package dev.leasehold.guests.leases;

@@ -47,7 +47,7 @@ record TopLook(
   record Counts(long total, long held, long free, long damaged, long unread) {}
 
   /**
-   * A lease that somebody has.
+   * A lease that is held.
    *
    * @param title its disk, or its name where that is not known
    */

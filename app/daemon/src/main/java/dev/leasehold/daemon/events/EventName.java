@@ -63,7 +63,7 @@ public enum EventName {
   FENCE_FAILED(System.Logger.Level.ERROR, false),
   /** A guest runs on this host without the lease of a disk. */
   GUEST_UNPROTECTED(System.Logger.Level.ERROR, false),
-  /** A guest runs on this host, and somebody else holds the lease of one of its disks. */
+  /** A guest runs on this host while another holder has the lease of one of its disks. */
   SPLIT_BRAIN(System.Logger.Level.ERROR, false),
   /** A guest that ran without a lease has got it, or has ended. */
   GUEST_PROTECTED(System.Logger.Level.WARNING, true),

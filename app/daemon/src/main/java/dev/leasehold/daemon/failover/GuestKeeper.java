@@ -691,7 +691,7 @@ final class GuestKeeper implements DiskLeases.Witness {
   private Optional<GuestRecord> keep(Guest guest, boolean hasNewLease) throws IOException {
     synchronized (lock(guest.uuid())) {
       Optional<GuestRecord> stored = store.record(guest.uuid());
-      // If somebody has removed or replaced the record, the history of the guest is still known.
+      // If the record was removed or replaced, this daemon still knows the history of the guest.
       Optional<GuestRecord> before =
           stored.or(() -> Optional.ofNullable(written.get(guest.uuid())));
       Optional<GuestFiles> found = files(guest);
