@@ -217,6 +217,18 @@ public final class DomainXml {
         .toList();
   }
 
+  /**
+   * The path in each drive, in the order of the XML. It is empty for a drive that has none.
+   *
+   * @param guests libvirt's directory of guests; volumes are looked up in the pools beside it
+   */
+  public Map<String, String> pathsByDrive(Path guests) {
+    DiskSources sources = new DiskSources(LibvirtFiles.poolsBeside(guests));
+    Map<String, String> paths = new LinkedHashMap<>();
+    root.all("devices", "disk").forEach(it -> paths.put(drive(it), sources.path(it).orElse("")));
+    return paths;
+  }
+
   /** Whether the definition has this drive, with no medium in it. */
   public boolean hasEmpty(String drive) {
     return root.all("devices", "disk")

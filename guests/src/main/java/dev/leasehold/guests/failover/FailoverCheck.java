@@ -88,6 +88,17 @@ public final class FailoverCheck {
       choice
           .obstacle()
           .ifPresent(it -> findings.add(warning(guest + verdict + it.cause(), it.remedy())));
+      choice
+          .target()
+          .filter(target -> target.verdicts().ejects(choice.guest()))
+          .ifPresent(
+              target ->
+                  findings.add(
+                      ok(
+                          ("%s would fail over to %s with an empty CD drive, because that host"
+                               + " lacks the CD image; if the guest needs the CD, put its image on"
+                               + " the shared storage")
+                              .formatted(guest, target.host()))));
       if (choice.isBesideMate()) {
         findings.add(
             ok(

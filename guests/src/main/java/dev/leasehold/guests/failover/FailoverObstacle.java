@@ -20,4 +20,11 @@ public record FailoverObstacle(String cause, String remedy) {
   public String words() {
     return remedy.isEmpty() ? cause : cause + "; " + remedy;
   }
+
+  /** The obstacle of a host on which a storage pool of the guest is missing or stopped. */
+  static FailoverObstacle inactivePool(String name) {
+    return new FailoverObstacle(
+        "storage pool " + name + " is not active",
+        "define and start the pool there, with autostart");
+  }
 }

@@ -119,7 +119,8 @@ public final class FirmwareState {
   public static GuestArchive afterEnd(GuestArchive last) {
     try {
       Map<String, byte[]> definitions = new HashMap<>();
-      for (String part : List.of(GuestArchive.RUNNING, GuestArchive.DEFINED)) {
+      for (String part :
+          List.of(GuestArchive.RUNNING, GuestArchive.DEFINED, GuestArchive.SNAPSHOTS)) {
         last.xml(part).ifPresent(xml -> definitions.put(part, xml));
       }
       Optional<Domain> domain = last.xml(GuestArchive.RUNNING).flatMap(GuestFiles::parse);

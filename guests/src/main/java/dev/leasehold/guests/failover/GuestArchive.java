@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.failover;
 
+import dev.leasehold.guests.domain.SnapshotList;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -30,6 +31,9 @@ public final class GuestArchive {
   /** The name of the zip entry with the persistent domain XML; a transient guest has none. */
   public static final String DEFINED = "defined.xml";
 
+  /** The name of the zip entry with the guest's {@link SnapshotList}, if it has snapshots. */
+  public static final String SNAPSHOTS = "snapshots";
+
   /** An archive without parts. */
   public static final GuestArchive EMPTY = new GuestArchive(new byte[0]);
 
@@ -55,12 +59,24 @@ public final class GuestArchive {
    * @throws IOException also if a part or the archive would be too long
    */
   static GuestArchive of(Map<String, InputStream> parts) throws IOException {
+    return EMPTY.with(parts);
+  }
+
+  /** Returns an archive that has these parts, and the parts of this one that have other names. */
+  private GuestArchive with(Map<String, InputStream> parts) throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (ZipOutputStream out = new ZipOutputStream(bytes)) {
+    try (ZipInputStream in = new ZipInputStream(new ByteArrayInputStream(zip));
+        ZipOutputStream out = new ZipOutputStream(bytes)) {
       out.setLevel(Deflater.BEST_SPEED);
       for (Map.Entry<String, InputStream> part : new TreeMap<>(parts).entrySet()) {
         out.putNextEntry(entry(part.getKey()));
         copy(part.getValue(), out, MOST_PART_BYTES, () -> bytes.size() > MOST_BYTES);
+      }
+      for (ZipEntry part = in.getNextEntry(); part != null; part = in.getNextEntry()) {
+        if (!parts.containsKey(part.getName())) {
+          out.putNextEntry(entry(part.getName()));
+          copy(in, out, MOST_PART_BYTES, () -> bytes.size() > MOST_BYTES);
+        }
       }
     }
     return limited(bytes);
@@ -104,7 +120,7 @@ public final class GuestArchive {
     return new IOException("it has more than " + (MOST_BYTES >> 20) + " MiB when compressed");
   }
 
-  /** The definition {@link #RUNNING} or {@link #DEFINED}; empty if the archive lacks it. */
+  /** The part {@link #RUNNING}, {@link #DEFINED} or {@link #SNAPSHOTS}; empty if it is missing. */
   public Optional<byte[]> xml(String part) throws IOException {
     ByteArrayOutputStream xml = new ByteArrayOutputStream();
     return unpack(part, xml, MOST_XML_BYTES) ? Optional.of(xml.toByteArray()) : Optional.empty();
@@ -121,20 +137,7 @@ public final class GuestArchive {
 
   /** Returns this archive with another persistent definition. */
   GuestArchive withDefinition(byte[] xml) throws IOException {
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (ZipInputStream in = new ZipInputStream(new ByteArrayInputStream(zip));
-        ZipOutputStream out = new ZipOutputStream(bytes)) {
-      out.setLevel(Deflater.BEST_SPEED);
-      out.putNextEntry(entry(DEFINED));
-      out.write(xml);
-      for (ZipEntry part = in.getNextEntry(); part != null; part = in.getNextEntry()) {
-        if (!part.getName().equals(DEFINED)) {
-          out.putNextEntry(entry(part.getName()));
-          copy(in, out, MOST_PART_BYTES, () -> bytes.size() > MOST_BYTES);
-        }
-      }
-    }
-    return limited(bytes);
+    return with(Map.of(DEFINED, new ByteArrayInputStream(xml)));
   }
 
   /** Writes a part of at most {@code most} bytes to a stream; false if the archive lacks it. */

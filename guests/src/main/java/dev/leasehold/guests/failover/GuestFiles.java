@@ -12,6 +12,7 @@ import dev.leasehold.guests.domain.Domain.Feature;
 import dev.leasehold.guests.domain.DomainDisk;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.guests.domain.SnapshotList;
 import dev.leasehold.linux.ProcFile;
 import java.io.IOException;
 import java.io.InputStream;
@@ -42,6 +43,9 @@ public record GuestFiles(String name, DomainStatus status) {
 
   /** The directory that has a link for each guest with autostart enabled. */
   public static final Path AUTOSTART = DEFINITIONS.resolve("autostart");
+
+  /** The value of {@link #unfit} during a block copy or an active commit. */
+  static final String IN_BLOCK_JOB = "a block job was changing its disks";
 
   private static final String XML = ".xml";
   private static final DiskFacts FACTS = new DiskFacts();
@@ -199,7 +203,7 @@ public record GuestFiles(String name, DomainStatus status) {
    */
   public String unfit() {
     if (domain().has(Feature.MIRROR)) {
-      return "a block job was changing its disks";
+      return IN_BLOCK_JOB;
     }
     return domain().has(Feature.TRANSIENT_DISK) ? "it has a transient disk" : "";
   }
@@ -235,7 +239,7 @@ public record GuestFiles(String name, DomainStatus status) {
 
   /** The rest of the {@link #version}, for a caller that compares the {@link #outline} itself. */
   public List<Object> versionWithinOutline() {
-    return List.of(this, FirmwareState.version(domain()));
+    return List.of(this, FirmwareState.version(domain()), changed(SnapshotList.directoryOf(name)));
   }
 
   /**
@@ -273,6 +277,8 @@ public record GuestFiles(String name, DomainStatus status) {
     } catch (NoSuchFileException e) {
       // The guest is transient.
     }
+    SnapshotList.bytes(SnapshotList.directoryOf(name), GuestArchive.MOST_XML_BYTES)
+        .ifPresent(snapshots -> definitions.put(GuestArchive.SNAPSHOTS, snapshots));
     try {
       return new Packed(FirmwareState.pack(domain(), definitions), Optional.empty());
     } catch (IOException e) {

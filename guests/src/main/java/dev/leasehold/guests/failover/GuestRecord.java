@@ -243,6 +243,34 @@ public record GuestRecord(
 
   /** This record as it counts after {@link GuestStore#withdraw}: no host restarts the guest. */
   public GuestRecord withdrawn() {
+    return withUnfit("it has run on a host that could not update its record");
+  }
+
+  /**
+   * This record of a guest that has just ended, without a block job that was finished in the moment
+   * before. libvirt writes the target of a job into the persistent definition at the pivot.
+   *
+   * @param defined the definition on the guest's host, which nobody has edited since the end
+   */
+  public GuestRecord afterPivotTo(Domain defined) {
+    List<String> coming = comingDisks();
+    boolean hasPivoted =
+        guest.unfit().equals(GuestFiles.IN_BLOCK_JOB)
+            && !coming.isEmpty()
+            && GuestFiles.disksIn(defined).containsAll(coming);
+    return hasPivoted ? withUnfit("") : this;
+  }
+
+  /** The images for which the guest has got a lease, but which are not its disks yet. */
+  private List<String> comingDisks() {
+    List<String> leased = leases.stream().map(RecordedLease::disk).toList();
+    return leased.stream()
+        .filter(disk -> leased.containsAll(guest.disks()) && !guest.disks().contains(disk))
+        .filter(GuestRecord::mayExist)
+        .toList();
+  }
+
+  private GuestRecord withUnfit(String why) {
     Traits unfit =
         new Traits(
             guest.uuid(),
@@ -257,7 +285,7 @@ public record GuestRecord(
             guest.identities(),
             guest.paths(),
             guest.bound(),
-            "it has run on a host that could not update its record",
+            why,
             guest.digest());
     return new GuestRecord(unfit, run, leases, restarts, tried, starter);
   }
@@ -275,7 +303,7 @@ public record GuestRecord(
             guest.uuid(),
             guest.name(),
             guest.wanted(),
-            definition,
+            withOtherDisks.isEmpty() ? definition : definition.withUnplugged(List.of()),
             guest.memory(),
             disks,
             withOtherDisks.map(Domain::networkDisks).orElse(guest.network()),
@@ -363,21 +391,12 @@ public record GuestRecord(
   /** Like {@link #refusal(String, Domain)}, for a definition that was written at the given time. */
   Optional<String> refusal(String name, Domain domain, Optional<Instant> written) {
     List<String> disks = GuestFiles.disksIn(domain);
-    List<String> leased = leases.stream().map(RecordedLease::disk).toList();
-    List<String> coming =
-        leased.stream()
-            .filter(disk -> leased.containsAll(guest.disks()) && !guest.disks().contains(disk))
-            .filter(GuestRecord::mayExist)
-            .toList();
+    List<String> coming = comingDisks();
     // A definition that names a snapshot's new overlay is current, unless a block job may be
     // unfinished.
     if (!coming.isEmpty()
         && (!guest.unfit().isEmpty() || disks.stream().noneMatch(coming::contains))) {
-      return Optional.of(
-          ("guest %s ended on host %s while it was getting %s, by a snapshot, a block job or as a"
-                  + " new disk; see that its definition here has the images with its newest data"
-                  + " (virsh edit), then: leasehold guests %s --forget")
-              .formatted(name, run.host(), String.join(", ", coming), ShellWord.of(guest.name())));
+      return Optional.of(changeOfDisks(name, coming));
     }
     List<String> newer =
         newerThan(
@@ -396,6 +415,24 @@ public record GuestRecord(
                  + " %s, with %s; take that definition: leasehold guests %4$s --xml | virsh define"
                  + " /dev/stdin; or, if this one is meant: leasehold guests %4$s --forget")
                 .formatted(name, run.host(), String.join(", ", newer), ShellWord.of(guest.name())));
+  }
+
+  private String changeOfDisks(String name, List<String> coming) {
+    String ifItRuns =
+        run.end() == End.NONE
+            ? "If the guest still runs there, leave it alone. Otherwise"
+            : "To start it,";
+    return ("the last thing known of guest %s is an unfinished snapshot, block job or attach on"
+                + " host %s: it had %s, and was given %s. The new image has the guest's data only"
+                + " if that operation was completed. %s put the right images into its definition"
+                + " (virsh edit), and run: leasehold guests %s --forget")
+        .formatted(
+            name,
+            run.host(),
+            String.join(", ", guest.disks()),
+            String.join(", ", coming),
+            ifItRuns,
+            ShellWord.of(guest.name()));
   }
 
   /**
@@ -427,7 +464,12 @@ public record GuestRecord(
    */
   List<String> newerThan(List<String> disks, List<String> below, Optional<Instant> edited) {
     List<String> had = Stream.concat(guest.disks().stream(), guest.network().stream()).toList();
-    List<String> others = disks.stream().filter(disk -> !had.contains(disk)).toList();
+    List<String> unplugged = guest.definition().unplugged();
+    List<String> others =
+        disks.stream()
+            .filter(disk -> !had.contains(disk))
+            .filter(disk -> !unplugged.contains(disk) || guest.below().contains(disk))
+            .toList();
     boolean hasAll =
         Stream.concat(disks.stream(), below.stream()).toList().containsAll(guest.disks());
     // An older definition stays older even if a snapshot was made of it.

@@ -83,12 +83,8 @@ public final class HostInventory {
               "secret " + name + " has no value",
               "set it there: virsh secret-set-value");
       case POOL ->
-          unless(
-              // libvirt keeps no state file for a pool that it has found active at boot.
-              has(root.resolve("run/libvirt/storage"), name)
-                  || has(root.resolve("etc/libvirt/storage/autostart"), name),
-              "storage pool " + name + " is not active",
-              "define and start it there, with autostart");
+          Optional.of(FailoverObstacle.inactivePool(name))
+              .filter(_ -> !hasPoolState(name) && !has(root.resolve("etc/libvirt/storage"), name));
       case PROGRAM ->
           unless(
               PROGRAMS.stream().anyMatch(it -> Files.exists(root.resolve(it).resolve(name))),
@@ -127,6 +123,14 @@ public final class HostInventory {
 
   private Path secrets() {
     return root.resolve("etc/libvirt/secrets");
+  }
+
+  /**
+   * Whether libvirt has the state file of an active pool. It keeps none for a pool that it has
+   * found active at boot, so only {@link Hypervisor} knows whether another defined pool is active.
+   */
+  boolean hasPoolState(String name) {
+    return has(root.resolve("run/libvirt/storage"), name);
   }
 
   /** Whether libvirt has a file for the secret with this UUID. */

@@ -162,6 +162,16 @@ public final class Hypervisor {
                     "define it there, with the same UUID and value"));
   }
 
+  /** Says so if libvirt has no active storage pool with this name. */
+  Optional<FailoverObstacle> lacksPool(String name) {
+    return judge(
+        new Question(List.of("pool-list", "--name"), ""),
+        found ->
+            found.answer().text().lines().map(String::strip).anyMatch(name::equals)
+                ? Optional.empty()
+                : Optional.of(FailoverObstacle.inactivePool(name)));
+  }
+
   private static Optional<FailoverObstacle> obstacle(String cause, String remedy) {
     return Optional.of(new FailoverObstacle(cause, remedy));
   }
@@ -187,7 +197,7 @@ public final class Hypervisor {
 
   private Known keep(Question question, Answer answer) {
     String verb = question.command().getFirst();
-    boolean isLasting = answer.isYes() && !verb.equals("secret-list");
+    boolean isLasting = answer.isYes() && !verb.endsWith("-list");
     long now = nanos.getAsLong();
     long until = now + (isLasting ? YES : NO).toNanos();
     Known next =

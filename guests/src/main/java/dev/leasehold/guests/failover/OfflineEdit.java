@@ -2,13 +2,10 @@
 package dev.leasehold.guests.failover;
 
 import dev.leasehold.guests.domain.Domain;
-import dev.leasehold.guests.domain.Hardware;
-import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.guests.failover.GuestRecord.End;
 import dev.leasehold.guests.failover.GuestStore.Kept;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
@@ -17,11 +14,10 @@ import java.util.Optional;
  * such as a snapshot or more memory, goes into the guest's record, so that no other host starts the
  * guest without that change. The copies on other hosts do not count, because they may be old.
  *
- * @param xml the text of the persistent definition
- * @param written when libvirt last wrote that text
+ * @param local the persistent definition on this host
  * @param hasAutostart whether the guest has autostart enabled on this host
  */
-public record OfflineEdit(String xml, Instant written, boolean hasAutostart) {
+public record OfflineEdit(Definition.Local local, boolean hasAutostart) {
   /** Whether the edits on a machine count for the guest of a record. */
   public static boolean counts(GuestRecord record, String machine) {
     return record.run().machine().equals(machine)
@@ -31,11 +27,7 @@ public record OfflineEdit(String xml, Instant written, boolean hasAutostart) {
 
   /** Reads the definition of the named guest; empty if the guest has none on this host. */
   public static Optional<OfflineEdit> read(String name) {
-    return LibvirtFiles.written(GuestFiles.DEFINITIONS, name)
-        .flatMap(
-            written ->
-                LibvirtFiles.read(GuestFiles.DEFINITIONS, name)
-                    .map(xml -> new OfflineEdit(xml, written, GuestFiles.isMarked(name))));
+    return Definition.Local.of(name).map(it -> new OfflineEdit(it, GuestFiles.isMarked(name)));
   }
 
   /**
@@ -44,14 +36,16 @@ public record OfflineEdit(String xml, Instant written, boolean hasAutostart) {
    */
   public Optional<Kept> applyTo(Kept kept) throws IOException {
     GuestRecord record = kept.record();
-    byte[] bytes = xml.getBytes(StandardCharsets.UTF_8);
-    Definition.Local local = new Definition.Local(Hardware.of(xml), written);
+    byte[] bytes = local.xml().getBytes(StandardCharsets.UTF_8);
     Definition before = record.guest().definition();
     Optional<Domain> domain =
         GuestFiles.parse(bytes)
             .filter(it -> it.uuid().equals(record.uuid()))
             .filter(
-                it -> record.refusal(record.guest().name(), it, Optional.of(written)).isEmpty());
+                it ->
+                    record
+                        .refusal(record.guest().name(), it, Optional.of(local.written()))
+                        .isEmpty());
     if (domain.isEmpty() || before.isOlder(local)) {
       return Optional.empty();
     }

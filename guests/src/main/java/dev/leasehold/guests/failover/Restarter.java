@@ -919,9 +919,19 @@ public final class Restarter {
    */
   public record Lost(Optional<String> obstacle, Optional<Instant> waitsUntil) {}
 
-  /** Says how the restart of a guest stands; empty unless the last {@link #look} found it lost. */
-  public Optional<Lost> lost(UUID uuid) {
-    return Optional.ofNullable(down.get(uuid))
+  /**
+   * Says how the restart of a guest stands; empty if the guest is not lost. A record that says so
+   * counts as lost until a poll has found that the leases disagree. Only the task that calls {@link
+   * #look} may call this.
+   */
+  public Optional<Lost> lost(GuestRecord record, Cluster hosts) {
+    boolean seemsLost =
+        record.wantsFailover()
+            && (record.run().end().isUnintended() || hosts.life(record).isOver())
+            && !over.contains(record);
+    Optional<Lost> unexamined =
+        Optional.of(new Lost(Optional.empty(), Optional.empty())).filter(_ -> seemsLost);
+    return Optional.ofNullable(down.get(record.uuid()))
         .map(
             guest ->
                 new Lost(
@@ -929,7 +939,8 @@ public final class Restarter {
                     Optional.of(site.rebootWait().minusNanos(site.nanos() - guest.since))
                         .filter(_ -> guest.first.run().end() == GuestRecord.End.HOST_SHUTDOWN)
                         .filter(Duration::isPositive)
-                        .map(left -> site.now().plus(left).truncatedTo(ChronoUnit.SECONDS))));
+                        .map(left -> site.now().plus(left).truncatedTo(ChronoUnit.SECONDS))))
+        .or(() -> unexamined);
   }
 
   /** The guests that were announced as down and have not been started since, sorted by name. */

@@ -127,8 +127,19 @@ public final class StartCheck {
         .or(
             () ->
                 needs.needs().stream()
-                    .filter(need -> need.kind() == Kind.SECRET && !host.hasSecretFile(need.name()))
-                    .flatMap(need -> libvirt.lacksSecret(need.name()).stream())
+                    .flatMap(need -> unknownToFiles(need, host, libvirt).stream())
                     .findFirst());
+  }
+
+  /** Asks libvirt about a need on which its files say nothing. */
+  private static Optional<FailoverObstacle> unknownToFiles(
+      Need need, HostInventory host, Hypervisor libvirt) {
+    if (need.kind() == Kind.SECRET && !host.hasSecretFile(need.name())) {
+      return libvirt.lacksSecret(need.name());
+    }
+    if (need.kind() == Kind.POOL && !host.hasPoolState(need.name())) {
+      return libvirt.lacksPool(need.name());
+    }
+    return Optional.empty();
   }
 }

@@ -24,6 +24,7 @@ import java.util.Optional;
  * @param domain what that text says on this host
  * @param persistent the text for {@code virsh define}; empty for a transient guest
  * @param leftOut what the guest had and does not get, each as a clause for people
+ * @param ejects whether the guest does not get one of its CDs
  * @param refusal why the guest's data rule out a start on this host; empty if they do not
  */
 public record StartPlan(
@@ -31,6 +32,7 @@ public record StartPlan(
     Domain domain,
     Optional<String> persistent,
     List<String> leftOut,
+    boolean ejects,
     Optional<String> refusal) {
 
   /**
@@ -75,6 +77,7 @@ public record StartPlan(
         leftOut.add("the settings for the first boot of its installation were left out");
       }
     }
+    boolean ejects = false;
     for (Medium medium : xml.media(POOLS_BESIDE)) {
       boolean isEjectedByHand =
           edited.filter(it -> it.hasEmpty(medium.drive())).isPresent()
@@ -84,6 +87,7 @@ public record StartPlan(
               .or(() -> Optional.of("was ejected by hand").filter(_ -> isEjectedByHand));
       if (fault.isPresent()) {
         xml = xml.ejecting(medium.drive());
+        ejects = true;
         leftOut.add(
             "drive %s is empty, because %s %s on this host"
                 .formatted(medium.drive(), medium.name(), fault.get()));
@@ -104,7 +108,7 @@ public record StartPlan(
         PathLinks.refusal(domain, record.guest().paths(), leases)
             .or(() -> here.refusal(record, domain, isHome))
             .or(() -> isHome ? Optional.empty() : FirmwareState.conflict(domain));
-    return new StartPlan(xml.text(), domain, persistent, List.copyOf(leftOut), refusal);
+    return new StartPlan(xml.text(), domain, persistent, List.copyOf(leftOut), ejects, refusal);
   }
 
   /** The volumes that libvirt must know for the start, each as {@code POOL/VOLUME}. */

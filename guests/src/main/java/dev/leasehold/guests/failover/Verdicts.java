@@ -44,12 +44,21 @@ public final class Verdicts {
    *
    * @param fingerprint see {@link #fingerprintOf}
    * @param hugePages what the guest takes; only its own host publishes this
+   * @param ejects whether this host would start the guest without one of its CDs
    */
   public record Verdict(
-      long fingerprint, Optional<FailoverObstacle> obstacle, Optional<HugePages> hugePages) {
+      long fingerprint,
+      Optional<FailoverObstacle> obstacle,
+      Optional<HugePages> hugePages,
+      boolean ejects) {
     /** Returns the verdict on a guest that has no huge pages. */
     public static Verdict on(GuestRecord guest, Optional<FailoverObstacle> obstacle) {
-      return new Verdict(fingerprintOf(guest), obstacle, Optional.empty());
+      return new Verdict(fingerprintOf(guest), obstacle, Optional.empty(), false);
+    }
+
+    /** Returns this verdict with another value of {@link #ejects}. */
+    public Verdict ejecting(boolean ejects) {
+      return new Verdict(fingerprint, obstacle, hugePages, ejects);
     }
   }
 
@@ -59,12 +68,20 @@ public final class Verdicts {
   private final Map<Long, FailoverObstacle> obstacles;
   private final Map<Long, HugePages> hugePages;
 
+  /** The fingerprints of the guests that would lose a CD, sorted. */
+  private final long[] ejecting;
+
   private Verdicts(
-      long[] checked, Map<Long, FailoverObstacle> obstacles, Map<Long, HugePages> hugePages) {
+      long[] checked,
+      Map<Long, FailoverObstacle> obstacles,
+      Map<Long, HugePages> hugePages,
+      long[] ejecting) {
     this.checked = checked;
     this.obstacles = obstacles;
     this.hugePages = hugePages;
+    this.ejecting = ejecting;
     Arrays.sort(checked);
+    Arrays.sort(ejecting);
   }
 
   /** Collects the verdicts on single guests. */
@@ -76,7 +93,10 @@ public final class Verdicts {
       verdict.hugePages().ifPresent(pages -> hugePages.put(verdict.fingerprint(), pages));
     }
     return new Verdicts(
-        all.stream().mapToLong(Verdict::fingerprint).toArray(), obstacles, hugePages);
+        all.stream().mapToLong(Verdict::fingerprint).toArray(),
+        obstacles,
+        hugePages,
+        all.stream().filter(Verdict::ejects).mapToLong(Verdict::fingerprint).toArray());
   }
 
   /**
@@ -108,6 +128,11 @@ public final class Verdicts {
     return Optional.ofNullable(obstacles.get(fingerprintOf(guest)));
   }
 
+  /** Whether the host would start the guest without one of its CDs. */
+  boolean ejects(GuestRecord guest) {
+    return Arrays.binarySearch(ejecting, fingerprintOf(guest)) >= 0;
+  }
+
   /** Returns the huge pages that a guest of this host takes. */
   Optional<HugePages> hugePages(GuestRecord guest) {
     return Optional.ofNullable(hugePages.get(fingerprintOf(guest)));
@@ -132,7 +157,11 @@ public final class Verdicts {
     List<Fields> takers = new ArrayList<>();
     hugePages.forEach(
         (guest, pages) -> takers.add(new Fields().put("guest", guest).put("pages", pages.text())));
-    offer.put("checked", encode(checked)).putItems("obstacle", found).putItems("takes", takers);
+    offer
+        .put("checked", encode(checked))
+        .put("ejecting", encode(ejecting))
+        .putItems("obstacle", found)
+        .putItems("takes", takers);
   }
 
   private static String shortened(String text) {
@@ -153,7 +182,10 @@ public final class Verdicts {
       hugePages.put(item.get("guest", Long::parseLong), item.get("pages", HugePages::parse));
     }
     return new Verdicts(
-        offer.find("checked", Verdicts::decode).orElse(new long[0]), obstacles, hugePages);
+        offer.find("checked", Verdicts::decode).orElse(new long[0]),
+        obstacles,
+        hugePages,
+        offer.find("ejecting", Verdicts::decode).orElse(new long[0]));
   }
 
   private static String encode(long[] fingerprints) {
@@ -178,12 +210,13 @@ public final class Verdicts {
   public boolean equals(Object other) {
     return other instanceof Verdicts that
         && Arrays.equals(checked, that.checked)
+        && Arrays.equals(ejecting, that.ejecting)
         && obstacles.equals(that.obstacles)
         && hugePages.equals(that.hugePages);
   }
 
   @Override
   public int hashCode() {
-    return Objects.hash(Arrays.hashCode(checked), obstacles, hugePages);
+    return Objects.hash(Arrays.hashCode(checked), obstacles, hugePages, Arrays.hashCode(ejecting));
   }
 }

@@ -3,7 +3,6 @@ package dev.leasehold.guests.failover;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.guests.domain.Hardware;
 import dev.leasehold.guests.failover.Definition.Local;
 import java.time.Instant;
 import java.util.Optional;
@@ -16,8 +15,7 @@ class DefinitionTest {
     String xml =
         "<domain><memory unit='KiB'>%d</memory><vcpu>2</vcpu><devices>%s</devices></domain>";
     return new Local(
-        Hardware.of(xml.formatted(mebibytes * 1024, devices)),
-        ARRIVED.plusSeconds(secondsAfterArrival));
+        xml.formatted(mebibytes * 1024, devices), ARRIVED.plusSeconds(secondsAfterArrival));
   }
 
   private static Definition next(Definition before, Local local, boolean marked, boolean stays) {

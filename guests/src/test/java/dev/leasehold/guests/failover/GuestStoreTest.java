@@ -97,7 +97,8 @@ class GuestStoreTest {
                     new Verdicts.Verdict(
                         Verdicts.fingerprintOf(WEB),
                         Optional.of(new FailoverObstacle("cause", "remedy")),
-                        Optional.of(new HugePages(2048, 4))))),
+                        Optional.of(new HugePages(2048, 4)),
+                        true))),
             key.ids()));
     store.change("m1", it -> it.withPause(THEN.plusSeconds(1)));
     Domain domain =

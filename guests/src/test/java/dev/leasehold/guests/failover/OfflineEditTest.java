@@ -18,6 +18,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -41,7 +42,7 @@ class OfflineEditTest {
     GuestRecord ran =
         SampleRecords.withDisks(disks, List.of())
             .edited(
-                new Definition(false, false, Hardware.of(original), Instant.EPOCH),
+                new Definition(false, false, Hardware.of(original), Instant.EPOCH, List.of()),
                 Optional.empty());
     List<RecordedLease> leases = disks.stream().map(it -> new RecordedLease(it, it, 5)).toList();
     kept =
@@ -64,7 +65,8 @@ class OfflineEditTest {
 
   @Test
   void anUnchangedDefinitionIsNotWrittenAgain() throws IOException {
-    assertThat(new OfflineEdit(original, LATER, false).applyTo(kept)).isEmpty();
+    assertThat(new OfflineEdit(new Definition.Local(original, LATER), false).applyTo(kept))
+        .isEmpty();
   }
 
   @Test
@@ -81,13 +83,14 @@ class OfflineEditTest {
     assertThat(after.archive().xml(GuestArchive.RUNNING).orElseThrow())
         .asString(UTF_8)
         .isEqualTo(original);
-    assertThat(new OfflineEdit(snapshot, LATER, false).applyTo(after)).isEmpty();
+    assertThat(new OfflineEdit(new Definition.Local(snapshot, LATER), false).applyTo(after))
+        .isEmpty();
   }
 
   @Test
   void afterMoreMemoryTheDefinitionOfAnotherHostIsOlder() throws IOException {
     Definition newest = edit(xml(2048, "system", "data")).record().guest().definition();
-    assertThat(newest.isOlder(new Definition.Local(Hardware.of(original), EARLIER))).isTrue();
+    assertThat(newest.isOlder(new Definition.Local(original, EARLIER))).isTrue();
   }
 
   @Test
@@ -99,7 +102,9 @@ class OfflineEditTest {
   @Test
   void anOlderDefinitionDoesNotBecomeTheNewestByAnEdit() throws IOException {
     Kept after = edit(xml(1024, "overlay", "data"));
-    OfflineEdit old = new OfflineEdit(xml(2048, "system", "data"), LATER.plusSeconds(1), false);
+    OfflineEdit old =
+        new OfflineEdit(
+            new Definition.Local(xml(2048, "system", "data"), LATER.plusSeconds(1)), false);
     assertThat(old.applyTo(after)).isEmpty();
   }
 
@@ -107,14 +112,96 @@ class OfflineEditTest {
   @Test
   void aDiskThatWasAttachedForTheNextStartDoesNotMakeADefinitionOlder() {
     String defined = xml(1024, "system", "new");
-    Definition edited = new Definition(false, false, Hardware.of(defined), EARLIER);
+    Definition edited = new Definition(false, false, Hardware.of(defined), EARLIER, List.of());
     Kept known = new Kept(kept.record().edited(edited, Optional.empty()), kept.archive());
     assertThat(refusal(known, defined, EARLIER)).isEmpty();
     assertThat(refusal(known, defined, EARLIER.minusSeconds(1))).isPresent();
   }
 
+  @Test
+  void aDiskThatWasOnlyUnpluggedDoesNotMakeADefinitionOlder() {
+    String swapped = xml(1024, "system", "new").replace("vdb", "vdc");
+    Kept after = runningWith(swapped);
+    assertThat(refusal(after, original, EARLIER)).isEmpty();
+
+    // A later record remembers that, even if another image has come into the disk's drive.
+    Definition later =
+        after
+            .record()
+            .guest()
+            .definition()
+            .afterUnplugging(
+                after.record().guest().disks(), local(original), xml(1024, "system", "new"));
+    assertThat(later.unplugged()).containsExactly(images.resolve("data").toString());
+    assertThat(later.afterUnplugging(List.of(), local(swapped), swapped).unplugged()).isEmpty();
+  }
+
+  @Test
+  void aDiskThatWasReplacedInItsDriveMakesADefinitionOlder() {
+    Kept after = runningWith(xml(1024, "system", "new"));
+    assertThat(refusal(after, original, EARLIER).orElseThrow()).contains("OLDER");
+  }
+
+  @Test
+  void aBlockJobCountsAsFinishedOnlyIfTheDefinitionNamesItsTarget() {
+    GuestRecord.Traits had = kept.record().guest();
+    String target = images.resolve("new").toString();
+    GuestRecord copying =
+        new GuestRecord(
+            new GuestRecord.Traits(
+                had.uuid(),
+                had.name(),
+                true,
+                had.definition(),
+                1,
+                had.disks(),
+                List.of(),
+                List.of(),
+                List.of(),
+                List.of(),
+                List.of(),
+                "",
+                GuestFiles.IN_BLOCK_JOB,
+                0),
+            kept.record().run(),
+            Stream.concat(
+                    kept.record().leases().stream(),
+                    Stream.of(new RecordedLease(target, target, 1)))
+                .toList(),
+            List.of(),
+            false,
+            Optional.empty());
+    String pivoted = xml(1024, "system", "new");
+    assertThat(refusal(new Kept(copying, kept.archive()), pivoted, LATER).orElseThrow())
+        .contains("unfinished", target);
+    assertThat(copying.afterPivotTo(domain(original))).isEqualTo(copying);
+
+    Kept finished = new Kept(copying.afterPivotTo(domain(pivoted)), kept.archive());
+    assertThat(refusal(finished, pivoted, LATER)).isEmpty();
+    assertThat(refusal(finished, original, EARLIER)).isPresent();
+  }
+
+  /** The record after a change of the running guest that has left its definition as it was. */
+  private Kept runningWith(String running) {
+    GuestRecord before = kept.record();
+    Definition definition =
+        before
+            .guest()
+            .definition()
+            .afterUnplugging(before.guest().disks(), local(original), running);
+    return new Kept(
+        before
+            .edited(definition, Optional.of(domain(running)))
+            .edited(definition, Optional.empty()),
+        kept.archive());
+  }
+
+  private static Optional<Definition.Local> local(String xml) {
+    return Optional.of(new Definition.Local(xml, EARLIER));
+  }
+
   private Kept edit(String xml) throws IOException {
-    return new OfflineEdit(xml, LATER, false).applyTo(kept).orElseThrow();
+    return new OfflineEdit(new Definition.Local(xml, LATER), false).applyTo(kept).orElseThrow();
   }
 
   private static Optional<String> refusal(Kept last, String xml, Instant written) {

@@ -107,6 +107,18 @@ class RestarterTest implements Restarter.Site {
   }
 
   @Test
+  void aCrashedGuestCountsAsLostUntilItsLeasesSayOtherwise() throws IOException {
+    Restarter.Cluster hosts = new Restarter.Cluster(KVM2, Map.of(KVM1, Life.LIVES));
+    crashed("web");
+    GuestRecord web = records.get(SampleRecords.uuid("web"));
+    assertThat(restarter.lost(web, hosts)).isPresent();
+    assertThat(restarter.lost(web.ended(End.ON_PURPOSE), hosts)).isEmpty();
+    leases.put("/web", new Leader(KVM1, 6, true));
+    pass(1, Life.LIVES);
+    assertThat(restarter.lost(web, hosts)).isEmpty();
+  }
+
+  @Test
   void aCrashedGuestIsRestartedByItsOwnHostAtOnceAndByOthersAfterAMinute() throws IOException {
     crashed("web");
     Restarter home = new Restarter(this, "m1", _ -> 0);

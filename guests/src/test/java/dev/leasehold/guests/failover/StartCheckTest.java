@@ -44,6 +44,7 @@ class StartCheckTest {
     }
     return Optional.of(
         switch (command.getFirst()) {
+          case "pool-list" -> new Answer(true, "default   \nbooted    \n");
           case "secret-list" -> new Answer(true, " 1111   ceph client.x secret\n");
           case "domcapabilities" ->
               command.contains("--machine=new")
@@ -81,6 +82,7 @@ class StartCheckTest {
             GuestFiles.parse(xml.getBytes(StandardCharsets.UTF_8)).orElseThrow(),
             Optional.empty(),
             List.of(),
+            false,
             Optional.empty()));
   }
 
@@ -131,8 +133,13 @@ class StartCheckTest {
   void poolsProgramsFilesPortsAndProcessorsAreLookedFor() throws IOException {
     assertThat(device("<disk type='volume'><source pool='p' volume='v'/></disk>"))
         .isEqualTo("storage pool p is not active");
-    write("etc/libvirt/storage/autostart/p.xml", "<pool/>");
+    write("etc/libvirt/storage/p.xml", "<pool/>");
+    assertThat(device("<disk type='volume'><source pool='p' volume='v'/></disk>"))
+        .isEqualTo("storage pool p is not active");
+    write("run/libvirt/storage/p.xml", "<poolstate/>");
     assertThat(device("<disk type='volume'><source pool='p' volume='v'/></disk>")).isEmpty();
+    write("etc/libvirt/storage/booted.xml", "<pool/>");
+    assertThat(device("<disk type='volume'><source pool='booted' volume='v'/></disk>")).isEmpty();
     assertThat(device("<tpm><backend type='emulator'/></tpm>")).contains("swtpm");
     assertThat(cause("<os><loader>" + root + "/OVMF.fd</loader></os>"))
         .endsWith("OVMF.fd is missing");

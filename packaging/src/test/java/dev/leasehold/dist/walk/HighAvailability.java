@@ -73,16 +73,6 @@ final class HighAvailability {
                         "the guest has a QEMU on %s, and not on %s".formatted(hosts, expected)));
   }
 
-  /**
-   * Waits for the record after an operation that has changed the guest's disks. If the guest ended
-   * within that second, its next start would be refused until it is forgotten.
-   */
-  static void awaitRecordOfDisks(Guest guest, Operation operation) {
-    if (CHANGES_DISKS.matcher(operation.name()).matches()) {
-      awaitCurrentXml(guest);
-    }
-  }
-
   /** Waits until the record has the guest's last change, which it may get some seconds late. */
   static void awaitRecord(Guest guest) {
     awaitCurrentXml(guest);
@@ -183,16 +173,7 @@ final class HighAvailability {
             && guest.restarts < MOST_RESTARTS
             && !step.hasRivalWon()
             && !MAY_STOP.matcher(operation.name()).matches();
-    if (shouldRun) {
-      // The table may show a guest as stopped for a moment while it is being restarted.
-      guest.cluster.await(
-          "the lost guest runs again, or is reported as failed",
-          () -> {
-            Row now = row(guest, guest.host);
-            return now.state().equals("failed")
-                || (now.state().equals("running") && !qemuHosts(guest).isEmpty());
-          });
-    }
+
     Row row = awaitOutcome(guest, guest.host);
     step.remark("then " + row.text());
     boolean mustRun =

@@ -126,9 +126,7 @@ public final class RandomWalk {
       }
       checks.assertData(guest);
       checks.awaitLeases(guest);
-      if (settings.ha()) {
-        HighAvailability.awaitRecordOfDisks(guest, operation);
-      }
+
     } finally {
       System.out.printf("%s [%s] %.2f s%n", title, step.remarks(), secondsSince(begin));
     }

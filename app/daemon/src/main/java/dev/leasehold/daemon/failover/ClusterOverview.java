@@ -104,7 +104,7 @@ final class ClusterOverview {
             .toList();
     Map<UUID, Restarter.Lost> lost = new HashMap<>();
     for (GuestRecord record : facts.records()) {
-      restarter.lost(record.uuid()).ifPresent(it -> lost.put(record.uuid(), it));
+      restarter.lost(record, hosts).ifPresent(it -> lost.put(record.uuid(), it));
     }
     last = Optional.of(new Seen(facts, hosts, offline, lost, context.clock().bootNanos()));
     for (Offer host : offline) {

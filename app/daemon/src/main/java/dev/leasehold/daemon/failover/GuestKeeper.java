@@ -198,7 +198,7 @@ final class GuestKeeper implements DiskLeases.Witness {
               .formatted(guest.name(), config.diskLeaseDir(), Reason.of(e)));
     }
     Optional<String> older =
-        last.flatMap(it -> it.refusal(guest.name(), status.domain()))
+        last.flatMap(it -> afterLastPivot(it).refusal(guest.name(), status.domain()))
             .or(() -> last.flatMap(it -> olderHardware(it, guest, status)));
     if (older.isPresent()) {
       throw LeaseFailure.unavailable(older.get());
@@ -484,7 +484,8 @@ final class GuestKeeper implements DiskLeases.Witness {
           // While the primary store was unavailable, the guest may have stopped using a disk that
           // its record names.
           boolean isStale = end != End.ON_PURPOSE && local.endedWithOtherDisks(record);
-          GuestRecord after = (isStale ? record.withdrawn() : record).ended(end);
+          GuestRecord last = end == End.ON_PURPOSE ? afterLastPivot(record) : record;
+          GuestRecord after = (isStale ? last.withdrawn() : last).ended(end);
           if (replace(record, after, FirmwareState::afterEnd) && end == End.CRASHED) {
             tellOfCrash(record);
           }
@@ -537,6 +538,16 @@ final class GuestKeeper implements DiskLeases.Witness {
     }
     Optional<GuestStore.Kept> edited = edit.get().applyTo(kept.get());
     return edited.isEmpty() || replace(record, edited.get().record(), _ -> edited.get().archive());
+  }
+
+  /**
+   * Takes a block job out of the record of a guest that has ended here just after the pivot. Once
+   * the end is recorded, a definition that names the job's target may be a mistaken edit instead.
+   */
+  private GuestRecord afterLastPivot(GuestRecord record) {
+    return record.equals(written.get(record.uuid())) && !record.guest().unfit().isEmpty()
+        ? GuestFiles.definitionOf(record.guest().name()).map(record::afterPivotTo).orElse(record)
+        : record;
   }
 
   private void tellOfCrash(GuestRecord record) {
@@ -827,15 +838,20 @@ final class GuestKeeper implements DiskLeases.Witness {
       List<PathLinks> paths,
       List<DiskIdentity> identities,
       Packing packing) {
+    Optional<Definition.Local> defined = Definition.Local.of(files.name());
     Definition definition =
         before
             .map(record -> record.guest().definition())
             .orElse(Definition.UNKNOWN)
             .next(
-                Definition.Local.of(files.name()),
+                defined,
                 files.autostart(),
                 before.filter(it -> it.run().machine().equals(machine.id())).isPresent(),
-                before.map(it -> it.run().since()).orElse(Instant.EPOCH));
+                before.map(it -> it.run().since()).orElse(Instant.EPOCH))
+            .afterUnplugging(
+                before.map(it -> it.guest().disks()).orElse(List.of()),
+                defined,
+                files.status().domainXml());
     return new Traits(
         files.uuid(),
         files.name(),

@@ -79,8 +79,12 @@ final class LocalCheck implements GuestChecker.Site {
       Verdict own = OwnGuestCheck.of(guest, Mounts.own(), inventory());
       return _ -> own;
     }
-    StartCheck check = new StartCheck(record, StartPlan.of(guest, false, leases));
-    return host -> Verdict.on(record, missingStore(record).or(() -> check.forecast(host, libvirt)));
+    StartPlan plan = StartPlan.of(guest, false, leases);
+    StartCheck check = new StartCheck(record, plan);
+    boolean ejects = plan.ejects();
+    return host ->
+        Verdict.on(record, missingStore(record).or(() -> check.forecast(host, libvirt)))
+            .ejecting(ejects);
   }
 
   /**

@@ -8,6 +8,7 @@ import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.command.ConfiguredCommand;
 import dev.leasehold.guests.domain.DomainXml;
 import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.guests.domain.SnapshotList;
 import dev.leasehold.guests.failover.FailoverObstacle;
 import dev.leasehold.guests.failover.FirmwareState;
 import dev.leasehold.guests.failover.GuestArchive;
@@ -33,6 +34,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 
 /**
  * Starts guests with {@code virsh}, as an administrator does. It first saves a copy of any
@@ -55,13 +57,19 @@ record VirshStarts(
 
   /**
    * The script of a failover. It uses {@code create}, because {@code start} would restore stale
-   * memory state that was saved on this host.
+   * memory state that was saved on this host. A snapshot that libvirt does not accept into its list
+   * does not keep the guest down.
    */
   private static final String RESTART =
       """
       cd "$LEASEHOLD_FILES" || exit
       if [ -e defined.xml ]; then v define defined.xml || exit; fi
       if [ -e autostart ]; then v autostart "$LEASEHOLD_GUEST" || exit; fi
+      for snapshot in snapshot-*; do
+        case $snapshot in *-current) current=--current ;; *) current= ;; esac
+        [ ! -e "$snapshot" ] ||
+          v snapshot-create "$LEASEHOLD_GUEST" "$snapshot" --redefine $current >/dev/null 2>&1
+      done
       v create running.xml
       """;
 
@@ -163,6 +171,7 @@ record VirshStarts(
     Files.writeString(files.resolve(GuestArchive.RUNNING), plan.xml());
     if (!isHome) {
       define(files, record, plan, edited.isPresent());
+      writeSnapshots(files, kept.archive());
     }
     FirmwareState.restore(kept, plan.domain(), isHome, leases, context.clock().wallTime())
         .forEach(replaced -> context.log().info(replaced.words()));
@@ -211,6 +220,18 @@ record VirshStarts(
     }
   }
 
+  /**
+   * Writes a file for each snapshot, with a name that sorts after the name of its parent's file.
+   */
+  private static void writeSnapshots(Path files, GuestArchive archive) throws IOException {
+    List<SnapshotList.Snapshot> all =
+        SnapshotList.parse(archive.xml(GuestArchive.SNAPSHOTS).orElse(new byte[0])).snapshots();
+    for (int i = 0; i < all.size(); i++) {
+      String name = "snapshot-%06d%s".formatted(i, all.get(i).isCurrent() ? "-current" : "");
+      Files.writeString(files.resolve(name), all.get(i).xml());
+    }
+  }
+
   private void putAside(Path file, byte[] next) throws IOException {
     byte[] old = Files.exists(file) ? Files.readAllBytes(file) : next;
     if (!Arrays.equals(old, next)) {
@@ -223,9 +244,10 @@ record VirshStarts(
   }
 
   private static void clear(Path files) throws IOException {
-    for (String name :
-        List.of(GuestArchive.RUNNING, GuestArchive.DEFINED, "autostart", "volumes")) {
-      Files.deleteIfExists(files.resolve(name));
+    try (Stream<Path> all = Files.list(files)) {
+      for (Path file : all.toList()) {
+        Files.delete(file);
+      }
     }
   }
 

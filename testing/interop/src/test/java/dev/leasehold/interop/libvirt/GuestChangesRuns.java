@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.interop.libvirt;
+
+import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.function.BooleanSupplier;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/**
+ * What administrators do to guests and hosts between two failovers, with real libvirt: hot
+ * plugging, block jobs, snapshots, edits, a reboot, and turning HA off on one host.
+ */
+@Tag("lab")
+class GuestChangesRuns {
+  private static final Duration LONG = Duration.ofMinutes(4);
+  private static final String IMAGES = "/var/lib/libvirt/images/";
+  private static final String SCSI = "<controller type='scsi' model='virtio-scsi'/>";
+  private static final String CONF =
+      """
+      restart_guests = "all"
+      restart_reserve = 0
+      io_timeout = 5
+      watchdog_fire_timeout = 30
+      grace_period = 20
+      """;
+
+  @Test
+  void changedGuestsStartAndFailOverWithTheirChanges() throws Exception {
+    LibvirtLab.require();
+    try (LibvirtLab lab = LibvirtLab.up(Map.of("WDMD_FIRE", "30", "CONF_LINES", CONF))) {
+      lab.explained(() -> new Story(lab).tell());
+    }
+  }
+
+  private record Story(LibvirtLab lab) {
+    void tell() {
+      lab.leasehold("a", "key", "new").succeeded();
+      String key = lab.leasehold("a", "key", "export").succeeded().output();
+      sh("b", "echo '%s' | %s key import".formatted(key, lab.leasehold()));
+      aLiveSwapOfDisksEndsWithItsRun();
+      aGuestStartsRightAfterAPivot();
+      aSnapshotOfAStoppedGuestIsKnownElsewhere();
+      snapshotsFailOverAndAMissingCdIsForetold();
+      aRebootedHostKnowsWhetherItsPoolIsActive();
+      aHostWithoutHaWithdrawsItsGuests();
+    }
+
+    private void aLiveSwapOfDisksEndsWithItsRun() {
+      define("hot", SCSI + disk(image("hot"), "sda") + disk(image("hot-data"), "sdb"));
+      sh("a", "virsh start hot");
+      sh(
+          "a",
+          "virsh attach-disk hot %s sdc --subdriver qcow2 --live; virsh detach-disk hot sdb --live"
+              .formatted(image("hot-guest")));
+      awaitRecord("a", "hot");
+      sh("a", "virsh destroy hot; virsh start hot");
+      assertThat(sh("a", "virsh domblklist hot")).contains("hot-data").doesNotContain("hot-guest");
+      sh("a", "virsh destroy hot");
+    }
+
+    private void aGuestStartsRightAfterAPivot() {
+      define("moved", disk(image("moved"), "vda"));
+      sh("a", "virsh start moved");
+      copyDefinition("moved");
+      sh(
+          "a",
+          "virsh blockcopy moved vda %smoved-copy.qcow2 --transient-job --wait".formatted(IMAGES));
+      awaitRecord("a", "moved");
+      sh("a", "virsh 'blockjob moved vda --pivot; destroy moved'; virsh start moved");
+      assertThat(sh("a", "virsh domblklist moved")).contains("moved-copy");
+      sh("a", "virsh destroy moved");
+      assertThat(lab.start("b", "moved").failed().output()).contains("moved-copy");
+    }
+
+    private void aSnapshotOfAStoppedGuestIsKnownElsewhere() {
+      define("cold", disk(image("cold"), "vda"));
+      copyDefinition("cold");
+      sh("a", "virsh start cold; virsh destroy cold");
+      sh("a", "virsh snapshot-create-as cold offline --disk-only");
+      await("the record has the snapshot", () -> xml("cold").contains("cold.offline"));
+      assertThat(lab.start("b", "cold").failed().output()).contains("OLDER", "cold.offline");
+      sh("b", lab.leasehold() + " guests cold --xml | virsh define /dev/stdin");
+      lab.startSoon("b", "cold");
+      sh("b", "virsh destroy cold");
+    }
+
+    private void snapshotsFailOverAndAMissingCdIsForetold() {
+      sh(
+          "a",
+          """
+          virsh pool-define-as default dir --target %s
+          virsh pool-start default; virsh pool-autostart default
+          truncate -s 1M /var/lib/libvirt/setup.iso
+          """
+              .formatted(IMAGES));
+      define(
+          "snap",
+          disk(image("snap"), "vda")
+              + "<disk type='file' device='cdrom'><source file='/var/lib/libvirt/setup.iso'/>"
+              + "<target dev='hda'/></disk>");
+      sh("a", "virsh start snap");
+      for (String snapshot : List.of("zero", "one", "'and two'")) {
+        sh("a", "virsh snapshot-create-as snap " + snapshot);
+      }
+      String tree = sh("a", "virsh snapshot-list snap --tree");
+      awaitRecord("a", "snap");
+      awaitCheck("a", "guest snap on laba would fail over to labb with an empty CD drive");
+
+      lab.run("cut", "a").succeeded();
+      await("snap is restarted", () -> lab.log("b").contains("guest snap was restarted"));
+      assertThat(sh("b", "virsh snapshot-list snap --tree")).isEqualTo(tree);
+      assertThat(sh("b", "virsh snapshot-current snap --name")).isEqualTo("and two");
+      sh("b", "virsh snapshot-delete snap one; virsh destroy snap");
+      assertThat(sh("b", "qemu-img snapshot -l " + IMAGES + "snap.qcow2"))
+          .contains("zero", "and two")
+          .doesNotContain(" one ");
+    }
+
+    /** libvirt keeps no state file for a pool that it has found active at boot. */
+    private void aRebootedHostKnowsWhetherItsPoolIsActive() {
+      lab.run("boot", "a").succeeded();
+      image("pooled");
+      sh("b", "virsh pool-create-as default dir --target " + IMAGES);
+      lab.define(
+          Map.of(
+              "LEASE_XML",
+              "<disk type='volume'><driver type='qcow2'/><source pool='default'"
+                  + " volume='pooled.qcow2'/><target dev='vda'/></disk>"),
+          "b",
+          "pooled");
+      lab.startSoon("b", "pooled");
+      awaitCheck("b", "1 of 1 HA guests would fail over");
+      sh("a", "virsh pool-destroy default");
+      awaitCheck("b", "storage pool default is not active");
+    }
+
+    private void aHostWithoutHaWithdrawsItsGuests() {
+      sh("a", "virsh pool-start default");
+      awaitCheck("b", "1 of 1 HA guests would fail over");
+      sh(
+          "b",
+          "sed -i 's/^restart_guests.*/restart_guests = \"off\"/' /etc/leasehold/leasehold.conf");
+      lab.run("stop-svc", "b", "virtlockd", "KILL").succeeded();
+      lab.run("start-svc", "b", "virtlockd").succeeded();
+      Pattern withdrawn = Pattern.compile("pooled +running +labb .*could not update its record");
+      await(
+          "the record is withdrawn",
+          () -> withdrawn.matcher(lab.leasehold("a", "guests").output()).find());
+      lab.run("cut", "b").succeeded();
+      await("pooled is reported as down", () -> lab.log("a").contains("event=guest_down"));
+      assertThat(sh("a", "virsh list --name")).isEmpty();
+    }
+
+    private String image(String name) {
+      String path = IMAGES + name + ".qcow2";
+      sh("b", "qemu-img create -q -f qcow2 " + path + " 16M");
+      return path;
+    }
+
+    private static String disk(String image, String drive) {
+      return "<disk type='file'><driver type='qcow2'/><source file='%s'/><target dev='%s'/></disk>"
+          .formatted(image, drive);
+    }
+
+    private void define(String guest, String devices) {
+      String uuid = new UUID(1, guest.hashCode()).toString();
+      lab.define(Map.of("LEASE_XML", devices, "DOMUUID", uuid), "a", guest);
+    }
+
+    private void copyDefinition(String guest) {
+      sh("a", "virsh dumpxml --inactive %s >%scopy.xml".formatted(guest, IMAGES));
+      sh("b", "virsh define " + IMAGES + "copy.xml");
+    }
+
+    private String xml(String guest) {
+      return lab.leasehold("b", "guests", guest, "--xml").output();
+    }
+
+    /** Waits until the record has all that was done to a running guest so far. */
+    private void awaitRecord(String host, String guest) {
+      sh(host, "virsh desc %s --live --config recorded".formatted(guest));
+      await(guest + " is recorded", () -> xml(guest).contains("recorded"));
+    }
+
+    private void awaitCheck(String host, String words) {
+      await(
+          "the check says: " + words, () -> lab.leasehold(host, "check").output().contains(words));
+    }
+
+    private String sh(String host, String script) {
+      return lab.on(host, "sh", "-ec", script).succeeded().output().strip();
+    }
+
+    private static void await(String what, BooleanSupplier condition) {
+      eventually(
+          what,
+          LONG,
+          () -> {
+            LibvirtLab.pause(1000);
+            return condition.getAsBoolean();
+          });
+    }
+  }
+}
