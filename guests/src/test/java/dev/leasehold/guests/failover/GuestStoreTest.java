@@ -406,7 +406,7 @@ class GuestStoreTest {
     String overlay = Files.createFile(leases.resolve("overlay")).toString();
     GuestRecord web = SampleRecords.of("web", 1, "", 0, "/web", overlay);
     assertThat(web.refusal("web", domain("file='/web'")).orElseThrow())
-        .contains("getting " + overlay);
+        .contains("was given " + overlay);
     assertThat(web.refusal("web", domain("file='" + overlay + "'"))).isEmpty();
     assertThat(web.forgotten().refusal("web", domain("file='/web'"))).isEmpty();
   }
