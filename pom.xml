@@ -30,6 +30,7 @@
     <module>app/daemon</module>
     <module>testing/simulator</module>
     <module>app/run</module>
+    <module>app/library</module>
     <module>app/sanlock-command</module>
     <module>app/cli</module>
     <module>packaging</module>
@@ -83,7 +84,11 @@
     <plugin.exec.version>3.6.4</plugin.exec.version>
     <plugin.install.version>3.1.4</plugin.install.version>
     <plugin.jar.version>3.5.0</plugin.jar.version>
+    <plugin.javadoc.version>3.12.0</plugin.javadoc.version>
+    <plugin.moditect.version>1.3.0.Final</plugin.moditect.version>
     <plugin.resources.version>3.4.0</plugin.resources.version>
+    <plugin.shade.version>3.6.2</plugin.shade.version>
+    <plugin.source.version>3.3.1</plugin.source.version>
     <plugin.surefire.version>3.5.6</plugin.surefire.version>
     <plugin.toolchains.version>3.3.0</plugin.toolchains.version>
   </properties>
@@ -158,6 +163,11 @@
       <dependency>
         <groupId>dev.leasehold</groupId>
         <artifactId>leasehold-run</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.leasehold</groupId>
+        <artifactId>leasehold-library</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

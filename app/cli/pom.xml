@@ -62,6 +62,12 @@
       <scope>test</scope>
     </dependency>
     <dependency>
+      <!-- LibraryTest uses it beside the command and the daemon, and WallsTest looks at it. -->
+      <groupId>dev.leasehold</groupId>
+      <artifactId>leasehold-library</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <groupId>com.tngtech.archunit</groupId>
       <artifactId>archunit</artifactId>
       <scope>test</scope>

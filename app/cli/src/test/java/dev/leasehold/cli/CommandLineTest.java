@@ -59,6 +59,9 @@ class CommandLineTest {
       value = {
         "run --disk D/a.img|64|the command is missing",
         "run -- true|64|no disk is named",
+        "run --lease job -- true|64|--lease needs --lease-dir",
+        "run --lease-dir /tmp --lease a/b -- true|64|the name of a lease has 1 to 40 characters",
+        "run --lease-dir /tmp --lease a --lease a:shared -- true|64|this lease is named twice",
         "run --disk D/a.img sleep 5|64|\"sleep\" must stand after \"--\"",
         "run --dsk D/a.img -- true|64|did you mean --disk?",
         "run --disk D/a.img --disk D/a.img:shared -- true|64|named twice (exclusive and shared)",

@@ -96,7 +96,7 @@ final class BesideDaemon {
                     + "Check the storage, then try again.");
       }
     } catch (LeaseException e) {
-      throw Faults.of("disk " + disk.shown(), e);
+      throw Faults.of(options.request(disk).described(), e);
     } catch (IOException e) {
       throw new Failure(
           ExitCode.NO_INPUT,
@@ -205,7 +205,7 @@ final class BesideDaemon {
             options.commandLine(),
             Optional.empty(),
             HostName.current(),
-            disk.path());
+            disk.isNamed() ? "" : disk.path());
     Geometry sizes = held.sizes();
     new LeaseArea(store, 0, sizes)
         .writeSector(

@@ -1,43 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run;
 
-import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
-import dev.leasehold.console.Printable;
 import dev.leasehold.console.disk.Disk;
-import dev.leasehold.console.disk.DiskMode;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonReader;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.engine.LossReason;
 import dev.leasehold.engine.port.Processes.ProcessId;
-import dev.leasehold.engine.resource.LeaseHolder;
-import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.ErrorCode;
-import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaseException;
-import dev.leasehold.ondisk.Name;
-import dev.leasehold.ondisk.SafeText;
+import dev.leasehold.run.DaemonHolder.Refused;
 import dev.leasehold.run.RunLeases.Needs;
 import dev.leasehold.sanlock.client.ClientTimeouts;
-import dev.leasehold.sanlock.client.HolderClient;
 import dev.leasehold.sanlock.client.SanlockClient;
 import dev.leasehold.sanlock.client.SanlockException;
-import dev.leasehold.sanlock.wire.Flags;
-import dev.leasehold.sanlock.wire.WireDisk;
-import dev.leasehold.sanlock.wire.WireResource;
 import java.io.IOException;
 import java.time.Duration;
-import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.concurrent.ThreadLocalRandom;
 
@@ -55,7 +42,6 @@ final class DaemonLeases implements RunLeases {
   private static final long WATCH_MILLIS = 1000;
   private static final long RETRY_MILLIS = 300;
   private static final int RETRIES = 3;
-  private static final int LONG_RETRIES = 17;
   private static final int CALLS_BEFORE_A_WORD = 3;
 
   /**
@@ -74,12 +60,10 @@ final class DaemonLeases implements RunLeases {
   private final LossWatch losses;
   private final ServingDaemon daemon;
   private final DaemonConnection connection;
-  private final SanlockClient client;
-  private final HolderClient holder;
+  private final DaemonHolder holder;
   private final DaemonReader reader;
   private final BesideDaemon beside;
   private final Clock clock = HostPorts.clock();
-  private final List<WireResource> taken = new ArrayList<>();
   private volatile long goodUntil;
 
   /** How long the leases stay valid after a renewal; shorter than 8N with fast failover. */
@@ -94,12 +78,17 @@ final class DaemonLeases implements RunLeases {
     this.losses = run.losses();
     this.daemon = daemon;
     this.connection = connection;
-    this.client = SanlockClient.at(daemon.socket()).with(TIMEOUTS);
-    this.holder = client.process(HostPorts.processes().self().pid());
+    int pid = HostPorts.processes().self().pid();
+    this.holder = new DaemonHolder(run.options(), daemon, client(daemon).process(pid));
     this.reader = daemon.reader();
     this.beside = new BesideDaemon(run.options(), daemon.space());
     this.goodUntil = goodUntil(daemon.report().askedNanos(), daemon.space());
     this.goodFor = goodFor(daemon.space());
+  }
+
+  /** Returns a client of the daemon whose timeouts suit requests for leases. */
+  static SanlockClient client(ServingDaemon daemon) {
+    return SanlockClient.at(daemon.socket()).with(TIMEOUTS);
   }
 
   private static Duration goodFor(DaemonSpace space) {
@@ -108,7 +97,7 @@ final class DaemonLeases implements RunLeases {
   }
 
   /** When the leases expire. One second is subtracted, because the daemon reports whole seconds. */
-  private static long goodUntil(long askedNanos, DaemonSpace space) {
+  static long goodUntil(long askedNanos, DaemonSpace space) {
     return askedNanos + space.lostIn().minusSeconds(1).toNanos();
   }
 
@@ -141,7 +130,7 @@ final class DaemonLeases implements RunLeases {
   private void note(ProcessId command, long since) {
     for (long millis : NOTE_PAUSES) {
       Threads.sleep(millis);
-      for (Disk disk : run.options().leasedDisks()) {
+      for (Disk disk : run.options().leases()) {
         if (!over) {
           beside.note(disk, command, since);
         }
@@ -154,27 +143,28 @@ final class DaemonLeases implements RunLeases {
     RunOptions options = run.options();
     WaitReport report = new WaitReport(run.terminal(), clock, options.quiet());
     long end = clock.bootNanos() + options.patience().toNanos();
-    List<Disk> order = new ArrayList<>(options.leasedDisks());
+    List<Disk> order = new ArrayList<>(options.leases());
     int waits = 0;
     try (Ticker _ = Ticker.start(run.terminal(), options.quiet(), report::line)) {
       for (int tries = 1; ; tries++) {
-        Optional<Refused> refused = attempt(order);
+        Optional<Refused> refused = holder.attempt(order);
         if (refused.isEmpty()) {
           return Optional.empty();
         }
-        releaseTaken();
+        holder.releaseTaken();
         Disk disk = refused.get().disk();
         boolean inTime = clock.bootNanos() < end;
         Pause pause = pause(refused.get(), tries, inTime);
         if (pause == Pause.NONE || Thread.currentThread().isInterrupted()) {
-          return Optional.of(refusal(refused.get()));
+          return Optional.of(holder.refusal(refused.get()));
         }
         if (pause == Pause.FOR_HOLDER && waits++ % TRIES_FOR_A_LOOK == 0) {
-          report.waitingForHolder(refusal(refused.get()), end);
+          report.waitingForHolder(holder.refusal(refused.get()), end);
         } else if (pause == Pause.FOR_DEAD_HOST
             && tries == CALLS_BEFORE_A_WORD
             && !options.quiet()) {
-          run.announcer().say(refusal(refused.get()).message() + ": waiting until that is certain");
+          run.announcer()
+              .say(holder.refusal(refused.get()).message() + ": waiting until that is certain");
         }
         // Try the refused lease first, so that a long wait for it does not keep acquiring the
         // others.
@@ -202,7 +192,9 @@ final class DaemonLeases implements RunLeases {
       case ACQUIRE_OWNED_RETRY ->
           inTime || run.options().patience().isZero() ? Pause.FOR_DEAD_HOST : Pause.NONE;
       case LEADER_MAGIC ->
-          tries < LONG_RETRIES && beside.isBeingRemoved(refused.disk()) ? Pause.MOMENT : Pause.NONE;
+          tries < DaemonHolder.LONG_RETRIES && beside.isBeingRemoved(refused.disk())
+              ? Pause.MOMENT
+              : Pause.NONE;
       case EAGAIN, EBUSY, ACQUIRE_OWNED, ACQUIRE_OTHER, ACQUIRE_SHRETRY, ESTALE ->
           tries < RETRIES ? Pause.MOMENT : inTime ? Pause.FOR_HOLDER : Pause.NONE;
       default -> code.isInUse() && inTime ? Pause.FOR_HOLDER : Pause.NONE;
@@ -217,89 +209,6 @@ final class DaemonLeases implements RunLeases {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt(); // a signal arrived; takeAll checks the flag
     }
-  }
-
-  /** A lease that the daemon refused. */
-  private record Refused(Disk disk, SanlockException why) {
-    ErrorCode code() {
-      return why.code().orElse(ErrorCode.ERROR);
-    }
-  }
-
-  /** Acquires the leases one by one, so that a refusal tells which lease is unavailable. */
-  private Optional<Refused> attempt(List<Disk> disks) throws Failure {
-    for (Disk disk : disks) {
-      try {
-        acquire(disk);
-      } catch (SanlockException e) {
-        return Optional.of(new Refused(disk, e));
-      } catch (IOException e) {
-        throw new Failure(
-            ExitCode.IO_ERROR,
-            "this host's daemon does not answer: "
-                + Printable.line(String.valueOf(e.getMessage()))
-                + "\nCheck its log, or let the run join by itself with --own-engine.",
-            e);
-      }
-    }
-    return Optional.empty();
-  }
-
-  private void acquire(Disk disk) throws Failure, IOException, SanlockException {
-    String path = run.options().leasePath(disk);
-    WireResource resource =
-        WireResource.of(LOCKSPACE, Name.of(disk.leaseName()), List.of(WireDisk.of(path, 0)));
-    // For "sanlock client status".
-    String name = SafeText.start(run.options().commandLine(), Name.SIZE);
-    for (int tries = 1; ; tries++) {
-      try {
-        holder.acquire(
-            List.of(resource.withFlags(disk.mode() == DiskMode.SHARED ? Flags.RES_SHARED : 0)),
-            Flags.OWNER_NOWAIT,
-            name);
-        taken.add(resource);
-        if (beside.isHeldThere(disk) || tries >= LONG_RETRIES) {
-          return;
-        }
-        // The file was removed, and perhaps made anew, while the daemon had it open.
-        holder.release(List.of(resource));
-        taken.remove(resource);
-      } catch (SanlockException e) {
-        if (!e.is(ErrorCode.ENOENT) || tries >= LONG_RETRIES) {
-          throw e;
-        }
-        beside.make(disk, reader.geometry(directory).orElse(Geometry.SECTOR_512), highestHostId());
-      }
-    }
-  }
-
-  private int highestHostId() {
-    long seen = daemon.report().hosts().keySet().stream().mapToLong(id -> id).max().orElse(0);
-    return Math.toIntExact(Math.max(seen, daemon.space().hostId()));
-  }
-
-  // ---- refusals ----
-
-  private Refusal refusal(Refused refused) {
-    LeaseRequest request = run.options().request(refused.disk());
-    SanlockException why = refused.why();
-    ErrorCode code = refused.code();
-    Optional<LeaseHolder> culprit =
-        code.isInUse() ? new Culprit(client, reader, directory).of(request) : Optional.empty();
-    String words;
-    if (culprit.isPresent()) {
-      words = culprit.get().sentence(request.described(), clock.wallTime(), ZoneId.systemDefault());
-      if (code == ErrorCode.ACQUIRE_OWNED_RETRY) {
-        words += "; that host is unresponsive, but is not yet known to be dead";
-      }
-    } else {
-      String reason = why.code().map(ErrorCode::sentence).orElse("unknown reason");
-      String path = run.options().leasePath(refused.disk());
-      words =
-          "%s: this host's daemon refuses the lease %s: %s (%s)"
-              .formatted(request.described(), path, reason, why.number());
-    }
-    return new Refusal(code, OptionalInt.empty(), Optional.of(request), words, culprit);
   }
 
   // ---- keeping ----
@@ -363,28 +272,13 @@ final class DaemonLeases implements RunLeases {
         }
         case LEAVING -> lost("this host's daemon leaves the lockspace");
       }
-      if (!over && !holdsAll()) {
+      if (!over && !holder.holdsAll()) {
         lost("somebody had this host's daemon release them");
       }
     } catch (IOException | SanlockException e) {
       // The daemon may be busy or handing over to its successor, and the leases are still valid.
       LeaseException why = new LeaseException(ErrorCode.EIO, "this host's daemon does not answer");
       losses.renewalFailed(LOCKSPACE, why, Duration.ZERO);
-    }
-  }
-
-  private synchronized boolean holdsAll() throws IOException, SanlockException {
-    try {
-      String held = holder.inquire();
-      return taken.isEmpty() || (!held.isEmpty() && held.split(" ", -1).length >= taken.size());
-    } catch (SanlockException e) {
-      if (e.is(ErrorCode.ELIBSCN)) {
-        return true; // a path with a space cannot be shown
-      }
-      if (e.is(ErrorCode.ESRCH)) {
-        return false;
-      }
-      throw e;
     }
   }
 
@@ -450,28 +344,8 @@ final class DaemonLeases implements RunLeases {
   @Override
   public void giveBack() {
     over = true;
-    if (releaseTaken()) {
+    if (holder.releaseTaken()) {
       connection.leasesAreGivenBack();
     }
-  }
-
-  /**
-   * Releases the acquired leases, and returns whether all were released. The daemon releases any
-   * others when the connection is closed.
-   */
-  private synchronized boolean releaseTaken() {
-    boolean given = true;
-    for (WireResource resource : List.copyOf(taken)) {
-      try {
-        holder.release(List.of(resource));
-        taken.remove(resource);
-      } catch (SanlockException e) {
-        // After any error but EBUSY the holder no longer has the lease, even if the write failed.
-        given &= !e.is(ErrorCode.EBUSY);
-      } catch (IOException e) {
-        given = false;
-      }
-    }
-    return given;
   }
 }

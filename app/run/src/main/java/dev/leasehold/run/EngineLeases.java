@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run;
 
-import dev.leasehold.cluster.PublicationSnapshot;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Faults;
 import dev.leasehold.console.HostPorts;
-import dev.leasehold.engine.EngineConfig;
+import dev.leasehold.engine.JoinOptions;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.holder.HolderId;
@@ -18,16 +17,9 @@ import dev.leasehold.engine.resource.AcquireResult;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.lease.Clock;
-import dev.leasehold.linux.HostName;
-import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
-import dev.leasehold.ondisk.Name;
 import dev.leasehold.run.RunLeases.Needs;
-import dev.leasehold.run.local.HostRecords;
-import dev.leasehold.run.local.RunRecord;
-import dev.leasehold.run.local.RunRecord.Phase;
-import dev.leasehold.storage.StorageException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -38,7 +30,7 @@ import java.util.function.Supplier;
 final class EngineLeases implements RunLeases {
 
   private final Needs run;
-  private final HostRecords records;
+  private final OwnEngine engine;
   private final LeaseManager manager;
   private final Clock clock = HostPorts.clock();
 
@@ -47,26 +39,21 @@ final class EngineLeases implements RunLeases {
    */
   EngineLeases(Needs run, RunWatchdog watchdog) {
     this.run = run;
-    this.records = new HostRecords(run.options().directory(), run.options().watchdogFire());
-    EngineConfig config =
-        EngineConfig.of(Name.ofOwner(run.entry().run().owner()))
-            .withNodeName(HostName.current())
-            .withIoTimeout(run.options().ioTimeout())
-            .withWatchdog(run.options().watchdogFire(), run.options().grace());
-    this.manager = HostPorts.engine(config, watchdog);
+    this.engine =
+        OwnEngine.start(
+            run.options(),
+            run.options().grace(),
+            watchdog,
+            run.terminal(),
+            run.entry(),
+            run.interruption());
+    this.manager = engine.manager();
     manager.addListener(run.losses());
   }
 
   @Override
   public void take(ProcessId command) throws Failure, InterruptedException {
-    PublicationSnapshot.apply(
-        manager,
-        HostPorts.system(),
-        run.options().directory().store().address(),
-        run.options().directory().isDefault() ? 0 : WatchdogFire.outsideTheCluster(),
-        Duration.ofSeconds(run.options().ioTimeout()));
-    LockspaceView view = new Joiner(run, manager, records).join();
-    run.entry().change(record -> record.in(Phase.ACQUIRING));
+    LockspaceView view = engine.join(JoinOptions.OnLoss.SIGNAL);
     run.losses().renewed(LOCKSPACE, 0);
     run.interruption().abortWith(manager.leases()::stop);
     HolderId holder;
@@ -93,7 +80,7 @@ final class EngineLeases implements RunLeases {
     WaitReport report = new WaitReport(run.terminal(), clock, options.quiet());
     AcquireOptions how = AcquireOptions.DEFAULT.reportingTo(report);
     long end = clock.bootNanos() + options.patience().toNanos();
-    List<LeaseRequest> leases = options.leasedDisks().stream().map(options::request).toList();
+    List<LeaseRequest> leases = options.leases().stream().map(options::request).toList();
     try (Ticker _ = Ticker.start(run.terminal(), options.quiet(), report::line)) {
       return inTime(options.ioTimeout(), () -> attempt(holder, leases, how, end));
     }
@@ -153,52 +140,6 @@ final class EngineLeases implements RunLeases {
    */
   @Override
   public void giveBack() {
-    RunRecord last = run.entry().run();
-    try {
-      if (last.phase() != Phase.JOINING) {
-        run.entry().change(record -> record.in(Phase.RELEASING));
-      }
-    } catch (Failure e) {
-      run.announcer().say(e.words());
-    }
-    if (!close()) {
-      run.announcer()
-          .say(
-              "the storage does not answer, so the leases are not released: other hosts can take"
-                  + " them when they have expired");
-      return;
-    }
-    if (last.phase() == Phase.JOINING) {
-      giveBackClaim(last);
-    }
-    if (run.losses().lost().isEmpty() && records.isClean(last)) {
-      run.entry().hasLeft();
-    }
-  }
-
-  /**
-   * Frees the host id after a cancelled join, which leaves its record on the disk
-   * (docs/spec/algorithms.md 2.2).
-   */
-  private void giveBackClaim(RunRecord last) {
-    try {
-      records.giveBack(last);
-    } catch (LeaseException | StorageException e) {
-      // The run's record stays, and the host id stays taken until this host counts as dead.
-    }
-  }
-
-  /**
-   * Closes the engine, and returns whether that finished in the time that its I/O may take. On
-   * storage that hangs it would never finish; the process then exits anyway, as far as the kernel
-   * lets it.
-   */
-  private boolean close() {
-    Thread closer = Threads.start("close", manager::close);
-    try {
-      return closer.join(Duration.ofSeconds(5L * run.options().ioTimeout() + 5));
-    } catch (InterruptedException e) {
-      return false;
-    }
+    engine.leave(() -> run.losses().lost().isPresent(), run.announcer()::say);
   }
 }

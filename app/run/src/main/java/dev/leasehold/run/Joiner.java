@@ -27,7 +27,6 @@ import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.run.RunLeases.Needs;
 import dev.leasehold.run.local.HostRecords;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -59,7 +58,7 @@ final class Joiner {
    */
   private static final int SHORT_IO_TIMEOUT = 3;
 
-  private final Needs run;
+  private final OwnEngine engine;
   private final RunOptions options;
   private final LeaseManager manager;
   private final HostRecords records;
@@ -67,13 +66,13 @@ final class Joiner {
   private final JoinOptions how;
   private final Clock clock = HostPorts.clock();
 
-  Joiner(Needs run, LeaseManager manager, HostRecords records) {
-    this.run = run;
-    this.options = run.options();
-    this.manager = manager;
-    this.records = records;
+  Joiner(OwnEngine engine, JoinOptions.OnLoss onLoss) {
+    this.engine = engine;
+    this.options = engine.options();
+    this.manager = engine.manager();
+    this.records = engine.records();
     this.known = KnownStore.at(HostPorts.system(STATE), options.directory().address());
-    this.how = JoinOptions.DEFAULT.withIoTimeout(options.ioTimeout());
+    this.how = JoinOptions.DEFAULT.withIoTimeout(options.ioTimeout()).withOnLoss(onLoss);
   }
 
   /**
@@ -93,13 +92,13 @@ final class Joiner {
           manager.lockspaces().readLockspace(path(), 0, 0, Optional.of(LOCKSPACE)).identity());
       OptionalLong id = options.hostId();
       LockspaceView joined = id.isPresent() ? joinAs(id.getAsLong()) : joinAsAny();
-      run.interruption().check();
+      engine.interruption().check();
       remember(joined);
       return joined;
     } catch (LeaseFailure e) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, Printable.line(e.words()), e);
     } catch (LeaseException e) {
-      run.interruption().check();
+      engine.interruption().check();
       throw failed(e);
     }
   }
@@ -115,8 +114,8 @@ final class Joiner {
         known.rememberMember(
             joined.spec().hostId(),
             joined.generation(),
-            Name.ofOwner(run.entry().run().owner()),
-            run.entry().run().origin().bootId());
+            Name.ofOwner(engine.entry().run().owner()),
+            engine.entry().run().origin().bootId());
   }
 
   private LockspaceView joinAsAny() throws LeaseException, InterruptedException {
@@ -132,7 +131,7 @@ final class Joiner {
 
   /** Rethrows the exception, unless it says that the host id is in use. */
   private void requireBusy(LeaseException e) throws LeaseException, InterruptedException {
-    run.interruption().check();
+    engine.interruption().check();
     if (e.code() != ErrorCode.HOSTID_BUSY) {
       throw e;
     }
@@ -177,7 +176,7 @@ final class Joiner {
    * freed at the end of this run and nowhere else, with a single write.
    */
   private boolean isUndone() {
-    return manager.lockspaces().all().isEmpty() && records.isClean(run.entry().run());
+    return manager.lockspaces().all().isEmpty() && records.isClean(engine.entry().run());
   }
 
   private LockspaceView joinAsAny(AutoHostId choice) throws LeaseException, InterruptedException {
@@ -191,7 +190,7 @@ final class Joiner {
 
   private OptionalLong claim(AutoHostId.Choice choice) throws LeaseException {
     try {
-      return run.entry().claimHostId(choice);
+      return engine.entry().claimHostId(choice);
     } catch (Failure e) {
       throw new LeaseException(ErrorCode.ERROR, e.words());
     }
@@ -200,7 +199,7 @@ final class Joiner {
   private LockspaceView joinAs(long id) throws Failure, LeaseException, InterruptedException {
     AutoHostId.Choice only =
         others -> others.contains(id) ? OptionalLong.empty() : OptionalLong.of(id);
-    if (run.entry().claimHostId(only).isEmpty()) {
+    if (engine.entry().claimHostId(only).isEmpty()) {
       throw new Failure(
           ExitCode.JOIN_FAILED,
           "host id %s is in use by another run on this machine\n".formatted(id)
@@ -263,8 +262,9 @@ final class Joiner {
         options.ioTimeout(),
         this::isUndone,
         () -> {
-          run.interruption().abortWith(() -> leave(id));
-          try (Ticker _ = Ticker.start(run.terminal(), options.quiet(), () -> line(end, words))) {
+          engine.interruption().abortWith(() -> leave(id));
+          try (Ticker _ =
+              Ticker.start(engine.terminal(), options.quiet(), () -> line(end, words))) {
             return join.make();
           }
         });

@@ -51,6 +51,13 @@ public final class RunCommand implements Command {
                 "PATH",
                 "As --disk, but all of PATH is the path: for a disk whose name ends in :shared or"
                     + " :ro."),
+            Option.repeated(
+                "lease",
+                "NAME[:shared]",
+                "With --lease-dir: a lease that has a name instead of a disk, for a job that must"
+                    + " run only once in the cluster. Java programs take the same leases with the"
+                    + " library. NAME has up to 40 letters, digits, dots, underscores and"
+                    + " hyphens."),
             Option.flag(
                 "create",
                 "COMMAND creates the disks that do not exist yet. Without this option they are"
@@ -108,6 +115,9 @@ public final class RunCommand implements Command {
             "leasehold run --lease-dir /mnt/share/leases --disk /mnt/share/db.img"
                 + " --disk /mnt/share/base.img:ro -- ./start-db",
             "The same across all hosts that have /mnt/share mounted.")
+        .example(
+            "leasehold run --lease-dir /mnt/share/leases --lease nightly-billing -- ./bill",
+            "Runs the job unless it is running on some host already.")
         .example(
             "leasehold run --wait 5m --disk /dev/vg0/data -- mkfs.ext4 /dev/vg0/data",
             "Waits up to five minutes until nobody else uses the volume.");

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run;
 
+import dev.leasehold.console.Printable;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.Disk;
@@ -13,15 +14,18 @@ import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.lease.HoldMode;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
+import java.util.stream.Stream;
 
 /**
  * The options of {@code leasehold run}.
  *
  * @param directory where the leases are
  * @param disks all disks, including those that need no lease
+ * @param named the named leases
  * @param command the command and its arguments
  * @param hostId the host id to take; empty for one that is free
  * @param ioTimeout the io timeout (N) in seconds
@@ -37,6 +41,7 @@ import java.util.OptionalLong;
 record RunOptions(
     LeaseDirectory directory,
     List<Disk> disks,
+    List<Disk> named,
     List<String> command,
     OptionalLong hostId,
     int ioTimeout,
@@ -57,6 +62,7 @@ record RunOptions(
    */
   private static final int KILL_TIME = 10;
 
+  private static final String SHARED = ":shared";
   private static final int IO_TIMEOUT = 10;
   private static final int MOST_HOSTS = 2000;
   private static final int LONGEST_IO_TIMEOUT = 255;
@@ -75,6 +81,7 @@ record RunOptions(
     return new RunOptions(
         directory,
         List.copyOf(disks),
+        namedLeases(arguments, directory),
         arguments.rest(),
         hostId(arguments),
         (int) arguments.seconds("io-timeout", 1, LONGEST_IO_TIMEOUT).orElse(IO_TIMEOUT),
@@ -85,6 +92,56 @@ record RunOptions(
         wait,
         arguments.flag("quiet"),
         saysHowToJoin(arguments));
+  }
+
+  /**
+   * Returns the options of a program that holds leases for itself.
+   *
+   * @param program the name by which other holders are told of the program
+   */
+  static RunOptions ofProgram(
+      LeaseDirectory directory, String program, int ioTimeout, int watchdogFire) {
+    return new RunOptions(
+        directory,
+        List.of(),
+        List.of(),
+        List.of(program),
+        OptionalLong.empty(),
+        ioTimeout,
+        watchdogFire,
+        DEFAULT_GRACE,
+        OptionalLong.empty(),
+        /* watchdog= */ false,
+        Duration.ZERO,
+        /* quiet= */ true,
+        // The daemon cannot report the version of a lease whose path has a space.
+        /* ownEngine= */ directory.path().contains(" "));
+  }
+
+  private static List<Disk> namedLeases(Arguments arguments, LeaseDirectory directory)
+      throws UsageException {
+    List<Disk> leases = new ArrayList<>();
+    for (String argument : arguments.values("lease")) {
+      Disk lease = namedLease(argument);
+      if (leases.stream().anyMatch(lease::isSameAs)) {
+        throw new UsageException("--lease " + argument + ": this lease is named twice");
+      }
+      leases.add(lease);
+    }
+    if (!leases.isEmpty() && directory.isDefault()) {
+      throw new UsageException("--lease needs --lease-dir, the directory that has the lease");
+    }
+    return List.copyOf(leases);
+  }
+
+  private static Disk namedLease(String argument) throws UsageException {
+    try {
+      return argument.endsWith(SHARED)
+          ? Disk.named(argument.substring(0, argument.lastIndexOf(':')), DiskMode.SHARED)
+          : Disk.named(argument, DiskMode.EXCLUSIVE);
+    } catch (IllegalArgumentException e) {
+      throw new UsageException("--lease \"" + Printable.line(argument) + "\": " + e.getMessage());
+    }
   }
 
   /** Whether an option was given that has an effect only if the run joins the lockspace itself. */
@@ -111,9 +168,18 @@ record RunOptions(
     return disks.stream().filter(disk -> disk.mode() != DiskMode.READ_ONLY).toList();
   }
 
-  /** The paths of the disks that a lease is taken for. */
+  /** All leases of the run: those of its disks, and the named ones. */
+  List<Disk> leases() {
+    return Stream.concat(leasedDisks().stream(), named.stream()).toList();
+  }
+
+  /**
+   * The paths on which pending writes must have ended before the leases are released. What a named
+   * lease protects is unknown, so its lease file stands in for it. That keeps the list from being
+   * empty, in which case the writes of the command's processes would not be tracked at all.
+   */
   List<String> leasedPaths() {
-    return leasedDisks().stream().map(Disk::path).toList();
+    return leases().stream().map(disk -> disk.isNamed() ? leasePath(disk) : disk.path()).toList();
   }
 
   /** Where the lease of a disk is. */
@@ -125,9 +191,10 @@ record RunOptions(
   LeaseRequest request(Disk disk) {
     ResourceId id = ResourceId.of(LeaseDirectory.LOCKSPACE, disk.leaseName());
     HoldMode mode = disk.mode() == DiskMode.SHARED ? HoldMode.SHARED : HoldMode.EXCLUSIVE;
-    return LeaseRequest.of(ResourceLocation.of(id, DiskLocation.of(leasePath(disk))), mode)
-        .creating(creation())
-        .forDisk(disk.path());
+    LeaseRequest request =
+        LeaseRequest.of(ResourceLocation.of(id, DiskLocation.of(leasePath(disk))), mode)
+            .creating(creation());
+    return disk.isNamed() ? request : request.forDisk(disk.path());
   }
 
   /** Returns the policy for creating a lease that does not exist yet. */

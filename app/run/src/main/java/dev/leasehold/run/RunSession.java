@@ -150,8 +150,7 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
       }
     }
     if (isNew) {
-
-      makeLockspace();
+      makeLockspace(options);
     }
     try (RunWatchdog watchdog = RunWatchdog.of(options)) {
       remark(watchdog.remark());
@@ -164,7 +163,7 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
    * Atomically creates the lockspace of a directory that has none. If another host is faster, its
    * file stays.
    */
-  private void makeLockspace() throws Failure {
+  static void makeLockspace(RunOptions options) throws Failure {
     LeaseDirectory directory = options.directory();
     try {
       Joiner.requireNew(directory);

@@ -3,6 +3,7 @@ package dev.leasehold.cluster.cleanup;
 
 import dev.leasehold.cluster.cleanup.Item.DiskState;
 import dev.leasehold.cluster.cleanup.Item.Outcome;
+import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.LeaseRemover;
 import dev.leasehold.cluster.store.LeaseStore;
@@ -129,7 +130,11 @@ public final class Cleaner {
 
   private void surveyLease(Surveyed lease) {
     boolean owned = lease.entry().owned();
-    if (isYounger(lease, options.olderThan())) {
+    if (LeaseName.isNamed(lease.name())) {
+      // A new file would begin with version 0 again, and holders use the version as a fencing
+      // token.
+      tell(lease, owned ? Outcome.IN_USE : Outcome.KEPT, "a named lease keeps its fencing token");
+    } else if (isYounger(lease, options.olderThan())) {
       tell(lease, owned ? Outcome.IN_USE : Outcome.RECENT, "last written " + age(lease));
     } else if (reserved.contains(lease.name())) {
       tell(lease, owned ? Outcome.IN_USE : Outcome.KEPT, "its guest has high availability");

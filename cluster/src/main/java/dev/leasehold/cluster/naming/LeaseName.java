@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.naming;
 
+import dev.leasehold.engine.resource.LeaseRequest;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -10,7 +11,32 @@ import java.util.HexFormat;
 public final class LeaseName {
   private static final int LENGTH = 32;
 
+  /** With the prefix, such a name fits into the 48 bytes of a leader record. */
+  private static final int LONGEST_NAME = 40;
+
   private LeaseName() {}
+
+  /**
+   * Returns the name in the store of a named lease, which protects whatever its users agree on.
+   *
+   * @throws IllegalArgumentException if the name is not valid; the message states the rule
+   */
+  public static String ofName(String name) {
+    String file = LeaseRequest.NAMED + name;
+    if (!isNamed(file)) {
+      throw new IllegalArgumentException(
+          "the name of a lease has 1 to %s characters: ASCII letters, digits, '.', '_' and '-'"
+              .formatted(LONGEST_NAME));
+    }
+    return file;
+  }
+
+  /** Whether a file of this name in a lease directory is a named lease. */
+  public static boolean isNamed(String file) {
+    return file.startsWith(LeaseRequest.NAMED)
+        && file.substring(LeaseRequest.NAMED.length())
+            .matches("[A-Za-z0-9._-]{1," + LONGEST_NAME + "}");
+  }
 
   /** The MD5 of the path's bytes in UTF-8, 32 lower-case hexadecimal digits. */
   public static String ofPath(String path) {
@@ -26,9 +52,10 @@ public final class LeaseName {
     }
   }
 
-  /** Whether a file of this name in a lease directory is the lease of a disk. */
+  /** Whether a file of this name in a lease directory is the lease of a disk, or a named lease. */
   public static boolean is(String file) {
-    return file.length() == LENGTH
-        && file.chars().allMatch(c -> (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'));
+    return isNamed(file)
+        || (file.length() == LENGTH
+            && file.chars().allMatch(c -> (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f')));
   }
 }

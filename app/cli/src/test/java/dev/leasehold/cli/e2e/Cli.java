@@ -40,10 +40,15 @@ final class Cli implements AutoCloseable {
    * @param by that program and its options
    */
   static Cli start(Sandbox sandbox, List<String> by, List<String> args) throws IOException {
-    Path out = sandbox.newFile("out");
-    Path err = sandbox.newFile("err");
     List<String> line = new ArrayList<>(by);
     line.addAll(OurJvm.leasehold(args));
+    return startProgram(sandbox, line);
+  }
+
+  /** Starts any program in the environment of the sandbox. */
+  static Cli startProgram(Sandbox sandbox, List<String> line) throws IOException {
+    Path out = sandbox.newFile("out");
+    Path err = sandbox.newFile("err");
     ProcessBuilder builder =
         new ProcessBuilder(line)
             .directory(sandbox.directory().toFile())
@@ -66,6 +71,14 @@ final class Cli implements AutoCloseable {
     process.getOutputStream().write(text.getBytes(java.nio.charset.StandardCharsets.UTF_8));
     process.getOutputStream().close();
     return this;
+  }
+
+  /** Gives the program a line to read, and leaves its input open. */
+  void send(String line) throws IOException {
+    process
+        .getOutputStream()
+        .write((line + "\n").getBytes(java.nio.charset.StandardCharsets.UTF_8));
+    process.getOutputStream().flush();
   }
 
   /** Waits for its end; the exit code. */

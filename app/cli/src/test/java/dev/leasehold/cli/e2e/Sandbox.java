@@ -12,6 +12,7 @@ import dev.leasehold.sanlock.client.SanlockClient;
 import dev.leasehold.sanlock.wire.WireCommand;
 import dev.leasehold.sanlock.wire.WireDisk;
 import dev.leasehold.sanlock.wire.WireLockspace;
+import dev.leasehold.testkit.OurJvm;
 import dev.leasehold.testkit.Polling;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -213,6 +214,11 @@ final class Sandbox implements AutoCloseable {
    */
   Cli start(List<String> by, List<String> args) throws IOException {
     return add(Cli.start(this, by, args));
+  }
+
+  /** Starts another main class than that of the command. */
+  Cli startMain(Class<?> main, String... args) throws IOException {
+    return add(Cli.startProgram(this, OurJvm.command(main.getName(), List.of(args))));
   }
 
   private Cli add(Cli cli) {

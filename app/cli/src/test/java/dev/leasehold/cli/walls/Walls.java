@@ -52,6 +52,7 @@ final class Walls {
           entry(
               "run", "ondisk", "storage", "lease", "engine", "linux", "sanlock", "cluster",
               "console", "daemon"),
+          entry("library", "console", "run"),
           entry(
               "sanlockcommand",
               "ondisk",

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.disk;
 
+import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.Printable;
 import dev.leasehold.linux.Target;
 import dev.leasehold.linux.Target.Device;
@@ -10,13 +11,28 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * A disk that a command uses.
+ * A disk that a command uses, or a {@linkplain #named named lease} that takes the place of a disk.
  *
  * @param path the absolute path, from which the name of the lease is derived
  * @param file the identity of the file or device, see {@link #fileAt}; empty if it does not exist
  *     yet
  */
 public record Disk(String path, DiskMode mode, Optional<String> file) {
+
+  /**
+   * Returns a named lease. Its {@code path} is the name of its lease file, which cannot be mistaken
+   * for the absolute path of a disk.
+   *
+   * @throws IllegalArgumentException if the name is not valid
+   */
+  public static Disk named(String name, DiskMode mode) {
+    return new Disk(LeaseName.ofName(name), mode, Optional.empty());
+  }
+
+  /** Whether this is a named lease and no real disk. */
+  public boolean isNamed() {
+    return LeaseName.isNamed(path);
+  }
 
   /** Returns the path with control characters escaped, for messages. */
   public String shown() {
@@ -40,7 +56,7 @@ public record Disk(String path, DiskMode mode, Optional<String> file) {
 
   /** Returns the name of the disk's lease, which is also that of the lease file. */
   public String leaseName() {
-    return leaseName(path);
+    return isNamed() ? path : leaseName(path);
   }
 
   /**

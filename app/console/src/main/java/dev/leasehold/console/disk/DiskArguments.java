@@ -61,7 +61,8 @@ public record DiskArguments(Path directory, DiskNames names) {
   /**
    * The disks of a command line, in the order given ({@code --disk} before {@code --disk-exact}).
    *
-   * @throws UsageException if no disk is given, a disk is given twice, or a path is invalid
+   * @throws UsageException if neither a disk nor a named lease is given, a disk is given twice, or
+   *     a path is invalid
    * @throws Failure if a disk cannot be resolved
    */
   public List<Disk> of(Arguments arguments) throws Failure {
@@ -72,7 +73,7 @@ public record DiskArguments(Path directory, DiskNames names) {
     for (String path : arguments.values("disk-exact")) {
       disks.add(disk("--disk-exact", path, DiskMode.EXCLUSIVE));
     }
-    if (disks.isEmpty()) {
+    if (disks.isEmpty() && arguments.values("lease").isEmpty()) {
       throw new UsageException(
           "no disk is named: give --disk PATH for every disk that the command writes to");
     }

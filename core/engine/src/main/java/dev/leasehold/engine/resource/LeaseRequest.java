@@ -26,6 +26,9 @@ public record LeaseRequest(
     Optional<CreatePolicy> create,
     Optional<String> diskPath) {
 
+  /** The prefix of the resource name of a lease that users know by a name and not by a disk. */
+  public static final String NAMED = "named-";
+
   /** An existing lease, without conditions. */
   public static LeaseRequest of(ResourceLocation where, HoldMode mode) {
     return new LeaseRequest(
@@ -67,10 +70,16 @@ public record LeaseRequest(
   }
 
   /**
-   * Names the lease in a message, for example {@code disk /srv/a.qcow2}, or else by the resource's
-   * names.
+   * Names the lease in a message, for example {@code disk /srv/a.qcow2} or {@code lease billing},
+   * or else by the resource's names.
    */
   public String described() {
-    return diskPath.map(path -> "disk " + path).orElseGet(() -> "resource " + where.id());
+    if (diskPath.isPresent()) {
+      return "disk " + diskPath.get();
+    }
+    String resource = where.id().resource().toString();
+    return resource.startsWith(NAMED)
+        ? "lease " + resource.substring(NAMED.length())
+        : "resource " + where.id();
   }
 }

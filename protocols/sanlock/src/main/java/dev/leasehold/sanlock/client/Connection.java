@@ -64,6 +64,17 @@ final class Connection implements ByteSource, AutoCloseable {
     return Arrays.copyOfRange(received, position - count, position);
   }
 
+  /** Whether the connection is closed or broken. Never waits, and keeps what has arrived. */
+  boolean ended() {
+    try {
+      int got = stream.readNow(received, filled, received.length - filled);
+      filled += Math.max(0, got);
+      return got == StreamConnection.END;
+    } catch (IOException e) {
+      return true;
+    }
+  }
+
   /** Discards the bytes that have been taken. */
   void consume() {
     System.arraycopy(received, position, received, 0, filled - position);

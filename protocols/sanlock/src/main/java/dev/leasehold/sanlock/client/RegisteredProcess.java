@@ -65,6 +65,21 @@ public final class RegisteredProcess implements HolderClient, AutoCloseable {
   }
 
   /**
+   * Whether the connection is closed or broken. This never waits: while another thread has a
+   * request under way the answer is false, and that request fails if the connection has ended.
+   */
+  public boolean ended() {
+    if (!lock.tryLock()) {
+      return false;
+    }
+    try {
+      return connection.ended();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /**
    * Lets the program that this process executes inherit the connection, and with it the leases.
    *
    * @return the number of the connection's descriptor

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.library;
+
+import dev.leasehold.run.ProcessLease;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Consumer;
+
+/**
+ * A lease that this process has acquired. It is renewed in the background until it is closed.
+ * Thread-safe: a lease does not belong to the thread that acquired it.
+ *
+ * <h2>When a lease is lost</h2>
+ *
+ * <p>All times here are the defaults. A lease is lost when its last renewal is 80 s (eight io
+ * timeouts) old, because the storage does not answer or this process was paused. It is also lost
+ * when the daemon that holds it ends. A lost lease never becomes valid again. Then:
+ *
+ * <ol>
+ *   <li>{@link #isValid} returns false, and the {@linkplain #onLoss callbacks} are called.
+ *   <li>The program has 15 s to stop its work and to {@link #close} the lease.
+ *   <li><b>If the lease is still open then, the whole process is killed</b> with SIGKILL. No
+ *       shutdown hook runs.
+ *   <li>Another host can acquire the lease 60 s after it has expired, and not earlier.
+ * </ol>
+ *
+ * <p>The 15 s count from the expiry, also if the process is paused meanwhile. They are skipped if
+ * another host may have the lease already: when this host's record on the storage was overwritten,
+ * or when a new daemon has joined in place of the one that ended. So the process may be killed
+ * before a callback has run.
+ *
+ * <h2>What is guaranteed</h2>
+ *
+ * <p>While an exclusive lease is valid, no other lease of its name is valid, on any host. This
+ * assumes storage that neither caches nor loses writes, and that no administrator removes the lease
+ * file or releases the lease by force.
+ *
+ * <p>That the <em>work</em> of two holders never overlaps needs more, because a process can be
+ * paused just after it has checked its lease. If the host's {@linkplain Leasehold#usesDaemon
+ * daemon} holds the lease and has a watchdog, the process is dead or its host is reset before
+ * another host gets the lease. Without a daemon, a paused process can kill itself only once it runs
+ * again, and its other threads may work for a moment before that. In both cases a request that was
+ * already sent to another system can arrive late. Send the {@linkplain #fencingToken fencing token}
+ * along, so that the receiver can reject such a request.
+ */
+public final class HeldLease implements AutoCloseable {
+  private final String name;
+  private final boolean shared;
+  private final ProcessLease lease;
+
+  HeldLease(String name, boolean shared, ProcessLease lease) {
+    this.name = name;
+    this.shared = shared;
+    this.lease = lease;
+  }
+
+  /** {@return the name under which the lease was acquired} */
+  public String name() {
+    return name;
+  }
+
+  /** {@return whether others may hold this lease as a shared lease at the same time} */
+  public boolean isShared() {
+    return shared;
+  }
+
+  /**
+   * Returns a number that is higher than that of every earlier exclusive holder of this lease. A
+   * system that remembers the highest token it has seen can reject late requests of former holders.
+   *
+   * <p>Tokens are positive, and may skip numbers. They survive restarts of all hosts and {@code
+   * leasehold cleanup}, but begin again if the lease's file is removed by other means.
+   *
+   * @return the token, which stays the same after the lease was lost or closed
+   * @throws IllegalStateException if the lease is shared, because its holders have no order
+   */
+  public long fencingToken() {
+    if (shared) {
+      throw new IllegalStateException("the shared lease " + name + " has no fencing token");
+    }
+    return lease.lver();
+  }
+
+  /**
+   * Checks the lease without accessing the storage, which is cheap enough for every step of the
+   * work. Time in which the process was paused or the host was suspended counts.
+   *
+   * @return whether the lease is neither lost nor closed
+   */
+  public boolean isValid() {
+    return lease.whyInvalid().isEmpty();
+  }
+
+  /**
+   * Checks the lease as {@link #isValid} does.
+   *
+   * @throws LeaseLostException if the lease is lost or closed
+   */
+  public void ensureValid() throws LeaseLostException {
+    Optional<String> why = lease.whyInvalid();
+    if (why.isPresent()) {
+      throw new LeaseLostException(why.get());
+    }
+  }
+
+  /**
+   * Adds a callback that is called once if the lease is lost while it is open, even if that has
+   * happened already. Each callback runs on a new thread, and may block. It should stop the work,
+   * for example by interrupting the working thread. The lease must be closed only when the work has
+   * stopped.
+   *
+   * @param callback receives the reason for the loss
+   */
+  public void onLoss(Consumer<? super LeaseLostException> callback) {
+    Objects.requireNonNull(callback, "callback");
+    lease.onLoss(why -> callback.accept(new LeaseLostException(why)));
+  }
+
+  /**
+   * Releases the lease. Finish or flush all protected writes first, because another host may get
+   * the lease at once. A second call does nothing.
+   *
+   * <p>Unless the lease is lost, this waits until the release is written, even if the thread is
+   * interrupted. If the storage fails, no exception is thrown, and the release goes on in the
+   * background.
+   */
+  @Override
+  public void close() {
+    lease.release();
+  }
+
+  @Override
+  public String toString() {
+    return shared ? "shared lease " + name : "lease " + name + " with token " + lease.lver();
+  }
+}

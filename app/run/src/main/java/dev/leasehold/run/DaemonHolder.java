@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.run;
+
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.disk.Disk;
+import dev.leasehold.console.disk.DiskMode;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.hostdaemon.DaemonReader;
+import dev.leasehold.engine.resource.LeaseHolder;
+import dev.leasehold.engine.resource.LeaseRequest;
+import dev.leasehold.engine.resource.Refusal;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.ondisk.SafeText;
+import dev.leasehold.sanlock.client.HolderClient;
+import dev.leasehold.sanlock.client.SanlockClient;
+import dev.leasehold.sanlock.client.SanlockException;
+import dev.leasehold.sanlock.wire.Flags;
+import dev.leasehold.sanlock.wire.WireDisk;
+import dev.leasehold.sanlock.wire.WireResource;
+import java.io.IOException;
+import java.time.ZoneId;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+
+/**
+ * Acquires and releases leases for one holder that is registered with this host's daemon. Only one
+ * thread may acquire; once it has finished, any thread may check and release the leases.
+ */
+final class DaemonHolder {
+  /** How often a lease is tried whose file is being removed or created at this moment. */
+  static final int LONG_RETRIES = 17;
+
+  private static final Name LOCKSPACE = RunLeases.LOCKSPACE;
+
+  private final RunOptions options;
+  private final LeaseDirectory directory;
+  private final ServingDaemon daemon;
+  private final SanlockClient client;
+  private final HolderClient holder;
+  private final DaemonReader reader;
+  private final BesideDaemon beside;
+  private final Clock clock = HostPorts.clock();
+  private final List<WireResource> taken = new ArrayList<>();
+
+  DaemonHolder(RunOptions options, ServingDaemon daemon, HolderClient holder) {
+    this.options = options;
+    this.directory = options.directory();
+    this.daemon = daemon;
+    this.client = DaemonLeases.client(daemon);
+    this.holder = holder;
+    this.reader = daemon.reader();
+    this.beside = new BesideDaemon(options, daemon.space());
+  }
+
+  /** A lease that the daemon refused. */
+  record Refused(Disk disk, SanlockException why) {
+    ErrorCode code() {
+      return why.code().orElse(ErrorCode.ERROR);
+    }
+  }
+
+  /** Acquires the leases one by one, so that a refusal tells which lease is unavailable. */
+  Optional<Refused> attempt(List<Disk> disks) throws Failure {
+    for (Disk disk : disks) {
+      try {
+        acquire(disk);
+      } catch (SanlockException e) {
+        return Optional.of(new Refused(disk, e));
+      } catch (IOException e) {
+        throw new Failure(
+            ExitCode.IO_ERROR,
+            "this host's daemon does not answer: "
+                + Printable.line(String.valueOf(e.getMessage()))
+                + "\nCheck its log, or let the run join by itself with --own-engine.",
+            e);
+      }
+    }
+    return Optional.empty();
+  }
+
+  private void acquire(Disk disk) throws Failure, IOException, SanlockException {
+    String path = options.leasePath(disk);
+    WireResource resource =
+        WireResource.of(LOCKSPACE, Name.of(disk.leaseName()), List.of(WireDisk.of(path, 0)));
+    // For "sanlock client status".
+    String name = SafeText.start(options.commandLine(), Name.SIZE);
+    for (int tries = 1; ; tries++) {
+      try {
+        holder.acquire(
+            List.of(resource.withFlags(disk.mode() == DiskMode.SHARED ? Flags.RES_SHARED : 0)),
+            Flags.OWNER_NOWAIT,
+            name);
+        taken.add(resource);
+        if (beside.isHeldThere(disk) || tries >= LONG_RETRIES) {
+          return;
+        }
+        // The file was removed, and perhaps made anew, while the daemon had it open.
+        holder.release(List.of(resource));
+        taken.remove(resource);
+      } catch (SanlockException e) {
+        if (!e.is(ErrorCode.ENOENT) || tries >= LONG_RETRIES) {
+          throw e;
+        }
+        beside.make(disk, reader.geometry(directory).orElse(Geometry.SECTOR_512), highestHostId());
+      }
+    }
+  }
+
+  private int highestHostId() {
+    long seen = daemon.report().hosts().keySet().stream().mapToLong(id -> id).max().orElse(0);
+    return Math.toIntExact(Math.max(seen, daemon.space().hostId()));
+  }
+
+  /** Explains a refusal, which may have to read the lease file to find the holder. */
+  Refusal refusal(Refused refused) {
+    LeaseRequest request = options.request(refused.disk());
+    SanlockException why = refused.why();
+    ErrorCode code = refused.code();
+    Optional<LeaseHolder> culprit =
+        code.isInUse() ? new Culprit(client, reader, directory).of(request) : Optional.empty();
+    String words;
+    if (culprit.isPresent()) {
+      words = culprit.get().sentence(request.described(), clock.wallTime(), ZoneId.systemDefault());
+      if (code == ErrorCode.ACQUIRE_OWNED_RETRY) {
+        words += "; that host is unresponsive, but is not yet known to be dead";
+      }
+    } else {
+      String reason = why.code().map(ErrorCode::sentence).orElse("unknown reason");
+      String path = options.leasePath(refused.disk());
+      words =
+          "%s: this host's daemon refuses the lease %s: %s (%s)"
+              .formatted(request.described(), path, reason, why.number());
+    }
+    return new Refusal(code, OptionalInt.empty(), Optional.of(request), words, culprit);
+  }
+
+  /** Asks the daemon whether the holder still has all leases that it has acquired. */
+  synchronized boolean holdsAll() throws IOException, SanlockException {
+    try {
+      String held = holder.inquire();
+      return taken.isEmpty() || (!held.isEmpty() && held.split(" ", -1).length >= taken.size());
+    } catch (SanlockException e) {
+      if (e.is(ErrorCode.ELIBSCN)) {
+        return true; // a path with a space cannot be shown
+      }
+      if (e.is(ErrorCode.ESRCH)) {
+        return false;
+      }
+      throw e;
+    }
+  }
+
+  /**
+   * Releases the acquired leases, and returns whether all were released. The daemon releases any
+   * others when the connection is closed.
+   */
+  synchronized boolean releaseTaken() {
+    boolean given = true;
+    for (WireResource resource : List.copyOf(taken)) {
+      try {
+        holder.release(List.of(resource));
+        taken.remove(resource);
+      } catch (SanlockException e) {
+        // After any error but EBUSY the holder no longer has the lease, even if the write failed.
+        given &= !e.is(ErrorCode.EBUSY);
+      } catch (IOException e) {
+        given = false;
+      }
+    }
+    return given;
+  }
+}

@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.run;
+
+import dev.leasehold.cluster.PublicationSnapshot;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.engine.EngineConfig;
+import dev.leasehold.engine.JoinOptions;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.port.Watchdog;
+import dev.leasehold.linux.HostName;
+import dev.leasehold.linux.Threads;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.run.local.HostRecords;
+import dev.leasehold.run.local.RunEntry;
+import dev.leasehold.run.local.RunRecord;
+import dev.leasehold.run.local.RunRecord.Phase;
+import dev.leasehold.storage.StorageException;
+import java.time.Duration;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+
+/**
+ * An engine in this process, which joins the lease directory under a host id of its own.
+ *
+ * @param entry the record by which the other runs of this machine know the host id
+ * @param interruption cancels the join when a signal arrives
+ */
+record OwnEngine(
+    RunOptions options,
+    Terminal terminal,
+    RunEntry entry,
+    Interruption interruption,
+    LeaseManager manager,
+    HostRecords records) {
+
+  /**
+   * Starts the engine, without accessing the storage.
+   *
+   * @param grace the seconds from a loss of the leases until the engine kills their holders
+   */
+  static OwnEngine start(
+      RunOptions options,
+      int grace,
+      Watchdog watchdog,
+      Terminal terminal,
+      RunEntry entry,
+      Interruption interruption) {
+    EngineConfig config =
+        EngineConfig.of(Name.ofOwner(entry.run().owner()))
+            .withNodeName(HostName.current())
+            .withIoTimeout(options.ioTimeout())
+            .withWatchdog(options.watchdogFire(), grace);
+    HostRecords records = new HostRecords(options.directory(), options.watchdogFire());
+    return new OwnEngine(
+        options, terminal, entry, interruption, HostPorts.engine(config, watchdog), records);
+  }
+
+  /** Joins the lockspace, and records that this process may write to leases from now on. */
+  LockspaceView join(JoinOptions.OnLoss onLoss) throws Failure, InterruptedException {
+    PublicationSnapshot.apply(
+        manager,
+        HostPorts.system(),
+        options.directory().store().address(),
+        options.directory().isDefault() ? 0 : WatchdogFire.outsideTheCluster(),
+        Duration.ofSeconds(options.ioTimeout()));
+    LockspaceView view = new Joiner(this, onLoss).join();
+    entry.change(record -> record.in(Phase.ACQUIRING));
+    return view;
+  }
+
+  /**
+   * Releases the leases and the host id, and ends the engine.
+   *
+   * @param isLost tells whether the leases were lost
+   * @param say receives a message for each step that fails
+   */
+  void leave(BooleanSupplier isLost, Consumer<String> say) {
+    RunRecord last = entry.run();
+    try {
+      if (last.phase() != Phase.JOINING) {
+        entry.change(record -> record.in(Phase.RELEASING));
+      }
+    } catch (Failure e) {
+      say.accept(e.words());
+    }
+    if (!close()) {
+      say.accept(
+          "the storage does not answer, so the leases are not released: other hosts can take"
+              + " them when they have expired");
+      return;
+    }
+    if (last.phase() == Phase.JOINING) {
+      giveBackClaim(last);
+    }
+    if (!isLost.getAsBoolean() && records.isClean(last)) {
+      entry.hasLeft();
+    }
+  }
+
+  /**
+   * Frees the host id after a cancelled join, which leaves its record on the disk
+   * (docs/spec/algorithms.md 2.2).
+   */
+  private void giveBackClaim(RunRecord last) {
+    try {
+      records.giveBack(last);
+    } catch (LeaseException | StorageException e) {
+      // The run's record stays, and the host id stays taken until this host counts as dead.
+    }
+  }
+
+  /**
+   * Closes the engine, and returns whether that finished in the time that its I/O may take. On
+   * storage that hangs it would never finish; the process then exits anyway, as far as the kernel
+   * lets it.
+   */
+  private boolean close() {
+    Thread closer = Threads.start("close", manager::close);
+    try {
+      return closer.join(Duration.ofSeconds(5L * options.ioTimeout() + 5));
+    } catch (InterruptedException e) {
+      return false;
+    }
+  }
+}
