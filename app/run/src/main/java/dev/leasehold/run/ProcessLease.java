@@ -54,8 +54,10 @@ public final class ProcessLease {
   }
 
   void startMonitor() {
-    String outlook = "; this process is killed unless it closes the lease within at most %s s";
-    onLoss(why -> ProcessLeases.LOG.log(Level.ERROR, why + outlook.formatted(grace.toSeconds())));
+    String outlook =
+        "; this process is killed unless it closes the lease within at most %s s"
+            .formatted(grace.toSeconds());
+    onLoss(why -> ProcessLeases.LOG.log(Level.ERROR, why + outlook));
     Threads.start("leasehold monitor " + name, this::monitor);
   }
 

@@ -24,8 +24,8 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * The example of docs/guide/library.md, on this machine's own storage. Its tests wait for joins:
- * side by side, but not beside other classes.
+ * A program that embeds the engine, on this machine's own storage. Its tests wait for joins: side
+ * by side, but not beside other classes.
  */
 class OneWriterTest {
 

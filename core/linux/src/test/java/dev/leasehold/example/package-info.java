@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/** Programs that embed the engine, as docs/guide/library.md explains them. */
+/** A program that embeds the engine directly. Applications use the module app/library instead. */
 @NullMarked
 package dev.leasehold.example;
 
