@@ -64,6 +64,14 @@
                         <exclude>**/*.sh</exclude>
                       </excludes>
                     </filter>
+                    <filter>
+                      <!-- Named, because the minimizer drops a class of which only constants are used. -->
+                      <artifact>dev.leasehold:leasehold-sanlock</artifact>
+                      <includes>
+                        <include>dev/leasehold/sanlock/client/**</include>
+                        <include>dev/leasehold/sanlock/wire/**</include>
+                      </includes>
+                    </filter>
                   </filters>
                   <transformers>
                     <transformer implementation="org.apache.maven.plugins.shade.resource.IncludeResourceTransformer">

@@ -102,7 +102,11 @@ class PublishedJarsTest {
         Files.copy(file, project.resolve(EXAMPLE.relativize(file).toString()));
       }
     }
-    // The plugins are read from the repository of this build, to which nothing is written.
+    // The plugins are read from the repositories of this build, to which nothing is written.
+    String plugins =
+        System.getProperty("leasehold.mavenRepository")
+            + ","
+            + System.getProperty("maven.repo.local.tail", "");
     run(
         project,
         Map.of("JAVA_HOME", JDK, "MAVEN_OPTS", "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"),
@@ -110,7 +114,7 @@ class PublishedJarsTest {
         "--batch-mode",
         "--offline",
         "-Dmaven.repo.local=" + repository,
-        "-Dmaven.repo.local.tail=" + System.getProperty("leasehold.mavenRepository"),
+        "-Dmaven.repo.local.tail=" + plugins,
         "compile");
 
     // Below the build directory, because /tmp may not support direct I/O.

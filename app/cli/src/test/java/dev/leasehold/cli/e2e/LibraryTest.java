@@ -181,7 +181,7 @@ class LibraryTest {
       run.input("end\n").expect(0);
 
       assertThat(box.start("cleanup", "--lease-dir", leases, "--older-than", "0").expect(0).out())
-          .contains("1 removed", "2 kept");
+          .contains("Removed 1 lease", "2 kept");
       user.must("acquire job");
       assertThat(user.token("job")).isGreaterThan(first);
 
