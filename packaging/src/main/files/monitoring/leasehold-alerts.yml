@@ -70,7 +70,7 @@ groups:
         expr: max by (lockspace, host) (leasehold_host_missing{state="dead"}) > 0
         labels: {severity: critical}
         annotations:
-          summary: 'host {{ $labels.host }} is dead, and its disks are free; make sure that it is off before its guests are started elsewhere'
+          summary: 'host {{ $labels.host }} is dead, and its disks are free; run leasehold status to see which of its guests are down, and what to do'
           runbook: docs/reference/runbook.md, host_dead
       - alert: LeaseholdGuestDown
         expr: leasehold_guests_down > 0

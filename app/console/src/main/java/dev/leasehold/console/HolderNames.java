@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 
 /** Collects guests and other holders, and names them in a sentence. Not thread-safe. */
 public final class HolderNames {
@@ -71,6 +72,19 @@ public final class HolderNames {
   public void addAll(HolderNames more) {
     guests.addAll(more.guests);
     more.others.stream().filter(one -> !others.contains(one)).toList().forEach(others::add);
+  }
+
+  /** Whether a guest with this name was added. */
+  public boolean hasGuest(String name) {
+    return guests.contains(Printable.line(name));
+  }
+
+  /** Returns a copy without the guests whose names pass a test. */
+  public HolderNames withoutGuests(Predicate<String> test) {
+    HolderNames rest = new HolderNames();
+    rest.addAll(this);
+    rest.guests.removeIf(test);
+    return rest;
   }
 
   /** Whether no holder was added. */

@@ -375,13 +375,13 @@ public final class FencedCommand implements Command {
     String host = Printable.line(name);
     switch (step) {
       case MARKED ->
-          terminal.say("if " + name + " does not write until " + then + ", its leases are free");
+          terminal.say("if " + name + " writes nothing before " + then + ", its leases are free");
       case FREE -> {
         terminal.print(
-            "the leases of %s are free since %s: start its guests on other hosts%n"
+            "the leases of %s are free since %s; \"leasehold status\" says which of its guests are down%n"
                 .formatted(host, ClockTime.of(now, now)));
         terminal.flush();
-        terminal.say("until " + then + " it is watched whether something of " + name + " arrives");
+        terminal.say("watching for late writes from " + name + " until " + then);
       }
       case REVIVED ->
           terminal.say(

@@ -12,6 +12,7 @@ import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.daemon.verdict.DaemonStanding;
 import dev.leasehold.daemon.verdict.HostAge;
 import dev.leasehold.daemon.verdict.HostStanding;
+import dev.leasehold.daemon.verdict.RecordedGuests;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.guests.RunningGuest;
@@ -189,16 +190,18 @@ final class HostVerdict {
         }
       }
     }
+    RecordedGuests recorded = view.host().recordedGuests();
     List<StatusVerdict> matters =
         new ArrayList<>(
             SeenHost.gone(
                 view.hosts().stream().filter(host -> view.run(host).isEmpty()).toList(),
                 host -> view.host().isOwn(host.member()),
                 host -> guests.getOrDefault(host.hostId(), new HolderNames()),
-                SeenHost::fenced,
+                recorded,
                 now));
     BiPredicate<String, Instant> isBack =
-        (guest, at) -> taken.getOrDefault(guest, 0L) >= at.getEpochSecond();
+        (guest, at) ->
+            recorded.hasHa(guest) || taken.getOrDefault(guest, 0L) >= at.getEpochSecond();
     matters.addAll(view.host().stopped(isBack, now));
     return matters;
   }

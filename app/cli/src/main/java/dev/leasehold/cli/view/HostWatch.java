@@ -11,6 +11,7 @@ import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.LeaderRecord;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -42,6 +43,7 @@ final class HostWatch {
    */
   SeenHost look(Slot slot, boolean isOwn, Optional<DaemonReport> daemon, int fireTimeout) {
     Seen now = seen.merge(slot.hostId(), first(slot, daemon), this::follow);
+    Instant wallTime = clock.wallTime();
     Duration unchanged =
         isOwn
             ? Duration.ofSeconds(clock.monotonicSeconds() - slot.record().timestamp())
@@ -49,7 +51,12 @@ final class HostWatch {
     int published = daemon.map(facts -> facts.publishedFireTimeout(slot.hostId())).orElse(0);
     Known known = isOwn ? Known.EXACTLY : now.known();
     return SeenHost.of(
-        slot, unchanged, known, Math.max(fireTimeout, published), respite(slot, isOwn, daemon));
+        slot,
+        unchanged,
+        known,
+        Math.max(fireTimeout, published),
+        respite(slot, isOwn, daemon),
+        wallTime);
   }
 
   /**
@@ -85,7 +92,9 @@ final class HostWatch {
     long asked = daemon.orElseThrow().askedNanos();
     if (last.generation() == record.ownerGeneration() && last.timestamp() == record.timestamp()) {
       Known known = last.changing() ? Known.SEEN : Known.AT_LEAST;
-      return new Seen(record, asked - last.changedAgo().toNanos(), known);
+      // The daemon counts from the end of the second in which it saw the change (Heartbeat.of).
+      long second = Duration.ofNanos(asked).toSeconds() - last.changedAgo().toSeconds();
+      return new Seen(record, Duration.ofSeconds(second + 1).toNanos(), known);
     }
     // The host renewed after the daemon's last read. If that read is old, the renewal may be too.
     Duration since = Duration.ofNanos(now - asked).plus(last.lookedAgo());

@@ -120,7 +120,8 @@ final class LeasesHere {
             Known.EXACTLY,
             here.ioTimeout(),
             fireTimeout,
-            respite);
+            respite,
+            HostPorts.clock().wallTime());
     return new SeenHost(
         here.hostId(),
         facts.hostName(),

@@ -19,6 +19,7 @@ import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.journal.NotedHolders;
 import dev.leasehold.daemon.verdict.DaemonStanding;
 import dev.leasehold.daemon.verdict.HostStanding;
+import dev.leasehold.daemon.verdict.RecordedGuests;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.daemon.verdict.StopOutcome;
 import dev.leasehold.daemon.verdict.StopOutcomes;
@@ -87,6 +88,11 @@ public record LocalHost(
   /** The path of the directory's lockspace, as the daemon names it. */
   private String lockspacePath() {
     return daemon.here().map(DaemonSpace::path).orElse(directory.lockspacePath());
+  }
+
+  /** The states of the cluster's guests, as this host's daemon reports them. */
+  RecordedGuests recordedGuests() {
+    return new RecordedGuests(daemon.said().flatMap(DaemonReport::report));
   }
 
   /** The losses of leases in the directory's lockspace. */

@@ -257,6 +257,19 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
         .or(() -> NewerImage.of(operand, leases, now));
   }
 
+  /** A verdict if the guest depends on another host, for example by a local disk. */
+  Optional<StatusVerdict> boundElsewhere(String thisHost) {
+    return lastRun()
+        .filter(last -> !last.guest().bound().isEmpty() && !last.run().host().equals(thisHost))
+        .map(
+            last ->
+                StatusVerdict.critical(
+                    Printable.line(
+                        "%s has %s, which stays with host %s"
+                            .formatted(guest(), last.guest().bound(), last.run().host())),
+                    "start the guest only on that host"));
+  }
+
   /** The names of the guest's leases, if it has a definition on this host. */
   private Optional<List<String>> definedLeases() {
     return GuestDisks.ofGuest(operand)

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
-import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.LeaseDirectory;
@@ -111,9 +110,7 @@ final class ViewJson {
   }
 
   static Json host(SeenHost host, Optional<RunRecord> run) {
-    return host.json(HostPorts.clock().wallTime())
-        .put("run", run.map(ViewJson::run))
-        .put("fault", host.fault());
+    return host.json().put("run", run.map(ViewJson::run)).put("fault", host.fault());
   }
 
   private static Json run(RunRecord run) {

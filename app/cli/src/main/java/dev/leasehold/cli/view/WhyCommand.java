@@ -13,13 +13,9 @@ import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.disk.LeaseDirectories;
-import dev.leasehold.console.hostdaemon.DaemonAnswer;
-import dev.leasehold.console.report.Problem;
-import dev.leasehold.console.report.Problem.Field;
-import dev.leasehold.console.report.ProblemKind;
-import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.verdict.HostStanding;
+import dev.leasehold.daemon.verdict.RecordedGuests;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.daemon.verdict.StopOutcome;
@@ -109,39 +105,76 @@ public final class WhyCommand implements Command {
       if (!arguments.flag("no-wait")) {
         view.observeHostsOf(leases.stream());
       }
-      return of(subject, leases, !guests.isEmpty() || subject.isDefinedGuest(), view);
+      RecordedGuests recorded = host.recordedGuests();
+      boolean isGuest =
+          !guests.isEmpty()
+              || subject.isDefinedGuest()
+              || (leases.isEmpty() && recorded.isKnown(subject.operand()));
+      if (isGuest || !leases.isEmpty() || subject.isPath() || !subject.isMissing()) {
+        return of(subject, leases, isGuest, view);
+      }
     } catch (Failure e) {
       StatusVerdict known = ofHost(subject, host);
       if (known.isOk()) {
         throw e;
       }
-      List<StatusVerdict> all = new ArrayList<>(known.also());
-      all.add(StatusVerdict.warning(e.firstLine(), ""));
-      return known.with(all);
+      return besideFailure(known, e);
     }
+    return unknown(subject, host);
+  }
+
+  private static StatusVerdict besideFailure(StatusVerdict known, Failure failure) {
+    List<StatusVerdict> all = new ArrayList<>(known.also());
+    all.add(StatusVerdict.warning(failure.firstLine(), ""));
+    return known.with(all);
+  }
+
+  /**
+   * Answers for a name that has no definition, no lease and no file.
+   *
+   * @throws Failure unless this host knows something of that guest, or is in trouble itself
+   */
+  private static StatusVerdict unknown(Subject subject, LocalHost host) throws Failure {
+    StatusVerdict known = ofHost(subject, host);
+    Instant now = HostPorts.clock().wallTime();
+    if (host.recordedGuests().why(subject.operand(), now).isPresent()) {
+      return known;
+    }
+    String where =
+        host.directory().isDefault()
+            ? "No run of this machine uses a disk of this name."
+            : "No lease in %s is, or was, that of a guest or disk of this name."
+                .formatted(host.directory().shown());
+    Failure failure =
+        new Failure(
+            ExitCode.NO_INPUT,
+            subject.guest() + " is not known\n" + where + " Give the path of its disk.");
+    if (known.isAlarming() || stopped(subject, host, List.of(), now).isPresent()) {
+      return besideFailure(known, failure);
+    }
+    throw failure;
   }
 
   /** The verdict in one store: the most important reason, followed by the others. */
   private static StatusVerdict of(
-      Subject subject, List<LeaseLine> leases, boolean isGuest, View view) throws Failure {
-    Optional<StatusVerdict> down = down(subject.operand(), view.host().daemon());
-    if (down.isEmpty()
-        && leases.isEmpty()
-        && !isGuest
-        && !subject.isPath()
-        && subject.isMissing()) {
-      String where =
-          view.directory().isDefault()
-              ? "No run of this machine uses a disk of this name."
-              : "No lease in %s is, or was, that of a guest or disk of this name."
-                  .formatted(view.directory().shown());
-      throw new Failure(
-          ExitCode.NO_INPUT,
-          subject.guest() + " is not known\n" + where + " Give the path of its disk.");
-    }
+      Subject subject, List<LeaseLine> leases, boolean isGuest, View view) {
     Instant now = HostPorts.clock().wallTime();
     Optional<StatusVerdict> newer = isGuest ? subject.outdated(leases, now) : Optional.empty();
-    String start = isGuest && newer.isEmpty() ? start(subject) : "";
+    Optional<StatusVerdict> down = view.host().recordedGuests().why(subject.operand(), now);
+    Optional<Holding> running =
+        leases.stream()
+            .flatMap(lease -> view.holders(lease).stream())
+            .filter(holding -> isGuest && holding.isGuest(subject.operand()))
+            .filter(holding -> holding.host().filter(SeenHost::isSilent).isEmpty())
+            .findFirst();
+    // What such a guest has left on a host that is gone explains nothing, and calls for no start.
+    boolean isExplained = running.isPresent() || down.isPresent();
+    Optional<StatusVerdict> bound =
+        view.clusterReport()
+            .filter(_ -> isGuest)
+            .flatMap(it -> subject.boundElsewhere(it.host().name()));
+    boolean mayStart = isGuest && !isExplained && newer.isEmpty() && bound.isEmpty();
+    String start = mayStart ? start(subject, view.host()) : "";
     StatusVerdict here = HostVerdict.of(view.host());
     List<StatusVerdict> reasons = new ArrayList<>();
     if (here.isAlarming()) {
@@ -154,16 +187,17 @@ public final class WhyCommand implements Command {
       }
       for (Holding holding : view.holders(lease)) {
         boolean itself = isGuest && holding.isGuest(subject.operand());
-        if (itself && holding.host().filter(SeenHost::isSilent).isEmpty()) {
-          String where = holding.inWords().place(now, ZoneId.systemDefault());
-          return StatusVerdict.ok(subject.guest() + " runs" + where, "")
-              .claiming(StatusVerdict.Claim.GUEST_RUNS)
-              .with(reasons);
-        }
-        if (!isGuest || itself || subject.isKeptOut(lease, holding.holder())) {
+        boolean isRival = !isGuest || subject.isKeptOut(lease, holding.holder());
+        if (itself ? !isExplained : isRival && running.isEmpty()) {
           reasons.add(holding.inTheWay(disk, start, view));
         }
       }
+    }
+    if (running.isPresent()) {
+      String where = running.get().inWords().place(now, ZoneId.systemDefault());
+      return StatusVerdict.ok(subject.guest() + " runs" + where, "")
+          .claiming(StatusVerdict.Claim.GUEST_RUNS)
+          .with(reasons);
     }
     if (!view.directory().isDefault() && subject.needsNewLease(leases)) {
       view.directory()
@@ -179,6 +213,10 @@ public final class WhyCommand implements Command {
       }
     }
     down.ifPresent(reasons::addFirst);
+    // Of a guest with HA, the cluster's state names the tie already.
+    bound
+        .filter(_ -> down.isEmpty() || !view.host().recordedGuests().hasHa(subject.operand()))
+        .ifPresent(reasons::addFirst);
     newer.ifPresent(reasons::addFirst);
     Optional<StatusVerdict> stopped = stopped(subject, view.host(), leases, now);
     if (!reasons.isEmpty()) {
@@ -198,17 +236,6 @@ public final class WhyCommand implements Command {
         "");
   }
 
-  /** Why failover has not restarted the guest, if the daemon reports it as down. */
-  static Optional<StatusVerdict> down(String guest, DaemonAnswer daemon) {
-    List<Problem> problems =
-        daemon.problems(ProblemKind.GUEST_DOWN).stream()
-            .filter(problem -> problem.get(Field.GUEST).equals(guest))
-            .toList();
-    return ProblemText.lines(problems).stream()
-        .map(line -> StatusVerdict.critical(line.sentence(), ""))
-        .findFirst();
-  }
-
   /** The verdict for a lease whose file cannot be read, so that its holder is unknown. */
   private static StatusVerdict unreadable(LeaseLine lease, String disk, View view) {
     String fault = Printable.line(lease.fault().orElseThrow());
@@ -222,7 +249,7 @@ public final class WhyCommand implements Command {
     Instant now = HostPorts.clock().wallTime();
     StatusVerdict here = HostVerdict.of(host);
     Optional<StatusVerdict> stopped = stopped(subject, host, List.of(), now);
-    Optional<StatusVerdict> down = down(subject.operand(), host.daemon());
+    Optional<StatusVerdict> down = host.recordedGuests().why(subject.operand(), now);
     if (down.isPresent()) {
       return down.get().with(here.isAlarming() ? List.of(here.with(List.of())) : List.of());
     }
@@ -252,14 +279,15 @@ public final class WhyCommand implements Command {
                       .flatMap(lease -> lease.lastNoteOf(subject.operand()).stream())
                       .anyMatch(note -> note.acquiredAt() >= loss.at().getEpochSecond());
           String since = ClockTime.of(loss.at(), now) + ": " + loss.why();
-          return isOver ? Optional.empty() : Optional.of(stopped(subject, fate, since));
+          return isOver ? Optional.empty() : Optional.of(stopped(subject, host, fate, since));
         }
       }
     }
     return Optional.empty();
   }
 
-  private static StatusVerdict stopped(Subject subject, StopOutcome fate, String since) {
+  private static StatusVerdict stopped(
+      Subject subject, LocalHost host, StopOutcome fate, String since) {
     String guest = subject.guest();
     return switch (fate) {
       case RUNS ->
@@ -270,11 +298,31 @@ public final class WhyCommand implements Command {
           StatusVerdict.warning(
               guest + " is paused since " + since,
               HostStanding.resume(true, Printable.line(subject.operand())));
-      case ENDED -> StatusVerdict.warning(guest + " was stopped at " + since, start(subject));
+      case ENDED -> StatusVerdict.warning(guest + " was stopped at " + since, start(subject, host));
     };
   }
 
-  private static String start(Subject guest) {
-    return "start it: virsh start " + ShellWord.of(Printable.line(guest.operand()));
+  private static String start(Subject guest, LocalHost host) {
+    String name = guest.operand();
+    return start(name, guest.isDefinedGuest(), host.recordedGuests().isKnown(name));
+  }
+
+  /**
+   * The advice on how to start a guest.
+   *
+   * @param isDefined whether libvirt has the guest's definition on this host
+   * @param isRecorded whether the cluster keeps its definition
+   */
+  static String start(String guest, boolean isDefined, boolean isRecorded) {
+    String name = ShellWord.of(Printable.line(guest));
+    if (isDefined) {
+      return "start it: virsh start " + name;
+    }
+    String elsewhere = "start it on a host where it is defined";
+    return isRecorded
+        ? elsewhere
+            + ", or define it here: leasehold guests %s --xml | virsh define /dev/stdin"
+                .formatted(name)
+        : elsewhere;
   }
 }

@@ -87,7 +87,7 @@ class ManyGuestsDownTest {
       Json all = JsonParser.parse(box.lookUntil(out -> out.contains("DOWN"), json));
       assertThat(ReportJson.parse(JsonWriter.line(all.get("report", Json.class))))
           .isEqualTo(report());
-      // WhyCommandTest asks for all guests, without a process for each.
+      // RecordedGuestsTest asks for all guests, without a process for each.
       for (int i : List.of(0, GUESTS - 1)) {
         assertThat(
                 box.lookUntil(

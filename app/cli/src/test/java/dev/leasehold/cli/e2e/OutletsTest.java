@@ -150,7 +150,7 @@ class OutletsTest {
               "; make sure that host kvm1 is off (without a watchdog its guests may still run),"
                   + " then start it on another host");
       assertThat(all.ask("why web1", "dead").expect(1).out())
-          .endsWith(" may still run), then start it: virsh start web1\n");
+          .endsWith(" may still run), then start it on a host where it is defined\n");
       assertThat(all.served("metrics")).contains("leasehold_host_missing{host=\"kvm1\",");
 
       GuestHost.of(box.otherMachine("three"), ALONE, "host_name = \"kvm1\"", "host_id = 3")

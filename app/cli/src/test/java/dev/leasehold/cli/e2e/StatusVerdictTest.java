@@ -169,7 +169,7 @@ class StatusVerdictTest {
       Cli why = box.lookedUntil(out -> out.startsWith("guest web1 was stopped"), ask).expect(0);
       assertThat(why.out())
           .containsPattern("guest web1 was stopped at " + CLOCK + ": no renewal has succeeded for ")
-          .endsWith("; start it: virsh start web1\n");
+          .endsWith("; start it on a host where it is defined\n");
       Process again = host.process();
       assertThat(host.start("web1", again, disk)).isEmpty();
       verdict(box, "protected: guest web1");
@@ -216,7 +216,7 @@ class StatusVerdictTest {
           .endsWith("; if you know that it is off: leasehold fenced kvm1\n");
       assertThat(machine.lookUntil(out -> out.contains("dead"), why))
           .containsPattern("the host is dead; its disks are free since " + CLOCK)
-          .endsWith(" may still run), then start it: virsh start web1\n");
+          .endsWith(" may still run), then start it on a host where it is defined\n");
       machine.start(why).expect(1);
     }
   }

@@ -18,7 +18,7 @@ class HoldingTest {
   /** A daemon does not tell when a lease was taken: that is not when its host was started. */
   @Test
   void sinceWhenIsReckonedOnlyFromWhatIsKnown() {
-    HostAge age = HostAge.of(Duration.ofSeconds(3), Known.EXACTLY, 10, 60);
+    HostAge age = HostAge.of(Duration.ofSeconds(3), Known.EXACTLY, 10, 60, NOW);
     SeenHost host =
         new SeenHost(7, "kvm7", 1, 1000, 10, SeenHost.State.ALIVE, age, Optional.empty());
     Optional<SeenHost> line = Optional.of(host);

@@ -29,7 +29,7 @@ class TopScreenTest {
 
   private static SeenHost host(long id, State state, long age, boolean exact) {
     Known known = exact ? Known.EXACTLY : Known.AT_LEAST;
-    HostAge time = HostAge.of(Duration.ofSeconds(age), known, 10, 60);
+    HostAge time = HostAge.of(Duration.ofSeconds(age), known, 10, 60, NOW);
     return new SeenHost(id, "kvm" + id, 1, 1000, 10, state, time, Optional.empty());
   }
 

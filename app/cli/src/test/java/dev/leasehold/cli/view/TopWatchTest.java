@@ -43,6 +43,7 @@ class TopWatchTest {
   private final MemorySegment area =
       MemorySegment.ofArray(new byte[Geometry.SECTOR_512.alignSize()]);
   private long seconds = 5000;
+  private long fraction;
   private final Clock clock =
       new Clock() {
         @Override
@@ -52,12 +53,12 @@ class TopWatchTest {
 
         @Override
         public long bootNanos() {
-          return Duration.ofSeconds(seconds).toNanos();
+          return Duration.ofSeconds(seconds).toNanos() + fraction;
         }
 
         @Override
         public Instant wallTime() {
-          return NOW;
+          return NOW.plusNanos(fraction);
         }
       };
   private HostWatch hosts = new HostWatch(clock);
@@ -82,7 +83,7 @@ class TopWatchTest {
             "",
             "",
             Optional.empty(),
-            Duration.ofSeconds(5000).toNanos());
+            Duration.ofSeconds(5000).toNanos() + fraction);
     return hosts.look(image.used().getFirst(), own.isPresent(), Optional.of(daemon), 60);
   }
 
@@ -142,14 +143,14 @@ class TopWatchTest {
 
   @Test
   void whatTheDaemonHasSeenNobodyNeedsToWatchAgain() {
-    assertThat(known(100, true, 1, 45).state()).isEqualTo(State.ALIVE);
-    assertThat(known(100, true, 1, 46).state()).isEqualTo(State.SILENT);
+    assertThat(known(100, true, 1, 46).state()).isEqualTo(State.ALIVE);
+    assertThat(known(100, true, 1, 47).state()).isEqualTo(State.SILENT);
     assertThat(known(100, false, 1, 15).state()).isEqualTo(State.UNKNOWN);
-    assertThat(known(100, false, 1, 46).state()).isEqualTo(State.SILENT);
+    assertThat(known(100, false, 1, 47).state()).isEqualTo(State.SILENT);
     assertThat(known(80, true, 10, 10).state()).as("renewed since").isEqualTo(State.ALIVE);
     assertThat(known(80, true, 46, 50).state()).as("long ago").isEqualTo(State.UNKNOWN);
     seconds += 1; // since the daemon was asked
-    assertThat(known(100, true, 1, 45).state()).isEqualTo(State.SILENT);
+    assertThat(known(100, true, 1, 46).state()).isEqualTo(State.SILENT);
   }
 
   private final Map<String, Long> holders = new HashMap<>();
@@ -175,7 +176,7 @@ class TopWatchTest {
   }
 
   private Optional<SeenHost> held(HolderLine holder) {
-    HostAge age = HostAge.of(Duration.ZERO, Known.AT_LEAST, 10, 60);
+    HostAge age = HostAge.of(Duration.ZERO, Known.AT_LEAST, 10, 60, NOW);
     return Optional.of(
         new SeenHost(
             holder.hostId(),
@@ -237,5 +238,12 @@ class TopWatchTest {
   /** All files have their turn once. */
   private List<Change> eventually(TreeSet<String> files) {
     return IntStream.range(0, 3).mapToObj(i -> looked(files)).flatMap(List::stream).toList();
+  }
+
+  @Test
+  void theTimeOfAHostsDeathDoesNotDependOnWhenItIsAsked() {
+    Instant first = known(100, true, 1, 50).age().deadAt();
+    fraction = 700_000_000;
+    assertThat(known(100, true, 1, 50).age().deadAt()).isEqualTo(first);
   }
 }

@@ -515,13 +515,13 @@ public final class EventLog implements LeaseListener {
       facts.put("by", fencer.get());
       String id = "id " + host.hostId();
       String words =
-          "an administrator on %s has confirmed host %s as fenced: its guests can be started elsewhere"
+          "an administrator on %s has confirmed host %s as fenced, so its disks are free"
               .formatted(fencer.get(), name.map(known -> known + " (host " + id + ")").orElse(id));
       addOfHost(EventName.HOST_FENCED, lockspace, facts, words);
     } else if (host.state() == HostState.DEAD) {
       String words =
-          ("%s is dead, and its disks are free; %smake sure that it is off before its guests are"
-                  + " started elsewhere")
+          ("%s is dead, and its disks are free; %s\"leasehold status\" says which of its guests are"
+                  + " down, and what to do")
               .formatted(Facts.name(host), successor(lockspace, host));
       addOfHost(EventName.HOST_DEAD, lockspace, Facts.host(host), words);
     } else if (before.filter(event -> event.name() != EventName.HOST_OFFLINE).isEmpty()
@@ -571,7 +571,7 @@ public final class EventLog implements LeaseListener {
     return living(lockspace)
         .filter(other -> HostNames.shown(other.ownerName()).equals(name))
         .findFirst()
-        .map(other -> SeenHost.joinedSince(other.hostId()) + "; if that is another one, ")
+        .map(other -> SeenHost.joinedSince(other.hostId()) + "; ")
         .orElse("");
   }
 

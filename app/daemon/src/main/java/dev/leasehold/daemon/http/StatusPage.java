@@ -18,9 +18,11 @@ import dev.leasehold.daemon.http.RemoteLeaseScanner.RemoteLease;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.verdict.DaemonStanding;
 import dev.leasehold.daemon.verdict.HostStanding;
+import dev.leasehold.daemon.verdict.RecordedGuests;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.SeenHost.State;
 import dev.leasehold.daemon.verdict.StatusVerdict;
+import dev.leasehold.daemon.verdict.StopOutcomes;
 import dev.leasehold.engine.EngineSnapshot;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.holder.HolderId;
@@ -81,6 +83,9 @@ final class StatusPage {
     this.now = daemon.clock().wallTime();
     for (LockspaceView view : state.lockspaces()) {
       List<SeenHost> all = daemon.hosts(view);
+      if (isPrimary(view)) {
+        all = all.stream().map(host -> host.agreeingWith(report.guests())).toList();
+      }
       List<SeenHost> named = daemon.named(view, all, state.lockspaces().size());
       hosts.put(view.spec().name(), named);
       hostsLeftOut += all.size() - named.size();
@@ -172,17 +177,21 @@ final class StatusPage {
     }
     List<StatusVerdict> matters = new ArrayList<>();
     hosts.forEach((lockspace, seen) -> matters.addAll(gone(lockspace, seen)));
-    matters.addAll(HostStanding.stopped(missing, standing.disks().outcomes(), now));
+    StopOutcomes outcomes = standing.disks().outcomes();
+    List<LossReport> withoutHa =
+        HostStanding.missing(
+            missing.reversed(), outcomes, (guest, _) -> recorded().hasHa(guest), now);
+    matters.addAll(HostStanding.stopped(withoutHa, outcomes, now));
     return own.amid(matters);
+  }
+
+  private RecordedGuests recorded() {
+    return new RecordedGuests(Optional.of(report));
   }
 
   private List<StatusVerdict> gone(Name lockspace, List<SeenHost> seen) {
     return SeenHost.gone(
-        seen,
-        host -> isOwn(lockspace, host),
-        host -> guests(lockspace, host),
-        SeenHost::fenced,
-        now);
+        seen, host -> isOwn(lockspace, host), host -> guests(lockspace, host), recorded(), now);
   }
 
   /** The guests whose disks are leased to a host. */
@@ -260,7 +269,7 @@ final class StatusPage {
   private Json host(LockspaceView view, SeenHost host) {
     boolean own = host.hostId() == view.spec().hostId();
     Optional<HostFacts> facts = published(view, host);
-    return host.json(now)
+    return host.json()
         .put("name", own ? daemon.manager().config().shownHostName() : host.name())
         .put("own", own)
         .put(

@@ -15,8 +15,10 @@ import java.time.Instant;
  * that others may take them.
  *
  * @param known how exactly the time of the last renewal is known
+ * @param lastHeartbeat the wall-clock time from which the age counts. All times that are shown are
+ *     derived from it, so that they do not depend on when they are printed.
  */
-public record HostAge(Heartbeat heartbeat, Known known) {
+public record HostAge(Heartbeat heartbeat, Known known, Instant lastHeartbeat) {
   /** The age that stands for "never", for leases that do not expire by time. */
   public static final long NEVER = Long.MAX_VALUE;
 
@@ -35,25 +37,38 @@ public record HostAge(Heartbeat heartbeat, Known known) {
    *
    * @param ioTimeout the io timeout (N) of that host in seconds
    * @param fireTimeout the watchdog timeout (W) in seconds that is assumed for that host
+   * @param now the wall clock at which the age was measured
    */
-  public static HostAge of(Duration age, Known known, int ioTimeout, int fireTimeout) {
-    return of(Mark.HELD, age, known, ioTimeout, fireTimeout, Duration.ZERO);
+  public static HostAge of(Duration age, Known known, int ioTimeout, int fireTimeout, Instant now) {
+    return of(Mark.HELD, age, known, ioTimeout, fireTimeout, Duration.ZERO, now);
   }
 
   /**
    * Returns the age of a host whose delta lease has the given state and {@link Heartbeat#respite}.
    */
   public static HostAge of(
-      Mark mark, Duration age, Known known, int ioTimeout, int fireTimeout, Duration respite) {
+      Mark mark,
+      Duration age,
+      Known known,
+      int ioTimeout,
+      int fireTimeout,
+      Duration respite,
+      Instant now) {
     Timing timing = new Timing(Math.clamp(ioTimeout, 1, 0xFF), Math.max(0, fireTimeout));
     Duration silence = Duration.ofSeconds(Math.max(0, age.toSeconds()));
     return new HostAge(
-        new Heartbeat(mark, silence, known != Known.AT_LEAST, timing, respite), known);
+        new Heartbeat(mark, silence, known != Known.AT_LEAST, timing, respite),
+        known,
+        now.minus(age));
   }
 
   /** The age of a host that the engine of this host watches. */
-  static HostAge of(Heartbeat heartbeat) {
-    HostAge exact = new HostAge(heartbeat, heartbeat.wasSeen() ? Known.SEEN : Known.AT_LEAST);
+  static HostAge of(Heartbeat heartbeat, Instant now) {
+    HostAge exact =
+        new HostAge(
+            heartbeat,
+            heartbeat.wasSeen() ? Known.SEEN : Known.AT_LEAST,
+            now.minus(heartbeat.silence()));
     return exact.withAge(exact.age());
   }
 
@@ -73,7 +88,8 @@ public record HostAge(Heartbeat heartbeat, Known known) {
             heartbeat.wasSeen(),
             heartbeat.timing(),
             heartbeat.respite()),
-        known);
+        known,
+        lastHeartbeat);
   }
 
   private boolean isFenced() {
@@ -104,8 +120,8 @@ public record HostAge(Heartbeat heartbeat, Known known) {
   }
 
   /** Returns when the host counts as dead, according to the known age. */
-  public Instant deadAt(Instant now) {
-    return now.plusSeconds(deadAfter() - age());
+  public Instant deadAt() {
+    return lastHeartbeat.plusSeconds(deadAfter());
   }
 
   /** Whether the host is unresponsive, dead or fenced. */
@@ -138,7 +154,7 @@ public record HostAge(Heartbeat heartbeat, Known known) {
     }
     String most = known == Known.AT_LEAST ? "\u2264 " : "";
     return isLost()
-        ? "dead at " + ClockTime.of(deadAt(now), now) + " (" + most + (deadAfter() - age()) + " s)"
+        ? "dead at " + ClockTime.of(deadAt(), now) + " (" + most + (deadAfter() - age()) + " s)"
         : "lost in " + most + (lostAfter() - age()) + " s";
   }
 
@@ -156,7 +172,7 @@ public record HostAge(Heartbeat heartbeat, Known known) {
     }
     return (known == Known.AT_LEAST
             ? "has been unresponsive for at least " + age() + " s"
-            : "is unresponsive since " + ClockTime.of(now.minusSeconds(age()), now))
+            : "is unresponsive since " + ClockTime.of(lastHeartbeat, now))
         + "; "
         + free(free, now);
   }
@@ -167,6 +183,6 @@ public record HostAge(Heartbeat heartbeat, Known known) {
         + (deadAfter() == NEVER
             ? " once it is confirmed as fenced"
             : (isDead() ? " since " : known == Known.AT_LEAST ? " by " : " at ")
-                + ClockTime.of(deadAt(now), now));
+                + ClockTime.of(deadAt(), now));
   }
 }

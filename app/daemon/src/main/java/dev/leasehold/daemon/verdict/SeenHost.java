@@ -6,6 +6,7 @@ import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.area.LockspaceImage.Slot;
 import dev.leasehold.console.json.Json;
+import dev.leasehold.console.report.Report.Guest;
 import dev.leasehold.daemon.verdict.HostAge.Known;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
@@ -22,10 +23,12 @@ import dev.leasehold.ondisk.ShellWord;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
 
@@ -81,13 +84,20 @@ public record SeenHost(
    * @param unchanged for how long its record has not changed
    * @param fireTimeout the watchdog timeout (W) in seconds
    * @param respite see {@link Heartbeat#respite}
+   * @param now the wall clock at which {@code unchanged} was measured
    */
   public static SeenHost of(
-      Slot slot, Duration unchanged, Known known, int fireTimeout, Duration respite) {
+      Slot slot, Duration unchanged, Known known, int fireTimeout, Duration respite, Instant now) {
     LeaderRecord record = slot.record();
     HostAge age =
         HostAge.of(
-            Heartbeat.Mark.of(record), unchanged, known, record.ioTimeout(), fireTimeout, respite);
+            Heartbeat.Mark.of(record),
+            unchanged,
+            known,
+            record.ioTimeout(),
+            fireTimeout,
+            respite,
+            now);
     return new SeenHost(
         slot.hostId(),
         record.resourceName().toString(),
@@ -116,11 +126,12 @@ public record SeenHost(
    *
    * @param ownIoTimeout this host's io timeout in seconds, for hosts whose record has none
    * @param bootNanos the present time by the boot-time clock
+   * @param wallTime the same moment by the wall clock
    */
-  public static SeenHost of(HostView host, int ownIoTimeout, long bootNanos) {
-    HostAge now = HostAge.of(Heartbeat.of(host, ownIoTimeout, bootNanos));
+  public static SeenHost of(HostView host, int ownIoTimeout, long bootNanos, Instant wallTime) {
+    HostAge now = HostAge.of(Heartbeat.of(host, ownIoTimeout, bootNanos), wallTime);
     long lastCheck = Duration.ofSeconds(host.lastCheck()).toNanos();
-    HostAge looked = HostAge.of(Heartbeat.of(host, ownIoTimeout, lastCheck)).undecided();
+    HostAge looked = HostAge.of(Heartbeat.of(host, ownIoTimeout, lastCheck), wallTime).undecided();
     State state =
         switch (host.state()) {
           case FREE -> State.LEFT;
@@ -145,10 +156,11 @@ public record SeenHost(
    */
   public static List<SeenHost> all(LeaseManager manager, LockspaceView lockspace, Clock clock) {
     long boot = clock.bootNanos();
+    Instant now = clock.wallTime();
     try {
       return manager.lockspaces().hosts(lockspace.spec().name(), OptionalLong.empty()).stream()
           .filter(host -> host.timestamp() != 0 || host.ownerName().length() != 0)
-          .map(host -> of(host, lockspace.ioTimeout(), boot))
+          .map(host -> of(host, lockspace.ioTimeout(), boot, now))
           .toList();
     } catch (LeaseException e) {
       return List.of();
@@ -247,24 +259,23 @@ public record SeenHost(
   }
 
   /**
-   * Returns a verdict for each unresponsive host that had guests.
+   * Returns the verdicts on the unresponsive hosts that had guests.
    *
    * @param hosts all hosts of a lockspace
    * @param isOwn whether a record is this host's, now or earlier
-   * @param guests the guests whose disks are leased to a host
-   * @param remedy the advice that frees the disks sooner, while the host is not dead
+   * @param guests the guests whose disks a host keeps
+   * @param recorded gives the verdicts on the guests whose state the cluster knows
    */
   public static List<StatusVerdict> gone(
       List<SeenHost> hosts,
       Predicate<SeenHost> isOwn,
       Function<SeenHost, HolderNames> guests,
-      Function<SeenHost, String> remedy,
+      RecordedGuests recorded,
       Instant now) {
     return hosts.stream()
         .filter(host -> host.isSilent() && !isOwn.test(host))
         .filter(host -> host.age.age() < HostStanding.NEWS.toSeconds())
-        .filter(host -> !guests.apply(host).isEmpty())
-        .map(host -> host.gone(guests.apply(host), hosts, remedy.apply(host), now))
+        .flatMap(host -> host.gone(guests.apply(host), hosts, recorded, now).stream())
         .toList();
   }
 
@@ -282,26 +293,49 @@ public record SeenHost(
   }
 
   /**
-   * The verdict on an unresponsive host that had guests. It is critical once the host's leases are
-   * lost, because the guests are then down.
+   * The verdicts on an unresponsive host that had guests. They are critical once the host's leases
+   * are lost, because the guests are then down.
    */
-  private StatusVerdict gone(HolderNames guests, List<SeenHost> hosts, String remedy, Instant now) {
-
-    String words =
-        "host "
-            + Printable.line(name())
-            + " "
-            + silence("the disks of " + guests.words() + " are free", hosts, now);
+  private List<StatusVerdict> gone(
+      HolderNames holders, List<SeenHost> hosts, RecordedGuests recorded, Instant now) {
     boolean isBack = successor(hosts).isPresent();
-    String start = "start " + guests.them() + (isBack ? "" : " on another host");
-    String then = age.isDead() ? afterDeath(start, hosts) : isBack ? "" : remedy;
-    return age.isLost()
-        ? StatusVerdict.critical("GUESTS DOWN: " + words, then)
-        : StatusVerdict.warning(words, then);
+    String fence = age.isDead() || isBack ? "" : fenced();
+    List<StatusVerdict> matters = new ArrayList<>(recorded.ofHost(this, holders::hasGuest, fence));
+    HolderNames others = holders.withoutGuests(recorded::isKnown);
+    if (!others.isEmpty()) {
+      String words =
+          "host "
+              + Printable.line(name())
+              + " "
+              + silence("the disks of " + others.words() + " are free", hosts, now);
+      String start = "start " + others.them() + (isBack ? "" : " on another host");
+      matters.add(
+          RecordedGuests.verdict(
+              age.isLost(), words, age.isDead() ? afterDeath(start, hosts) : fence));
+    }
+    return matters;
+  }
+
+  /**
+   * Returns this host as unresponsive if its heartbeat is overdue and the states of its guests
+   * already say so. Those rest on a newer read of its record than the engine's view does.
+   */
+  public SeenHost agreeingWith(List<Guest> guests) {
+    Set<Guest.State> ofUnresponsive =
+        Set.of(Guest.State.FAILING_OVER, Guest.State.WAITING_FOR_FENCING, Guest.State.UNKNOWN);
+    boolean isUnresponsive =
+        state == State.ALIVE
+            && age.age() >= age.silentAfter()
+            && guests.stream()
+                .filter(guest -> ofUnresponsive.contains(guest.state()))
+                .anyMatch(guest -> HostNames.mayBeOf(signed, guest.host()));
+    return isUnresponsive
+        ? new SeenHost(hostId, signed, generation, timestamp, ioTimeout, State.SILENT, age, fault)
+        : this;
   }
 
   /** Returns the host as JSON (docs/reference/cli.md). */
-  public Json json(Instant now) {
+  public Json json() {
     boolean isWatched = age.known() != Known.EXACTLY && state != State.ALIVE;
     boolean isByTime = isSilent() && age.deadAfter() != HostAge.NEVER;
     return new Json()
@@ -312,9 +346,7 @@ public record SeenHost(
         .put("renewed_seconds_ago", seconds(Known.EXACTLY))
         .put("seen_seconds_ago", seconds(Known.SEEN))
         .put("silent_seconds", isWatched ? age.age() : 0)
-        .put(
-            "free_at",
-            isByTime ? age.deadAt(now).truncatedTo(ChronoUnit.SECONDS) : Optional.empty())
+        .put("free_at", isByTime ? age.deadAt().truncatedTo(ChronoUnit.SECONDS) : Optional.empty())
         .putUnsigned("generation", generation)
         .putUnsigned("timestamp", timestamp)
         .put("io_timeout", ioTimeout);

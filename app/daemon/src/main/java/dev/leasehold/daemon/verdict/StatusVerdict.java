@@ -138,6 +138,8 @@ public record StatusVerdict(
       if (level != Level.OK) {
         all.addFirst(withoutReassurance());
       }
+      List<StatusVerdict> alarms = all.stream().filter(StatusVerdict::isAlarming).toList();
+      all.removeIf(it -> !it.isAlarming() && alarms.stream().anyMatch(it::isRepeatedBy));
       return worstFirst(all);
     }
     if (all.isEmpty() || level != Level.OK) {
@@ -149,10 +151,12 @@ public record StatusVerdict(
         Level.WARNING, brief + ", but " + first.words, first.remedy, all, claim);
   }
 
-  /**
-   * Returns this verdict alone, without the prefix "protected, but". Below an alarm that prefix
-   * would seem to contradict the alarm.
-   */
+  /** Whether an alarm says the same as this warning, behind its label. */
+  private boolean isRepeatedBy(StatusVerdict alarm) {
+    return alarm.words.endsWith(": " + words);
+  }
+
+  /** Returns this matter alone. Below an alarm, "protected, but" would seem to take that back. */
   private StatusVerdict withoutReassurance() {
     String matter = words.replaceFirst("^" + PROTECTED + ", but ", "");
     return new StatusVerdict(level, matter, remedy, List.of(), claim);

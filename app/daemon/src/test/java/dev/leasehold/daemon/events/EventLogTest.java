@@ -273,8 +273,8 @@ class EventLogTest {
             silent,
             "WARNING event=host_dead"
                 + host
-                + "is dead, and its disks are free; make sure that it is off before its guests are"
-                + " started elsewhere\"",
+                + "is dead, and its disks are free; \\\"leasehold status\\\" says which of its"
+                + " guests are down, and what to do\"",
             back);
   }
 
@@ -333,7 +333,7 @@ class EventLogTest {
         .isEqualTo(
             "WARNING event=host_fenced lockspace=\"LS\" host_id=2 generation=7 host=\"kvm2\""
                 + " by=\"kvm1\" msg=\"an administrator on kvm1 has confirmed host kvm2 (host id 2)"
-                + " as fenced: its guests can be started elsewhere\"");
+                + " as fenced, so its disks are free\"");
     events.hostChanged(LS, host(HostState.FREE));
     // In the old format its record is free, in the new one it is declared dead.
     for (HostState state : List.of(HostState.FREE, HostState.FAIL, HostState.DEAD)) {
@@ -342,8 +342,8 @@ class EventLogTest {
     assertThat(lines())
         .containsExactly(
             "WARNING event=host_fenced lockspace=\"LS\" host_id=2 generation=7 by=\"kvm1\" msg=\"an"
-                + " administrator on kvm1 has confirmed host id 2 as fenced: its guests can be"
-                + " started elsewhere\"");
+                + " administrator on kvm1 has confirmed host id 2 as fenced, so its disks are"
+                + " free\"");
   }
 
   @Test

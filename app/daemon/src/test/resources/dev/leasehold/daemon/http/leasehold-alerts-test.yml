@@ -108,7 +108,7 @@ tests:
         exp_alerts: &dead
           - exp_labels: {severity: critical, lockspace: LS, host: kvm3}
             exp_annotations:
-              summary: host kvm3 is dead, and its disks are free; make sure that it is off before its guests are started elsewhere
+              summary: host kvm3 is dead, and its disks are free; run leasehold status to see which of its guests are down, and what to do
               runbook: docs/reference/runbook.md, host_dead
       - {alertname: LeaseholdHostDead, eval_time: 2h, exp_alerts: *dead}
       - {alertname: LeaseholdHostDead, eval_time: 3h, exp_alerts: []}
