@@ -12,8 +12,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * Generates the completion scripts for bash and zsh from the commands' specifications. The scripts
- * start no process.
+ * Generates the completion scripts for bash and zsh from the commands' specifications. They start a
+ * process only for the names of guests and hosts.
  *
  * @param specs the commands
  * @param scripts the directory with the templates of the scripts
@@ -24,7 +24,7 @@ public record Completion(List<CommandSpec> specs, Path scripts) {
   /**
    * How a value is completed.
    *
-   * @param bash the options of compgen
+   * @param bash the arguments of {@code _leasehold_offer}
    * @param zsh an action
    */
   private record Values(String bash, String zsh) {}
@@ -32,6 +32,13 @@ public record Completion(List<CommandSpec> specs, Path scripts) {
   private static Values values(String name) {
     if (name.contains("DIR")) {
       return new Values("-d", "_files -/");
+    }
+    if (name.matches("\\[?(GUEST|HOST)]?")) {
+      String kind = name.contains("GUEST") ? "guests" : "hosts";
+      return new Values(kind, "_leasehold_" + kind);
+    }
+    if (name.equals("DISK|GUEST")) {
+      return new Values("guests -f", "_leasehold_guests_or_files");
     }
     if (name.matches("\\[?(PATH|FILE|DISK).*")) {
       return new Values("-f", "_files");

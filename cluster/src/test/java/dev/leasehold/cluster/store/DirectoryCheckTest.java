@@ -66,4 +66,11 @@ class DirectoryCheckTest {
     assertThat(finding.level()).isEqualTo(level);
     assertThat(finding.words()).startsWith("/srv/leases is on " + type + ", " + words);
   }
+
+  /** Some FUSE file systems report no size, and so does /proc. */
+  @Test
+  void aFileSystemWithoutASizeIsNotFull() {
+    assertThat(Path.of("/proc").toFile().getTotalSpace()).isZero();
+    assertThat(DirectoryCheck.full("/proc")).isEmpty();
+  }
 }

@@ -104,7 +104,7 @@ final class TopLive {
   private void draw(LiveTerminal.Size size) {
     TopScreen screen =
         new TopScreen(size.rows(), size.columns(), colours, TopCommand.isUnicode(out));
-    List<String> lines = screen.render(last, List.copyOf(recent), since, "  q ends");
+    List<String> lines = screen.render(last, List.copyOf(recent), since, "  q quits");
     synchronized (out) {
       // The last line has no line break, because that would scroll the screen.
       out.print(FRAME + String.join("\033[K\r\n", lines) + "\033[K" + FRAME_END);

@@ -27,8 +27,11 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
   /** Below this width the bars are left out, to make room for the names of hosts. */
   private static final int NARROW = 72;
 
-  /** The columns that a host's row needs apart from its bar and its name. */
-  private static final int HOST_WIDTH = 50;
+  /** The columns that a host's row needs apart from its bar, with a short name. */
+  private static final int HOST_WIDTH = 66;
+
+  /** A longer word, such as a path, is cut instead of being left out. */
+  private static final int LONGEST_WORD = 16;
 
   /**
    * The characters of the plot, from empty to full, and the dot of the bars. {@link #ASCII} has
@@ -78,7 +81,7 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     String right = ClockTime.of(look.at(), look.at()) + hint + " ";
     String space = " ".repeat(Math.max(0, columns - left.length() - right.length()));
     lines.add(new Line(left + space + right, Style.TITLE));
-    lines.add(summary(look));
+    summary(look, lines);
     look.fault().ifPresent(words -> lines.add(new Line(words, Style.BAD)));
     plot(look, lines);
     lines.add(new Line("", Style.PLAIN));
@@ -97,32 +100,45 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
         text = text.replace(BLOCKS.charAt(i), ASCII.charAt(i));
       }
     }
-    int length = text.codePointCount(0, text.length());
-    String cut = text.substring(0, text.offsetByCodePoints(0, Math.min(columns, length)));
+    String cut = fitted(text);
     return colours && !line.look().sgr.isEmpty()
         ? "\033[" + line.look().sgr + "m" + cut + "\033[0m"
         : cut.stripTrailing();
   }
 
-  private static Line summary(TopLook look) {
+  /** Shortens a line that is too long. It is cut between words if possible, and ends in dots. */
+  private String fitted(String text) {
+    if (text.codePointCount(0, text.length()) <= columns) {
+      return text;
+    }
+    String dots = unicode ? "…" : "...";
+    int end = text.offsetByCodePoints(0, Math.max(0, columns - dots.length()));
+    int space = text.lastIndexOf(' ', end);
+    boolean isLongWord = space < Math.max(0, end - LONGEST_WORD);
+    return text.substring(0, isLongWord ? end : space).stripTrailing()
+        + (columns < dots.length() ? "" : dots);
+  }
+
+  /** Adds the numbers of hosts and leases, in two lines if one is too short for them. */
+  private void summary(TopLook look, List<Line> lines) {
     String hosts =
         Stream.of(State.ALIVE, State.UNKNOWN, State.SILENT, State.DEAD, State.DAMAGED)
             .filter(state -> state == State.ALIVE || count(look, state) > 0)
-            .map(state -> count(look, state) + " " + words(state))
+            .map(state -> count(look, state) + " " + state.words())
             .collect(Collectors.joining(", "));
     TopLook.Counts counts = look.counts();
-    return new Line(
-        "hosts %s   leases %s held, %s free".formatted(hosts, counts.held(), counts.free())
+    String leases =
+        "leases %s held, %s free".formatted(counts.held(), counts.free())
             + (counts.damaged() > 0 ? ", " + counts.damaged() + " damaged" : "")
             + (counts.unread() > 0 ? ", " + counts.unread() + " not read yet" : "")
-            + look.daemon().map(one -> "   daemon host id " + one.hostId()).orElse("   no daemon"),
+            + look.daemon().map(one -> "   daemon host id " + one.hostId()).orElse("   no daemon");
+    Style style =
         count(look, State.DEAD) + count(look, State.DAMAGED) + counts.damaged() > 0
             ? Style.BAD
-            : count(look, State.SILENT) > 0 ? Style.WARNING : Style.PLAIN);
-  }
-
-  private static String words(State state) {
-    return state == State.UNKNOWN ? "not seen yet" : state.words();
+            : count(look, State.SILENT) > 0 ? Style.WARNING : Style.PLAIN;
+    String both = "hosts " + hosts + "   " + leases;
+    (both.length() <= columns ? List.of(both) : List.of("hosts " + hosts, leases))
+        .forEach(text -> lines.add(new Line(text, style)));
   }
 
   private static long count(TopLook look, State state) {
@@ -171,11 +187,10 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     if (renewals.isEmpty()) {
       return "RENEWALS OF THIS HOST  none yet";
     }
-    return "RENEWALS OF THIS HOST  read %s, write %s, worst of the last %s %s; %s failed"
+    return "RENEWALS OF THIS HOST  read %s, write %s, worst %s; %s failed"
         .formatted(
             millis(renewals.getLast().readMillis()),
             millis(renewals.getLast().writeMillis()),
-            renewals.size(),
             millis((long) worst),
             renewals.stream().mapToLong(TopLook.Renewal::failures).sum());
   }
@@ -186,7 +201,7 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
 
   private void hosts(TopLook look, List<Line> lines) {
     int left = rows - lines.size() - 4;
-    int bar = columns < NARROW ? 0 : Math.clamp((columns - HOST_WIDTH) / 2L, 8, 40);
+    int bar = columns < NARROW ? 0 : Math.clamp((columns - HOST_WIDTH) * 2L / 3, 8, 40);
     Table table = new Table("HOST", "STATE", "AGE", "DEADLINE", "NAME");
     // The hosts in the worst state come first, so that only healthy hosts are cut off.
     List<SeenHost> hosts =
@@ -232,7 +247,7 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     boolean damaged = host.state() == State.DAMAGED;
     table.row(
         Long.toString(host.hostId()),
-        host.state() == State.SILENT && age.isLost() ? "lost" : host.state().words(),
+        host.state().words(),
         damaged ? "-" : (age.known() == Known.AT_LEAST ? "≥ " : "") + age.age() + " s",
         damaged ? "cannot be taken" : bar(age, bar) + age.words(look.at()),
         host.name()

@@ -48,7 +48,7 @@ class TopScreenTest {
   }
 
   private static List<String> plain(TopLook look, List<Change> recent, int rows, int columns) {
-    return new TopScreen(rows, columns, false, true).render(look, recent, NOW, "  q ends");
+    return new TopScreen(rows, columns, false, true).render(look, recent, NOW, "  q quits");
   }
 
   @Test
@@ -63,24 +63,27 @@ class TopScreenTest {
                 host(5, State.SILENT, 40, true)),
             List.of());
     List<String> lines = plain(look, List.of(), 30, 80);
-    assertThat(lines).anyMatch(line -> line.matches("1 +alive +3 s +█[·|]+ lost in 77 s +kvm1"));
     assertThat(lines)
-        .anyMatch(line -> line.matches("2 +lost +95 s +█+·+ dead at [0-9:]{8} \\(46 s\\) +kvm2"));
+        .anyMatch(line -> line.matches("1 +alive +3 s +█[·|]+ leases end in 77 s +kvm1"));
+    assertThat(lines)
+        .anyMatch(
+            line -> line.matches("2 +unresponsive +95 s +█+·+ dead at [0-9:]{8} \\(46 s\\) +kvm2"));
     assertThat(lines)
         .anyMatch(line -> line.matches("3 +dead +200 s +█+ its leases are free +kvm3"));
-    assertThat(lines).anyMatch(line -> line.matches("4 +unknown +≥ 12 s .* lost in ≤ 68 s +kvm4"));
     assertThat(lines)
-        .anyMatch(line -> line.matches("5 +unresponsive +40 s +█+·*\\|·+ lost in 40 s .*"));
+        .anyMatch(line -> line.matches("4 +unknown +≥ 12 s .* leases end in ≤ 68 s +kvm4"));
+    assertThat(lines)
+        .anyMatch(line -> line.matches("5 +unresponsive +40 s +█+·*\\|·+ leases end in 40 s .*"));
     List<String> order =
         lines.stream()
             .filter(line -> line.matches("[1-5] .*"))
             .map(line -> line.substring(0, 1))
             .toList();
     assertThat(order).as("the worst first").containsExactly("2", "3", "5", "4", "1");
-    assertThat(lines.get(0)).startsWith(" leasehold top  /mnt/leases").endsWith("q ends");
+    assertThat(lines.get(0)).startsWith(" leasehold top  /mnt/leases").endsWith("q quits");
     assertThat(plain(look, List.of(), 30, 100).get(1))
         .isEqualTo(
-            "hosts 1 alive, 1 not seen yet, 2 unresponsive, 1 dead   leases 9 held, 2 free, 1"
+            "hosts 1 alive, 1 unknown, 2 unresponsive, 1 dead   leases 9 held, 2 free, 1"
                 + " damaged   no daemon");
   }
 
@@ -193,7 +196,25 @@ class TopScreenTest {
     List<Renewal> renewals = List.of(new Renewal(1, 5, 5, 0), new Renewal(3, 1, 1, 0));
     TopLook look = look(List.of(host(4, State.UNKNOWN, 12, false)), renewals);
     List<String> lines = new TopScreen(24, 80, false, false).render(look, List.of(), NOW, "");
-    assertThat(String.join("\n", lines)).contains(">=12 s", "lost in <=68 s", "#");
+    assertThat(String.join("\n", lines)).contains(">=12 s", "leases end in <=68 s", "#");
     assertThat(lines).allMatch(line -> line.chars().allMatch(c -> c < 0x7F));
+  }
+
+  @Test
+  void noWordIsCutAt80Columns() {
+    List<SeenHost> hosts =
+        List.of(
+            host(1, State.ALIVE, 3, true),
+            host(2, State.SILENT, 95, false),
+            host(3, State.DEAD, 200, true),
+            host(4, State.UNKNOWN, 12, false));
+    TopLook look = look(hosts, List.of(new Renewal(1, 0, 0, 0), new Renewal(3, 1200, 3400, 12)));
+    assertThat(plain(look, List.of(), 24, 80))
+        .contains("leases 9 held, 2 free, 1 damaged   daemon host id 3")
+        .anyMatch(line -> line.endsWith("; 12 failed"))
+        .noneMatch(line -> line.endsWith("…"));
+    String fault = "the storage does not answer ".repeat(4);
+    assertThat(plain(look.failed(NOW, fault), List.of(), 24, 80))
+        .contains("the storage does not answer ".repeat(2) + "the storage does not…");
   }
 }

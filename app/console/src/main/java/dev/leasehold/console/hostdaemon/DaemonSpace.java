@@ -100,6 +100,14 @@ public record DaemonSpace(
     };
   }
 
+  /**
+   * Whether a renewal has been due for some seconds. Storage that hangs shows this way well before
+   * the renewal times out.
+   */
+  public boolean isRenewalOverdue() {
+    return unrenewed.toSeconds() > 2L * ioTimeout + 3;
+  }
+
   /** Whether the leases in this lockspace are at risk, or lost already. */
   public boolean isAtRisk() {
     return health == Health.AT_RISK || health == Health.LOST;

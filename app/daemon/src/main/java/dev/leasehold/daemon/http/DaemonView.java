@@ -107,7 +107,7 @@ record DaemonView(DaemonContext context, Path lockspace, String version) {
             0);
     return DaemonStanding.of(
         report,
-        false,
+        report.here().filter(DaemonSpace::isRenewalOverdue).isPresent(),
         path,
         joined -> holders(state, joined),
         context.restart().losses(),

@@ -121,6 +121,15 @@ public record DaemonStanding(
       StatusVerdict verdict = StatusVerdict.of(line);
       (verdict.isAlarming() ? alarms : matters).add(verdict);
     }
+    // The lockspace and the report are read one after the other, so only one may show the outage.
+    if (disks.here().filter(space -> space.health() == Health.OUTAGE).isPresent()
+        && problems.stream().noneMatch(it -> it.kind() == ProblemKind.STORAGE_OUTAGE)) {
+      alarms.add(
+          StatusVerdict.critical(
+              "STORAGE OUTAGE: no renewal has succeeded for %d s"
+                  .formatted(disks.here().orElseThrow().unrenewed().toSeconds()),
+              "check the storage now"));
+    }
     all.addAll(0, alarms);
     if (unasked.isPresent() && disks.here().isPresent()) {
       String words = unasked.get().words();

@@ -140,8 +140,8 @@ public record HostAge(Heartbeat heartbeat, Known known, Instant lastHeartbeat) {
   }
 
   /**
-   * Describes the next deadline: {@code lost in 71 s}, or for a lost host {@code dead at 10:21:52
-   * (45 s)}.
+   * Describes the next deadline: {@code leases end in 71 s}, or for a lost host {@code dead at
+   * 10:21:52 (45 s)}.
    *
    * @param now the wall clock
    */
@@ -155,7 +155,7 @@ public record HostAge(Heartbeat heartbeat, Known known, Instant lastHeartbeat) {
     String most = known == Known.AT_LEAST ? "\u2264 " : "";
     return isLost()
         ? "dead at " + ClockTime.of(deadAt(), now) + " (" + most + (deadAfter() - age()) + " s)"
-        : "lost in " + most + (lostAfter() - age()) + " s";
+        : "leases end in " + most + (lostAfter() - age()) + " s";
   }
 
   /**

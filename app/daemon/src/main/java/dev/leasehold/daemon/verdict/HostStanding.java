@@ -94,7 +94,7 @@ public record HostStanding(
               "check the storage now");
       case FAILING, AT_RISK -> atRisk(here.get(), now);
       case MISSING -> missing(here.get(), noStart);
-      case OUTAGE -> // the daemon's report has a problem that says more
+      case OUTAGE -> // DaemonStanding adds the alarm
           StatusVerdict.ok(
                   StatusVerdict.PROTECTED + (holders.isEmpty() ? "" : ": " + holders.words()), "")
               .claiming(StatusVerdict.Claim.PROTECTED);

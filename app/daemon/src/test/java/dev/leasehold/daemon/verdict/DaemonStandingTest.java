@@ -132,4 +132,18 @@ class DaemonStandingTest {
             ": no power; guest web1 STILL RUNS; do not start it on another host before it has"
                 + " ended");
   }
+
+  /** The page reads the lockspace and the report at different moments. */
+  @Test
+  void anOutageIsNeverShownAsProtected() {
+    StatusVerdict outage = verdict(standing(space("disks", Health.OUTAGE, 35)));
+    assertThat(outage.level()).isEqualTo(Level.CRITICAL);
+    assertThat(outage.words()).startsWith("STORAGE OUTAGE: ");
+  }
+
+  @Test
+  void aRenewalIsOverdueBeforeItTimesOut() {
+    assertThat(space("disks", Health.WELL, 21).orElseThrow().isRenewalOverdue()).isFalse();
+    assertThat(space("disks", Health.WELL, 24).orElseThrow().isRenewalOverdue()).isTrue();
+  }
 }
