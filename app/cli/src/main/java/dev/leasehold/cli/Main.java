@@ -40,7 +40,9 @@ import dev.leasehold.run.RunCommand;
 import dev.leasehold.sanlockcommand.SanlockCommand;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.SequencedMap;
 
 /** Entry point of the {@code leasehold} command. */
 public final class Main {
@@ -56,32 +58,53 @@ public final class Main {
     Program.main(terminal, () -> dispatch(Arrays.asList(args), terminal));
   }
 
+  /** The commands by the headings under which help lists them, in its order. */
+  private static SequencedMap<String, List<Command>> groups() {
+    SequencedMap<String, List<Command>> groups = new LinkedHashMap<>();
+    groups.put(
+        "Guests",
+        List.of(new GuestsCommand(), new HaCommand(), new WhyCommand(), new WhoCommand()));
+    groups.put(
+        "Monitoring",
+        List.of(
+            new StatusCommand(),
+            new CheckCommand(),
+            new EventsCommand(),
+            new HostsCommand(),
+            new TopCommand()));
+    groups.put(
+        "Maintenance and fencing",
+        List.of(
+            new DrainCommand(),
+            new MaintenanceCommand(),
+            new FencedCommand(),
+            new RetireCommand(),
+            new CleanupCommand()));
+    groups.put(
+        "Setup",
+        List.of(
+            new SetupCommand(),
+            new KeyCommand(),
+            new SettingsCommand(),
+            new StoresCommand(),
+            new VerifyStorageCommand(),
+            new DaemonCommand()));
+    groups.put(
+        "Without libvirt",
+        List.of(new DemoCommand(), new RunCommand(Main::guests), new DumpCommand()));
+    return groups;
+  }
+
   /** Every command, in the order in which help lists them. */
   static List<Command> commands() {
-    return List.of(
-        new RunCommand(Main::guests),
-        new StatusCommand(),
-        new WhoCommand(),
-        new WhyCommand(),
-        new EventsCommand(),
-        new HostsCommand(),
-        new GuestsCommand(),
-        new HaCommand(),
-        new FencedCommand(),
-        new DumpCommand(),
-        new TopCommand(),
-        new SetupCommand(),
-        new StoresCommand(),
-        new DrainCommand(),
-        new RetireCommand(),
-        new MaintenanceCommand(),
-        new SettingsCommand(),
-        new KeyCommand(),
-        new CheckCommand(),
-        new CleanupCommand(),
-        new DaemonCommand(),
-        new VerifyStorageCommand(),
-        new DemoCommand());
+    return groups().values().stream().flatMap(List::stream).toList();
+  }
+
+  private static String overview() {
+    SequencedMap<String, List<CommandSpec>> specs = new LinkedHashMap<>();
+    groups()
+        .forEach((heading, all) -> specs.put(heading, all.stream().map(Command::spec).toList()));
+    return Help.overview(PURPOSE, specs);
   }
 
   private static List<OtherWriters.GuestProcess> guests() {
@@ -121,7 +144,7 @@ public final class Main {
       if (!rest.isEmpty() && !rest.getFirst().startsWith("-")) {
         return dispatch(List.of(rest.getFirst(), "--help"), terminal);
       }
-      terminal.print(Help.overview(PURPOSE, specs));
+      terminal.print(overview());
       return ExitCode.OK.number();
     }
     if (name.equals("--version") || name.equals("version")) {

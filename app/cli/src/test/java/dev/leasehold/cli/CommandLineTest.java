@@ -115,8 +115,7 @@ class CommandLineTest {
   void nothingAtAll() {
     assertThat(run(List.of())).isEqualTo(64);
     assertThat(err())
-        .contains(
-            "a command is missing. Give one of run, status, who, why, events, hosts, guests, ha,");
+        .contains("a command is missing. Give one of guests, ha, why, who, status, check, events,");
   }
 
   @ParameterizedTest
@@ -159,6 +158,8 @@ class CommandLineTest {
     }
     out.reset();
     assertThat(run(List.of("--help"))).isZero();
+    assertThat(out()).contains("libvirt.\n\nGuests:\n  guests ", "\n\nSetup:\n  setup ");
+    assertThat(out().lines()).allMatch(line -> line.length() <= 80);
     for (Command command : Main.commands()) {
       assertThat(out()).contains("\n  " + command.spec().name() + " ");
     }

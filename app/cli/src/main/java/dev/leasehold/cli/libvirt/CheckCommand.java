@@ -62,8 +62,7 @@ public final class CheckCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return CommandSpec.of(
-            "check", "check the setup of this host, and whether its guests can fail over")
+    return CommandSpec.of("check", "check this host's setup, and whether its guests can fail over")
         .described(
             "Checks the configuration, the lease directory, the lockspace and this host's id in it,"
                 + " the watchdog, and whether libvirt asks for leases and a daemon answers. It"

@@ -47,8 +47,7 @@ public final class SettingsCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return CommandSpec.of(
-            "settings", "show or change the settings that all hosts of the cluster share")
+    return CommandSpec.of("settings", "show or change the settings that all hosts share")
         .described(
             "The settings io_timeout, watchdog_fire_timeout, lease_identity, restart_guests,"
                 + " reboot_wait, outage_tolerance and fast_failover must be the same on all hosts."

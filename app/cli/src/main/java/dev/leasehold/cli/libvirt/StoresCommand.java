@@ -36,8 +36,7 @@ public final class StoresCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return CommandSpec.of(
-            "stores", "list the lease stores of the cluster; add, remove or convert one")
+    return CommandSpec.of("stores", "list, add, remove or convert the cluster's lease stores")
         .described(
             "With a lease store on each storage, a storage that fails stops only the guests that"
                 + " have disks there. The lease of a disk lies in the store on its own file system,"

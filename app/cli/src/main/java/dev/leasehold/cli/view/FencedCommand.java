@@ -51,8 +51,7 @@ public final class FencedCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return CommandSpec.of(
-            "fenced", "confirm that a host is powered off, so that its guests fail over")
+    return CommandSpec.of("fenced", "confirm that a host is powered off, which frees its disks")
         .described(
             "Confirms that HOST is fenced, and frees its leases. HOST is a host's name or host id"
                 + " as \"leasehold hosts\" shows it. Without this command other hosts wait for them"

@@ -3,6 +3,7 @@ package dev.leasehold.console.args;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.SequencedMap;
 
 /** Help texts made from {@link CommandSpec}s, at most 80 columns wide. */
 public final class Help {
@@ -35,16 +36,24 @@ public final class Help {
     return text.toString();
   }
 
-  /** The list of all commands. */
-  public static String overview(String purpose, List<CommandSpec> specs) {
+  /** Returns the list of all commands, each group under its heading. */
+  public static String overview(String purpose, SequencedMap<String, List<CommandSpec>> groups) {
     StringBuilder text = new StringBuilder("usage: leasehold COMMAND [ARG]...\n\n");
     wrap(text, purpose, 0);
-    text.append("\nCommands:\n");
-    int widest = specs.stream().mapToInt(spec -> spec.name().length()).max().orElse(0);
-    for (CommandSpec spec : specs) {
-      text.append("  ").append(spec.name());
-      text.repeat(' ', widest - spec.name().length() + 3).append(spec.summary()).append('\n');
-    }
+    int widest =
+        groups.values().stream()
+            .flatMap(List::stream)
+            .mapToInt(spec -> spec.name().length())
+            .max()
+            .orElse(0);
+    groups.forEach(
+        (heading, specs) -> {
+          text.append('\n').append(heading).append(":\n");
+          for (CommandSpec spec : specs) {
+            text.append("  ").append(spec.name());
+            text.repeat(' ', widest - spec.name().length() + 2).append(spec.summary()).append('\n');
+          }
+        });
     text.append("\n\"leasehold help COMMAND\" shows the options of a command with examples.\n");
     text.append("\"leasehold --version\" shows the version.\n");
     return text.toString();
