@@ -63,6 +63,12 @@ public final class HostPorts {
     return PORTS.engine(config, watchdog);
   }
 
+  /** Starts an engine on another storage, without a watchdog. */
+  public static LeaseManager engineOn(Storage storage, EngineConfig config) {
+    return new LinuxPorts(storage, PORTS.counts(), PORTS.clock(), PORTS.tasks(), PORTS.processes())
+        .engine(config, new NoWatchdog());
+  }
+
   /** Reports a task that ended with an exception. That is a bug, and must not go unnoticed. */
   private static void report(String task, Throwable failure) {
     Terminal.ofProcess().say("the task " + task + " failed: " + Reason.of(failure));

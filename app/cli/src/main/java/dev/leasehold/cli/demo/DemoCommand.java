@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.demo;
 
+import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -17,14 +18,15 @@ public final class DemoCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return CommandSpec.of("demo", "show in half a minute what leases do")
+    return CommandSpec.of("demo", "show disk locking, a storage outage and a failover")
         .described(
-            "Plays two hosts that share a disk, on a temporary directory of this machine: a guest"
-                + " starts on one, is refused on the other, is handed over, and is taken over after"
-                + " a power cut. The hosts are real engines in processes of their own, the leases"
-                + " are real leases. Needs nothing, changes nothing, ends by itself and leaves"
-                + " nothing behind.")
-        .example("leasehold demo", "Half a minute.");
+            "Plays two hosts that share a disk, in a temporary directory of this machine. A guest"
+                + " starts on one host and is refused on the other, survives a storage outage, and"
+                + " fails over after a power cut.",
+            "The hosts are processes with the daemon's own code for leases, outages and failover."
+                + " They talk over the loopback address. The demo needs neither root nor libvirt,"
+                + " and leaves nothing behind.")
+        .example("leasehold demo", "Takes less than a minute.");
   }
 
   @Override
@@ -38,7 +40,7 @@ public final class DemoCommand implements Command {
     } finally {
       play.leaveNothing();
     }
-    terminal.print("\nThat was all; " + directory + " is gone again.\n");
+    terminal.print("\nThat was all; " + directory + " was removed.\n");
     return ExitCode.OK.number();
   }
 
@@ -49,7 +51,8 @@ public final class DemoCommand implements Command {
     try {
       Path directory =
           Files.createTempDirectory(Files.isWritable(base) ? base : usual, "leasehold-demo-");
-      Files.write(directory.resolve(DemoHostCommand.DISK), new byte[1 << 20]);
+      Files.write(directory.resolve(DemoHost.DISK), new byte[1 << 20]);
+      ClusterKey.generate().write(directory.resolve(DemoHost.KEY));
       return directory;
     } catch (IOException e) {
       throw new Failure(

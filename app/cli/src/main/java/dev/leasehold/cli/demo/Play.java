@@ -19,12 +19,13 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** The script of the demonstration: its steps, and the text that explains them. */
+/** What happens in the demo, and the words for it. */
 final class Play {
   private final Path directory;
   private final Terminal terminal;
   private final List<Host> hosts = new ArrayList<>();
   private int scene;
+  private long sentAt;
 
   /** The process of a {@link DemoHostCommand}. */
   private record Host(String name, Process process) {
@@ -45,48 +46,68 @@ final class Play {
   void perform() throws Failure {
     terminal.print(
         """
-        One disk, two hosts, one guest. Everything happens in %s,
-        with an io timeout of %d s and a watchdog time of %d s (10 and 60 for real),
-        so that it is quick. The guest is a paused QEMU, or, where that is not
-        installed, a shell that writes to the disk.
+        Two hosts, one disk, one guest. Everything happens in %s,
+        with a tenth of the real timeouts, and without libvirt or a watchdog. The guest
+        is a paused QEMU, or a shell that writes to the disk if QEMU is not installed.
         """
-            .formatted(directory, DemoHostCommand.IO_TIMEOUT, DemoHostCommand.WATCHDOG));
-    scene("Two hosts join the lockspace, each with a host id of its own.");
-    Host one = host("kvm1", 1);
-    Host two = host("kvm2", 2);
-    scene("Guest web1 starts on kvm1: its disk gets a lease, then the guest may run.");
+            .formatted(directory));
+    scene("Two hosts join a lease store, and write heartbeats to it.");
+    Host one = host("kvm1");
+    Host two = host("kvm2");
+    ask(one, "format", "has created");
+    send(one, "join 1");
+    send(two, "join 2");
+    String first = lastWord(show(one, "has joined"));
+    String second = lastWord(show(two, "has joined"));
+    send(one, "meet " + second);
+    send(two, "meet " + first);
+    answer(one, "can reach");
+    answer(two, "can reach");
+
+    scene("Guest web1 is started on kvm1. It may run once its disk has a lease.");
     ask(one, "start", "granted");
-    scene("Somebody starts the same guest on kvm2 as well.");
+
+    scene("No split brain: somebody starts the same guest on kvm2, too.");
     ask(two, "start", "refused");
-    explain("Two writers would have destroyed the disk. Nothing was started.");
-    scene("Hand-over: the guest is shut down on kvm1, then started on kvm2.");
-    ask(one, "stop", "has shut");
-    ask(two, "start", "granted");
-    scene("kvm2 loses its power: engine and guest are gone, nothing was given back.");
-    two.kill();
-    explain("From far away, a host without power looks like one that lost its network: its guest");
-    explain("may still write. So kvm1 waits until kvm2 must have ended its guest (8 io timeouts)");
-    explain("and, had it failed in that, must have been reset by its watchdog.");
-    ask(one, "take", "granted");
-    explain("Taken over, without anybody having to say that it is safe.");
-    ask(one, "stop", "has shut");
+
+    scene("Storage outage: the lease I/O of both hosts fails, as in a reboot of the NAS.");
+    explain(
+        "Leases expire after %d s without a heartbeat, and their guests are stopped,"
+            .formatted(8 * DemoHost.IO_TIMEOUT));
+    explain("unless the other host promises over the network not to take them.");
+    tellAll("unplug", "cannot reach");
+    ask(one, "outlast", "keeps its leases");
+    explain("The storage comes back.");
+    tellAll("replug", "can reach");
+    ask(one, "recover", "writes heartbeats");
+    send(two, "recover");
+    answer(two, "writes heartbeats");
+
+    scene("Failover: kvm1 loses its power, and its guest dies with it.");
+    one.kill();
+    explain("kvm2 sees only that the heartbeat has stopped. It waits until the leases of kvm1");
+    explain("have expired, and a watchdog would have fenced that host.");
+    ask(two, "await-failover", "has restarted");
   }
 
-  private Host host(String name, int id) throws Failure {
+  private static String lastWord(String line) {
+    return line.substring(line.lastIndexOf(' ') + 1);
+  }
+
+  private Host host(String name) throws Failure {
     List<String> line = Background.commandLine();
     line.removeLast(); // "demo"
-    line.addAll(List.of(DemoHostCommand.NAME, directory.toString(), name, Integer.toString(id)));
+    line.addAll(List.of(DemoHostCommand.NAME, directory.toString(), name));
     Host host;
     try {
       host = new Host(name, new ProcessBuilder(line).redirectError(Redirect.INHERIT).start());
     } catch (IOException e) {
       throw new Failure(
-          ExitCode.INTERNAL, "a host of the demonstration cannot be started: " + Reason.of(e), e);
+          ExitCode.INTERNAL, "a host of the demo cannot be started: " + Reason.of(e), e);
     }
     synchronized (this) {
       hosts.add(host);
     }
-    ask(host, "join", "has joined");
     return host;
   }
 
@@ -99,19 +120,49 @@ final class Play {
     terminal.print("   " + words + "\n");
   }
 
-  /**
-   * Sends a host a command, and prints its answer.
-   *
-   * @param wanted the prefix that the answer must have
-   */
   private void ask(Host host, String command, String wanted) throws Failure {
+    send(host, command);
+    show(host, wanted);
+  }
+
+  /** Gives all hosts a command, and does not print their answers. */
+  private void tellAll(String command, String wanted) throws Failure {
+    for (Host host : hosts) {
+      send(host, command);
+      answer(host, wanted);
+    }
+  }
+
+  private void send(Host host, String command) throws Failure {
     terminal.flush();
-    long begin = System.nanoTime();
-    String answer;
+    sentAt = System.nanoTime();
     try {
       Writer in = host.process().outputWriter(StandardCharsets.UTF_8);
       in.write(command + "\n");
       in.flush();
+    } catch (IOException e) {
+      throw new Failure(ExitCode.INTERNAL, host.name() + " has ended: " + Reason.of(e), e);
+    }
+  }
+
+  /** Prints and returns the answer to a host's last command, with the time that it took. */
+  private String show(Host host, String wanted) throws Failure {
+    String answer = answer(host, wanted);
+    double seconds = (System.nanoTime() - sentAt) / 1e9;
+    explain(
+        String.format(
+            Locale.ROOT, "%s: %s (%.1f s)", host.name(), Printable.line(answer), seconds));
+    return answer;
+  }
+
+  /**
+   * Waits for the answer to a host's last command.
+   *
+   * @param wanted the prefix that the answer must have
+   */
+  private static String answer(Host host, String wanted) throws Failure {
+    String answer;
+    try {
       answer =
           Optional.ofNullable(host.process().inputReader(StandardCharsets.UTF_8).readLine())
               .orElse("nothing, and ended");
@@ -121,16 +172,13 @@ final class Play {
     if (!answer.startsWith(wanted)) {
       throw new Failure(
           ExitCode.INTERNAL,
-          "the demonstration went wrong: %s was expected to say \"%s\" but said \"%s\""
+          "the demo went wrong: %s was expected to say \"%s\" but said \"%s\""
               .formatted(host.name(), wanted, Printable.line(answer)));
     }
-    double seconds = (System.nanoTime() - begin) / 1e9;
-    explain(
-        String.format(
-            Locale.ROOT, "%s: %s (%.1f s)", host.name(), Printable.line(answer), seconds));
+    return answer;
   }
 
-  /** Kills the hosts and removes the directory, however the demonstration has ended. */
+  /** Kills the hosts and removes the directory, however the demo has ended. */
   synchronized void leaveNothing() {
     hosts.forEach(Host::kill);
     try {

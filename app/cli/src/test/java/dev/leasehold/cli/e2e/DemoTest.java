@@ -15,6 +15,8 @@ class DemoTest {
     try (Sandbox sandbox = Sandbox.create()) {
       Cli demo = sandbox.start("demo");
       assertThat(demo.code()).as(demo.err()).isZero();
+      String guest =
+          demo.out().replaceFirst("(?s).*?granted: (guest web1 runs as process \\d+ ).*", "$1");
       assertThat(demo.out())
           .containsSubsequence(
               "kvm1: has joined",
@@ -23,10 +25,11 @@ class DemoTest {
               "kvm2: refused: disk ",
               "in use by guest web1 (pid ",
               ") on host kvm1 (host id 1)",
-              "kvm1: has shut the guest down",
-              "kvm2: granted",
-              "loses its power",
-              "kvm1: granted",
+              "Storage outage",
+              "kvm1: keeps its leases after ",
+              "kvm1: writes heartbeats again; " + guest,
+              "kvm1 loses its power",
+              "kvm2: has restarted guest web1, which was lost with host kvm1; guest web1 runs",
               "That was all; ");
       String out = demo.out();
       String directory = out.substring(out.indexOf("happens in ") + 11, out.indexOf(",\n"));
