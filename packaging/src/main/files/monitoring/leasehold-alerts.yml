@@ -65,7 +65,7 @@ groups:
         annotations:
           summary: 'host {{ $labels.host }} is unresponsive in {{ $labels.lockspace }}'
           runbook: docs/reference/runbook.md, host_silent
-      # Until it has joined again, or somebody says that it is off: leasehold fenced HOST.
+      # Until it has joined again, or it is confirmed as fenced: leasehold fenced HOST.
       - alert: LeaseholdHostDead
         expr: max by (lockspace, host) (leasehold_host_missing{state="dead"}) > 0
         labels: {severity: critical}

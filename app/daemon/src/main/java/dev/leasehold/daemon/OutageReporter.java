@@ -113,8 +113,7 @@ record OutageReporter(
   private String withoutTerms(OutageStanding standing) {
     OutageView view = standing.view();
     if (!view.hasLeaseholdFormat()) {
-      return "hosts with sanlock's daemon can join this store, and would not wait longer; if there"
-          + " are none: "
+      return "the store is not converted; to survive outages, unless a host uses sanlock's daemon: "
           + OutageText.CONVERT;
     }
     if (!view.unconverted().isEmpty()) {

@@ -35,7 +35,7 @@ public record Finding(Level level, Topic topic, String words, String remedy) {
     WATCHDOG,
     DAEMON,
     LIBVIRT,
-    RESTARTS,
+    FAILOVER,
     OUTAGE
   }
 

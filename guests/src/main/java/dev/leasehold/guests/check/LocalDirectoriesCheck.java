@@ -74,11 +74,12 @@ public final class LocalDirectoriesCheck {
         new Finding(
             Level.OK,
             Topic.LEASES,
-            ("guests have disks on a local file system in %s; a guest on another host cannot use a"
-                    + " different file with the same path at the same time")
+            ("the local disks in %s are leased by their paths, which is safe, but two guests on"
+                    + " different hosts cannot use the same local path at once")
                 .formatted(String.join(", ", missing)),
-            ("if no other host can reach those files, set local_directories = \"%s\" in"
-                    + " /etc/leasehold/leasehold.conf and restart the daemon")
+            ("optional: to allow that, if no other host can reach those files, set"
+                    + " local_directories = \"%s\" in /etc/leasehold/leasehold.conf and restart the"
+                    + " daemon")
                 .formatted(String.join(" ", all))));
   }
 }

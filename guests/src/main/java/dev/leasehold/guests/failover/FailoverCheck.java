@@ -136,10 +136,10 @@ public final class FailoverCheck {
   }
 
   private static Finding ok(String words) {
-    return Finding.ok(Topic.RESTARTS, words);
+    return Finding.ok(Topic.FAILOVER, words);
   }
 
   private static Finding warning(String words, String remedy) {
-    return Finding.warning(Topic.RESTARTS, words, remedy);
+    return Finding.warning(Topic.FAILOVER, words, remedy);
   }
 }

@@ -146,6 +146,11 @@ public final class Restarter {
       return MaintenanceSettings.USUAL.rebootWait();
     }
 
+    /** Names this host in messages, which are also read beside the names of other hosts. */
+    default String hostInWords() {
+      return "this host";
+    }
+
     /** Formats a time for messages. */
     String shown(Instant at);
 
@@ -697,7 +702,7 @@ public final class Restarter {
         .map(
             veto ->
                 switch (veto) {
-                  case PAUSED -> "restarts are paused until " + site.shown(paused.orElseThrow());
+                  case PAUSED -> "its failover is paused until " + site.shown(paused.orElseThrow());
                   case UNFIT ->
                       record.guest().unfit()
                           + "; find out which images have its data, and start it by hand";
@@ -780,7 +785,7 @@ public final class Restarter {
       failure = Optional.of(String.valueOf(e.getMessage()));
     }
     if (failure.isPresent()) {
-      guest.why = "it cannot be started on this host: " + failure.get();
+      guest.why = "it cannot be started on %s: %s".formatted(site.hostInWords(), failure.get());
       guest.failures = Math.min(guest.failures + 1, Byte.SIZE);
     }
     guest.notBefore =

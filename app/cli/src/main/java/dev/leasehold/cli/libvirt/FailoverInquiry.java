@@ -99,14 +99,14 @@ final class FailoverInquiry {
       if (!config.restarts().isOn()) {
         missing.add(
             Finding.warning(
-                Topic.RESTARTS,
+                Topic.FAILOVER,
                 lead + "restart_guests is not set here",
                 "set it as on those hosts, in leasehold.conf or with \"leasehold settings\"; then:"
                     + " systemctl restart leasehold"));
       }
       if (!ClusterKey.exists(ClusterKey.FILE)) {
         missing.add(
-            Finding.warning(Topic.RESTARTS, lead + "it lacks the cluster key", ClusterKey.FETCH));
+            Finding.warning(Topic.FAILOVER, lead + "it lacks the cluster key", ClusterKey.FETCH));
       } else {
         missing.addAll(
             foreignKeys(GuestStore.of(HostPorts.system(), StateDirectory.path(), leases.path())));
@@ -121,7 +121,7 @@ final class FailoverInquiry {
     List<String> keys = store.survey().foreignKeys();
     return keys.isEmpty()
         ? List.of()
-        : List.of(Finding.warning(Topic.RESTARTS, store.mismatch(keys), ""));
+        : List.of(Finding.warning(Topic.FAILOVER, store.mismatch(keys), ""));
   }
 
   /** Runs the failover check. On a host without HA, it says only what that host lacks. */
@@ -150,12 +150,12 @@ final class FailoverInquiry {
       findings.addAll(withoutRecord(facts, config));
       daemon.get().problems().stream()
           .filter(problem -> problem.kind() == ProblemKind.HOST_WITHOUT_HA)
-          .map(problem -> Finding.warning(Topic.RESTARTS, ProblemText.sentence(problem), ""))
+          .map(problem -> Finding.warning(Topic.FAILOVER, ProblemText.sentence(problem), ""))
           .forEach(findings::add);
       return findings;
     } catch (ClusterKeyException e) {
       return List.of(
-          Finding.warning(Topic.RESTARTS, "failover does not work: " + Reason.of(e), ""));
+          Finding.warning(Topic.FAILOVER, "failover does not work: " + Reason.of(e), ""));
     } catch (IOException e) {
       return List.of(unknown(Reason.of(e), "run this as root, with the lease directory mounted"));
     }
@@ -163,7 +163,7 @@ final class FailoverInquiry {
 
   private static Finding unknown(String cause, String remedy) {
     return Finding.warning(
-        Topic.RESTARTS, "it is not known which guests would fail over: " + cause, remedy);
+        Topic.FAILOVER, "it is not known which guests would fail over: " + cause, remedy);
   }
 
   /** Names the guests of this host that should have HA, and of which no other host knows. */
@@ -190,9 +190,9 @@ final class FailoverInquiry {
   private static Finding withoutRecord(GuestFiles guest) {
     String words = "guest " + guest.name() + " on this host would not fail over: ";
     return guest.disks().isEmpty()
-        ? Finding.warning(Topic.RESTARTS, words + "it has no disk with an exclusive lease", "")
+        ? Finding.warning(Topic.FAILOVER, words + "it has no disk with an exclusive lease", "")
         : Finding.warning(
-            Topic.RESTARTS,
+            Topic.FAILOVER,
             words + "its definition is not saved in the cluster",
             "\"leasehold status\" says why");
   }

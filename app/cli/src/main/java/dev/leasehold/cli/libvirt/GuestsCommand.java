@@ -172,10 +172,10 @@ public final class GuestsCommand implements Command {
           // A pause is ended with the epoch, which is in the past by the clock of every host.
           policy -> policy.withPause(until.equals(now) ? Instant.EPOCH : until));
       String whose =
-          name.map(it -> "of guest " + Printable.line(it)).orElse("from and on this host");
+          name.map(it -> "of guest " + Printable.line(it)).orElse("from and to this host");
       String how =
           until.equals(now) ? "not paused any more" : "paused until " + ClockTime.of(until, now);
-      terminal.print("restarts " + whose + " are " + how + "\n");
+      terminal.print("failover " + whose + " is " + how + "\n");
     } else if (arguments.flag("forget")) {
       store.keep(one(name, guests).forgotten(), GuestArchive.EMPTY);
       terminal.print("guest " + Printable.line(name.orElseThrow()) + " is forgotten\n");
@@ -336,15 +336,16 @@ public final class GuestsCommand implements Command {
    * has stopped, but not that it runs.
    */
   private static Guest unreported(GuestRecord record) {
+    boolean isStopped = record.run().end() == GuestRecord.End.ON_PURPOSE;
     return new Guest(
         record.guest().name(),
-        record.run().end() == GuestRecord.End.ON_PURPOSE
-            ? Guest.State.STOPPED
-            : Guest.State.UNKNOWN,
+        isStopped ? Guest.State.STOPPED : Guest.State.UNKNOWN,
         record.run().host(),
         record.isProtected(),
         record.guest().wanted() ? Guest.Ha.ON : Guest.Ha.OFF,
         Optional.empty(),
-        "");
+        isStopped
+            ? ""
+            : "this host's daemon has not joined yet, or has no HA; see \"leasehold status\"");
   }
 }

@@ -14,7 +14,7 @@ public final class GuestTable {
 
   /** Returns the table of these guests; empty if there are none. */
   public static Optional<String> of(List<Guest> guests, Instant now) {
-    Table table = new Table("GUEST", "STATE", "HOST", "DISKS", "HA", "");
+    Table table = new Table("GUEST", "STATE", "HOST", "DISKS", "HA", "NOTE");
     for (Guest guest : guests) {
       table.row(
           guest.name(),

@@ -244,7 +244,10 @@ final class StatusText {
         table.row(view.state(lease).text(), "-", "-", "-", lease.title(), why);
       }
     }
-    return table.text().map(text -> text + "\n").orElse("") + summary;
+    boolean hasShared =
+        view.leases(all).stream().anyMatch(it -> view.state(it) == LeaseState.SHARED);
+    String note = hasShared ? "a shared lease names only one of its holders on each host\n" : "";
+    return table.text().map(text -> text + "\n").orElse("") + note + summary;
   }
 
   /** The table of the leases that these hosts hold; empty if they hold none. */

@@ -26,7 +26,7 @@ public final class GuestText {
   public static String ha(Guest guest) {
     return switch (guest.ha()) {
       case OFF -> "off";
-      case ON -> "on";
+      case ON -> guest.state() == Guest.State.FAILED ? "not restarted" : "on";
       case BLOCKED -> "cannot fail over";
     };
   }

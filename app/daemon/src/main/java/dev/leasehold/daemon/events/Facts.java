@@ -119,7 +119,7 @@ public final class Facts {
   static Map<String, Object> takeOver(TakeOver takeOver) {
     LostOwner from = takeOver.from();
     Map<String, Object> facts = lease(takeOver.lease());
-    String name = from.name().map(Object::toString).orElse("");
+    String name = from.name().map(HostNames::shown).orElse("");
     facts.putAll(host(from.leader().ownerId(), from.leader().ownerGeneration(), name));
     facts.putAll(holder(takeOver.pid(), takeOver.label()));
     return facts;
@@ -129,7 +129,7 @@ public final class Facts {
   static String words(TakeOver takeOver) {
     LostOwner from = takeOver.from();
     String host =
-        from.name().map(name -> name + " ").orElse("")
+        from.name().map(name -> HostNames.shown(name) + " ").orElse("")
             + "(host id "
             + from.leader().ownerId()
             + ")";

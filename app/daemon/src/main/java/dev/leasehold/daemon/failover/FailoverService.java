@@ -616,6 +616,11 @@ public final class FailoverService implements Service {
     }
 
     @Override
+    public String hostInWords() {
+      return "host " + machine.name();
+    }
+
+    @Override
     public String shown(Instant at) {
       return ClockTime.of(at, now());
     }
@@ -790,7 +795,11 @@ public final class FailoverService implements Service {
               .formatted(guest.guest().name(), machine.name(), loss, guest.run().host());
       if (down.isPresent()) {
         words +=
-            ", and down for about %d s, since %s".formatted(down.get(), shown(since.orElseThrow()));
+            lives.lastHeartbeat(guest).isPresent()
+                ? ", and down for about %d s, since %s"
+                    .formatted(down.get(), shown(since.orElseThrow()))
+                : ", and down for at most %d s"
+                    .formatted(down.get()); // counted from its last offer
       }
       List<String> without = Objects.requireNonNullElse(leftOut.remove(guest.uuid()), List.of());
       tell(

@@ -370,7 +370,8 @@ class EventLogTest {
 
   @Test
   void aTakeOver() {
-    LostOwner dead = new LostOwner(leader(), Optional.of(Name.of("kvm2")), LostOwner.End.DEAD);
+    LostOwner dead =
+        new LostOwner(leader(), Optional.of(Name.of("3ff2a64f0317ae4b.kvm2")), LostOwner.End.DEAD);
     LostOwner unnamed = new LostOwner(leader(), Optional.empty(), LostOwner.End.JOINED_ANEW);
     HolderLabel guest = HolderLabel.guest("web1", Optional.empty());
     events.leaseTakenOver(new TakeOver(lease(), dead, 4242, guest));

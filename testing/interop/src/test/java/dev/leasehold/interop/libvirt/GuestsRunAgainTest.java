@@ -200,13 +200,13 @@ class GuestsRunAgainTest {
 
     awaitLog(lab, "b", "event=guest_down");
     assertThat(lab.leasehold("b", "status").output())
-        .contains("guest held, lost with host laba, is DOWN: restarts are paused until");
+        .contains("guest held, lost with host laba, is DOWN: its failover is paused until");
     // Its start fails when it has its own disk already, and is tried again.
     lab.startSoon("b", "blocks");
     lab.leasehold("b", "guests", "held", "--pause", "0").succeeded();
     await(
         () ->
-            lab.leasehold("b", "why", "held").output().contains("cannot be started on this host"));
+            lab.leasehold("b", "why", "held").output().contains("cannot be started on host labb"));
     lab.destroy("b", "blocks");
     awaitLog(lab, "b", "guest held was restarted");
     await(() -> lab.leasehold("b", "status").output().contains(linked + " -> /no/such/file"));

@@ -191,7 +191,7 @@ class StorageOutageRuns {
                 .succeeded()
                 .output())
         .contains("laba", "labb");
-    awaitStatus(lab, "b", "hosts with sanlock's daemon can join");
+    awaitStatus(lab, "b", "the store is not converted");
   }
 
   /** The process ids of the guests, and of the command of {@code leasehold run}. */

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.view;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.console.report.Report.Guest;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+class GuestTableTest {
+  private static Guest guest(String name, Guest.State state, String cause) {
+    return new Guest(name, state, "kvm1", true, Guest.Ha.ON, Optional.empty(), cause);
+  }
+
+  @Test
+  void aGuestThatHasFailedDoesNotReadAsIfAllWereWell() {
+    List<Guest> guests =
+        List.of(
+            guest("db", Guest.State.FAILED, "it has a local disk"),
+            guest("web", Guest.State.RUNNING, ""));
+    assertThat(GuestTable.of(guests, Instant.EPOCH))
+        .hasValue(
+            """
+            GUEST  STATE    HOST  DISKS      HA             NOTE
+            db     failed   kvm1  protected  not restarted  it has a local disk
+            web    running  kvm1  protected  on
+            """);
+  }
+}
