@@ -423,9 +423,9 @@ public record GuestRecord(
             ? "If the guest still runs there, leave it alone. Otherwise"
             : "To start it,";
     return ("the last thing known of guest %s is an unfinished snapshot, block job or attach on"
-                + " host %s: it had %s, and was given %s. The new image has the guest's data only"
-                + " if that operation was completed. %s put the right images into its definition"
-                + " (virsh edit), and run: leasehold guests %s --forget")
+            + " host %s: it had %s, and was given %s. The new image has the guest's data only"
+            + " if that operation was completed. %s put the right images into its definition"
+            + " (virsh edit), and run: leasehold guests %s --forget")
         .formatted(
             name,
             run.host(),
