@@ -7,18 +7,31 @@ import dev.leasehold.cluster.PromiseNetwork;
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.engine.EngineConfig;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.engine.holder.HolderLabel;
+import dev.leasehold.engine.holder.Lifetime;
+import dev.leasehold.engine.resource.AcquireOptions;
+import dev.leasehold.engine.resource.AcquireRequest;
+import dev.leasehold.engine.resource.AcquireResult;
+import dev.leasehold.engine.resource.LeaseRequest;
+import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.guests.failover.GuestRecord;
+import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.guests.failover.GuestRecord.Run;
 import dev.leasehold.guests.failover.GuestRecord.Traits;
 import dev.leasehold.guests.failover.GuestStore;
 import dev.leasehold.guests.failover.Room;
 import dev.leasehold.guests.failover.Verdicts;
+import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.linux.NoWatchdog;
+import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -32,8 +45,8 @@ import java.util.UUID;
 
 /**
  * Plays the other hosts of a large cluster for {@code testing/bench/ha}, in one process. Each joins
- * with the real engine, publishes its record, and renews its offer once a minute. Their guests
- * exist only as records, which are copies of the record of one real guest.
+ * with the real engine, publishes its record, and renews its offer once a minute. Their guests have
+ * no process. Each has a lease that its host holds, and a copy of the record of a real guest.
  */
 public final class OtherHosts {
   private static final Duration OFFER = Duration.ofMinutes(1);
@@ -43,7 +56,25 @@ public final class OtherHosts {
   private final String leases;
   private final Path states;
   private final GuestStore store;
-  private final List<Member> hosts = new ArrayList<>();
+  private final List<Host> hosts = new ArrayList<>();
+
+  /** One of the other hosts, with the holder of the leases of all its guests. */
+  private record Host(Member member, LeaseholdConfig config, LeaseManager engine, HolderId holder) {
+    RecordedLease acquire(String disk) throws LeaseException {
+      String name = LeaseName.ofPath(disk);
+      LeaseRequest request =
+          LeaseRequest.of(config.primary().lease(name), HoldMode.EXCLUSIVE)
+              .creating(config.creation())
+              .forDisk(disk);
+      if (engine
+              .leases()
+              .acquire(holder, new AcquireRequest(List.of(request), AcquireOptions.DEFAULT))
+          instanceof AcquireResult.Refused(Refusal refusal)) {
+        throw new LeaseException(refusal.code(), refusal.message());
+      }
+      return new RecordedLease(name, disk, 1);
+    }
+  }
 
   private OtherHosts(String leases, Path states) {
     this.leases = leases;
@@ -81,9 +112,10 @@ public final class OtherHosts {
                   ConfFile.parse("leasehold.conf", text.getBytes(StandardCharsets.UTF_8)),
                   ConfFile.empty("qemu-sanlock.conf"))
               .config();
+      LeaseManager engine = ports.engine(EngineConfig.of(Name.of(nameOf(id))), new NoWatchdog());
       Cluster cluster =
           new Cluster(
-              ports.engine(EngineConfig.of(Name.of(nameOf(id))), new NoWatchdog()),
+              engine,
               HostPorts.system(states.resolve(nameOf(id))),
               ports.tasks(),
               config,
@@ -92,7 +124,10 @@ public final class OtherHosts {
               (_, line) -> System.out.println(line));
       cluster.start();
       clusters.add(cluster);
-      hosts.add(new Member(id, 1));
+      int pid = Math.toIntExact(ProcessHandle.current().pid());
+      HolderId holder =
+          engine.leases().register(pid, Lifetime.PROCESS, HolderLabel.command("bench"));
+      hosts.add(new Host(new Member(id, 1), config, engine, holder));
     }
     for (Cluster cluster : clusters) {
       cluster.awaitPrimary();
@@ -103,14 +138,16 @@ public final class OtherHosts {
     return "kvm" + hostId;
   }
 
-  private void addGuests(int count) throws IOException {
+  private void addGuests(int count) throws IOException, LeaseException {
     GuestStore.Kept real = store.kept(store.records().getFirst().uuid()).orElseThrow();
     for (int i = 0; i < count; i++) {
-      store.keep(copy(real.record(), "copy" + i, hosts.get(i % hosts.size())), real.archive());
+      Host host = hosts.get(i % hosts.size());
+      RecordedLease lease = host.acquire("/var/lib/libvirt/images/copy" + i + ".raw");
+      store.keep(copy(real.record(), "copy" + i, host.member(), lease), real.archive());
     }
   }
 
-  private static GuestRecord copy(GuestRecord real, String name, Member host) {
+  private static GuestRecord copy(GuestRecord real, String name, Member host, RecordedLease lease) {
     Traits guest = real.guest();
     Run run = real.run();
     return new GuestRecord(
@@ -140,7 +177,7 @@ public final class OtherHosts {
             run.noted(),
             run.paused(),
             run.end()),
-        real.leases(),
+        List.of(lease),
         List.of(),
         false,
         Optional.empty());
@@ -153,7 +190,7 @@ public final class OtherHosts {
                 .map(guest -> Verdicts.Verdict.on(guest, Optional.empty()))
                 .toList());
     for (int turn = 0; ; turn++) {
-      Member host = hosts.get(turn % hosts.size());
+      Member host = hosts.get(turn % hosts.size()).member();
       String name = nameOf(host.hostId());
       store.offer(
           new GuestStore.Offer(
