@@ -8,10 +8,14 @@ import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainDisk;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.guests.domain.StatusFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
@@ -73,18 +77,32 @@ public record RunningGuest(String name, int pid, List<String> disks) {
    * @param directory where libvirt keeps status files; there are no guests if it is missing
    */
   public static List<RunningGuest> writers(Path directory) {
-    return writers(directory, DomainStatus::isRunning);
+    return writers(directory, new HashMap<>());
+  }
+
+  /**
+   * Like {@link #writers(Path)}, for a poller. Only the status files that have changed are parsed.
+   *
+   * @param files the status files by name, which the caller keeps from one call to the next
+   */
+  public static List<RunningGuest> writers(Path directory, Map<String, StatusFile> files) {
+    return writers(directory, files, DomainStatus::isRunning);
   }
 
   /** The guests with writable disks that have a process, whether they run or are paused. */
   public static List<RunningGuest> allWriters(Path directory) {
-    return writers(directory, _ -> true);
+    return writers(directory, new HashMap<>(), _ -> true);
   }
 
-  private static List<RunningGuest> writers(Path directory, Predicate<DomainStatus> state) {
+  private static List<RunningGuest> writers(
+      Path directory, Map<String, StatusFile> files, Predicate<DomainStatus> state) {
     List<RunningGuest> found = new ArrayList<>();
-    for (String name : LibvirtFiles.names(directory)) {
-      DomainStatus.read(directory, name)
+    List<String> names = LibvirtFiles.names(directory);
+    files.keySet().retainAll(Set.copyOf(names));
+    for (String name : names) {
+      files
+          .computeIfAbsent(name, _ -> new StatusFile(directory, name))
+          .read()
           .filter(state)
           // A status file may be left over from a guest that has ended while libvirt was down.
           .filter(status -> Files.exists(Path.of("/proc", Integer.toString(status.pid()))))

@@ -33,6 +33,7 @@ import dev.leasehold.lease.HoldMode;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.linux.LinuxPorts;
+import dev.leasehold.linux.Mounts;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.socket.HandedOver;
 import dev.leasehold.linux.socket.SocketFile;
@@ -196,7 +197,7 @@ public final class LibvirtService implements Service {
    */
   private void adoptGuests() {
     while (!closed) {
-      if (LockSocket.usesLockd()) {
+      if (leases.hasUnknownGuests() && LockSocket.usesLockd()) {
         leases.adoptUnknownGuests();
       }
       context.tasks().sleep(UNKNOWN_GUESTS);
@@ -219,11 +220,12 @@ public final class LibvirtService implements Service {
    * Whether a guest has an exclusive disk on shared storage, while its lease is on local storage.
    */
   private boolean hidesLeases() {
-    return Sharing.ofFile(config.diskLeaseDir()) == Sharing.LOCAL
+    Mounts mounts = Mounts.own();
+    return Sharing.ofFile(config.diskLeaseDir(), mounts) == Sharing.LOCAL
         && context.manager().leases().snapshot().leases().stream()
             .filter(lease -> lease.mode() == HoldMode.EXCLUSIVE) // backing files are only read
             .flatMap(lease -> lease.diskPath().stream())
-            .anyMatch(disk -> Sharing.ofFile(disk) == Sharing.SHARED);
+            .anyMatch(disk -> Sharing.ofFile(disk, mounts) == Sharing.SHARED);
   }
 
   /**

@@ -10,7 +10,9 @@ import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.guests.RunningGuest;
+import dev.leasehold.guests.domain.StatusFile;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -32,6 +34,7 @@ final class UnprotectedGuests {
   private final Supplier<ResourceSnapshot> leases;
   private final Troubles troubles;
   private final EventLog events;
+  private final Map<String, StatusFile> statusFiles = new HashMap<>();
   private Set<Integer> before = Set.of();
   private Map<Integer, String> told = Map.of();
 
@@ -83,7 +86,7 @@ final class UnprotectedGuests {
   /** The names of the guests without leases, by pid. */
   private Map<Integer, String> withoutLeases() {
     Map<Integer, String> found = new TreeMap<>();
-    List<RunningGuest> guests = RunningGuest.writers(directory);
+    List<RunningGuest> guests = RunningGuest.writers(directory, statusFiles);
     if (!guests.isEmpty()) {
       List<LeaseSnapshot> held = leases.get().leases();
       guests.stream()

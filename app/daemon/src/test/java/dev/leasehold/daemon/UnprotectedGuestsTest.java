@@ -16,13 +16,17 @@ import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.engine.resource.ResourceState;
 import dev.leasehold.guests.RunningGuest;
+import dev.leasehold.guests.domain.DomainStatus;
+import dev.leasehold.guests.domain.StatusFile;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
 import dev.leasehold.linux.LinuxClock;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
@@ -133,6 +137,26 @@ class UnprotectedGuestsTest {
     guest("paused", "paused", ProcessHandle.current().pid(), DISK);
     assertThat(RunningGuest.writers(libvirt)).hasSize(2);
     assertThat(RunningGuest.allWriters(libvirt)).hasSize(3);
+  }
+
+  @Test
+  void aPollParsesOnlyTheStatusFilesThatHaveChanged() throws Exception {
+    long pid = ProcessHandle.current().pid();
+    guest("same", "running", pid, DISK);
+    guest("resumed", "paused", pid, DISK);
+    guest("ended", "running", pid, DISK);
+    Map<String, StatusFile> files = new HashMap<>();
+    assertThat(RunningGuest.writers(libvirt, files)).hasSize(2);
+    DomainStatus parsed = files.get("same").read().orElseThrow();
+
+    guest("resumed", "running", pid, DISK);
+    Files.delete(libvirt.resolve("ended.xml"));
+
+    assertThat(RunningGuest.writers(libvirt, files))
+        .extracting(RunningGuest::name)
+        .containsExactly("resumed", "same");
+    assertThat(files).containsOnlyKeys("resumed", "same");
+    assertThat(files.get("same").read()).containsSame(parsed);
   }
 
   @Test

@@ -49,8 +49,13 @@ public enum Sharing {
 
   /** The sharing of the file system that a file is on. Blocks while that file system hangs. */
   public static Sharing ofFile(String path) {
+    return ofFile(path, Mounts.own());
+  }
+
+  /** Like {@link #ofFile(String)}, for a caller that asks about many files. */
+  public static Sharing ofFile(String path, Mounts mounts) {
     try {
-      return of(Mounts.typeOf(Path.of(path)));
+      return of(mounts.typeAt(Path.of(path)));
     } catch (IOException | InvalidPathException e) {
       return UNKNOWN;
     }

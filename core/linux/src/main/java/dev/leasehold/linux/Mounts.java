@@ -86,8 +86,12 @@ public record Mounts(Map<Integer, Mount> byId) {
   /** The type of the file system that a file is on. Blocks while that file system hangs. */
   public static String typeOf(Path file) throws IOException {
     // Files.getFileStore would load the whole mount table, however long its lines are.
-    return own()
-        .above(file.toRealPath().toString())
+    return own().typeAt(file);
+  }
+
+  /** Like {@link #typeOf}, by this table. */
+  public String typeAt(Path file) throws IOException {
+    return above(file.toRealPath().toString())
         .orElseThrow(() -> new IOException("the mount table does not have " + file))
         .type();
   }

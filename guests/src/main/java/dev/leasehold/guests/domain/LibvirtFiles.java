@@ -25,7 +25,7 @@ public final class LibvirtFiles {
 
   private static List<String> names(Path directory, String suffix) {
     List<String> names = new ArrayList<>();
-    try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "*" + suffix)) {
+    try (DirectoryStream<Path> files = Files.newDirectoryStream(directory)) {
       files.forEach(file -> nameOf(file, suffix).ifPresent(names::add));
     } catch (IOException e) {
       // libvirt has not run yet, or only root may read the directory.

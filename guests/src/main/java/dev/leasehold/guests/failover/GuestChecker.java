@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.failover;
 
+import static java.util.Objects.requireNonNull;
+
 import dev.leasehold.guests.failover.GuestStore.Kept;
 import dev.leasehold.guests.failover.Verdicts.Verdict;
 import java.io.IOException;
@@ -77,6 +79,10 @@ public final class GuestChecker {
   private final Map<UUID, Checked> checked = new LinkedHashMap<>();
   private Verdicts verdicts = Verdicts.NONE;
   private Object storage = List.of();
+
+  /** The records of the last round, if that round had no guest to examine urgently. */
+  private Optional<List<GuestRecord>> settled = Optional.empty();
+
   private long inventoryDue;
   private long routineDue;
 
@@ -99,6 +105,13 @@ public final class GuestChecker {
    * @return the same object as before if no verdict has changed
    */
   public Verdicts round(List<GuestRecord> records) throws IOException {
+    if (settled.equals(Optional.of(records)) && site.nanos() - inventoryDue < 0) {
+      if (site.nanos() - routineDue >= 0 && examineOldest(site.inventory())) {
+        collectVerdicts();
+      }
+      return verdicts;
+    }
+    settled = Optional.empty();
     Map<UUID, GuestRecord> guests = new LinkedHashMap<>();
     records.stream()
         .filter(it -> it.run().end() != GuestRecord.End.ON_PURPOSE)
@@ -124,11 +137,16 @@ public final class GuestChecker {
       examine(urgent.get(i), host);
     }
     if (urgent.isEmpty() && site.nanos() - routineDue >= 0) {
-      examineOldest(host);
+      boolean _ = examineOldest(host);
     }
+    collectVerdicts();
+    settled = Optional.of(List.copyOf(records)).filter(_ -> urgent.isEmpty());
+    return verdicts;
+  }
+
+  private void collectVerdicts() {
     Verdicts next = Verdicts.of(checked.values().stream().map(Checked::verdict).toList());
     verdicts = next.equals(verdicts) ? verdicts : next;
-    return verdicts;
   }
 
   private static boolean isCurrent(Checked guest, @Nullable GuestRecord record) {
@@ -141,7 +159,8 @@ public final class GuestChecker {
         + Math.clamp((now - begun) * REST_FACTOR, SHORTEST_REST.toNanos(), LONGEST_REST.toNanos());
   }
 
-  private void examineOldest(HostInventory host) throws IOException {
+  /** Examines the guest whose turn it is, and returns whether its verdict has changed. */
+  private boolean examineOldest(HostInventory host) throws IOException {
     long begun = site.nanos();
     isTurnOfObstacle = !isTurnOfObstacle;
     Comparator<Checked> age = Comparator.comparingLong(guest -> begun - guest.at());
@@ -154,10 +173,15 @@ public final class GuestChecker {
                     checked.values().stream()
                         .filter(it -> begun - it.at() >= AGAIN.toNanos())
                         .max(age));
+    boolean hasChanged = false;
     if (oldest.isPresent()) {
-      examine(oldest.get().kept().record(), host);
+      GuestRecord record = oldest.get().kept().record();
+      examine(record, host);
+      hasChanged =
+          !requireNonNull(checked.get(record.uuid())).verdict().equals(oldest.get().verdict());
     }
     routineDue = restAfter(begun);
+    return hasChanged;
   }
 
   private void examine(GuestRecord record, HostInventory host) throws IOException {

@@ -28,6 +28,9 @@ public final class Hypervisor {
   /** How long libvirt is not asked again after it has given no answer. */
   private static final Duration SILENCE = Duration.ofSeconds(5);
 
+  /** For this long a result serves all guests with the same needs. */
+  private static final Duration RECENT = Duration.ofSeconds(1);
+
   private static final FailoverObstacle SILENT =
       new FailoverObstacle("libvirt does not answer", "see why \"virsh list\" fails there");
 
@@ -66,6 +69,11 @@ public final class Hypervisor {
   private final Map<Question, Known> known = new HashMap<>();
   private long silentUntil;
 
+  /** The results of {@link #lacks(Emulation)}, which a round of checks needs for each guest. */
+  private final Map<Emulation, Optional<FailoverObstacle>> recent = new HashMap<>();
+
+  private long recentSince;
+
   /**
    * Creates an instance without cached answers.
    *
@@ -75,10 +83,20 @@ public final class Hypervisor {
     this.libvirt = libvirt;
     this.nanos = nanos;
     this.silentUntil = nanos.getAsLong();
+    this.recentSince = silentUntil;
   }
 
   /** Says why libvirt would refuse the machine type, the CPU or the displays of a guest. */
   Optional<FailoverObstacle> lacks(Emulation guest) {
+    long now = nanos.getAsLong();
+    if (now - recentSince >= RECENT.toNanos()) {
+      recent.clear();
+      recentSince = now;
+    }
+    return recent.computeIfAbsent(guest, this::findLack);
+  }
+
+  private Optional<FailoverObstacle> findLack(Emulation guest) {
     return judge(
             new Question(command("domcapabilities", "--emulatorbin", guest), ""),
             found ->

@@ -20,8 +20,8 @@ import java.util.Optional;
 public record OfflineEdit(Definition.Local local, boolean hasAutostart) {
   /** Whether the edits on a machine count for the guest of a record. */
   public static boolean counts(GuestRecord record, String machine) {
-    return record.run().machine().equals(machine)
-        && record.run().end() == End.ON_PURPOSE
+    return record.run().end() == End.ON_PURPOSE
+        && record.run().machine().equals(machine)
         && record.guest().unfit().isEmpty();
   }
 

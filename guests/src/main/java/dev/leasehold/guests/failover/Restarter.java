@@ -323,6 +323,10 @@ public final class Restarter {
   private volatile Optional<Cluster> cluster = Optional.empty();
   private List<GuestRecord> listed = List.of();
   private List<GuestRecord> records = List.of();
+
+  /** Those of the {@link #records} that {@link #mayBeLost}. An idle poll visits no other guest. */
+  private List<GuestRecord> suspects = List.of();
+
   private Optional<FailoverPlan> plan = Optional.empty();
   private volatile boolean isOutdated;
 
@@ -357,7 +361,9 @@ public final class Restarter {
   public List<GuestRecord> look(Cluster hosts) throws IOException {
     long now = site.nanos();
     if (isOutdated || !cluster.equals(Optional.of(hosts)) || now - readAt > READ_ALL.toNanos()) {
-      takeRecords(site.records());
+      if (takeRecords(site.records()) || !cluster.equals(Optional.of(hosts))) {
+        suspects = records.stream().filter(record -> mayBeLost(record, hosts)).toList();
+      }
       readAt = now;
       isOutdated =
           down.values().stream().anyMatch(guest -> guest.starting); // a start may still fail
@@ -372,12 +378,10 @@ public final class Restarter {
     isRoomOpen = false;
     boolean asks = now - askedAt >= AGAIN.toNanos();
     askedAt = asks ? now : askedAt;
-    for (GuestRecord record : records) {
+    for (GuestRecord record : suspects) {
       Life life = hosts.life(record);
       try {
-        if (!record.wantsFailover()
-            || (life == Life.LIVES && !record.run().end().isUnintended())
-            || over.contains(record)) {
+        if (over.contains(record)) {
           continue;
         }
         if (record.run().end().isUnintended()) {
@@ -406,6 +410,11 @@ public final class Restarter {
     plan.ifPresent(it -> it.retain(lost));
     down.values().removeIf(guest -> tell(guest, lost.contains(guest.first.uuid()), now));
     return next;
+  }
+
+  private static boolean mayBeLost(GuestRecord record, Cluster hosts) {
+    return record.wantsFailover()
+        && (hosts.life(record) != Life.LIVES || record.run().end().isUnintended());
   }
 
   private void noteJoin(String lockspace, Cluster hosts, long now) {
@@ -445,14 +454,17 @@ public final class Restarter {
     }
   }
 
-  private void takeRecords(List<GuestRecord> read) {
-    if (!read.equals(listed)) {
+  /** Returns whether the records have changed. */
+  private boolean takeRecords(List<GuestRecord> read) {
+    boolean hasChanged = !read.equals(listed);
+    if (hasChanged) {
       listed = List.copyOf(read);
       records = read.stream().sorted(FailoverFacts.order(rank)).toList();
       if (!over.isEmpty()) {
         over.retainAll(new HashSet<>(records));
       }
     }
+    return hasChanged;
   }
 
   /** Whether the guest would be restarted if its unresponsive host were fenced. */

@@ -134,16 +134,23 @@ public final class DiskLeases implements AutoCloseable {
     if (!cluster.isAnyJoined()) {
       return;
     }
+    for (String name : unknownGuests()) {
+      DomainStatus.read(world.guests(), name)
+          .filter(status -> !status.isStarting() && status.hasProcess())
+          .filter(status -> !planner.wanted(status).isEmpty())
+          .ifPresent(status -> adopt(new Guest(status.domain().uuid(), name, status.pid())));
+    }
+  }
+
+  /** Whether a guest has a status file, although it has never asked this daemon for leases. */
+  public boolean hasUnknownGuests() {
+    return !unknownGuests().isEmpty();
+  }
+
+  private List<String> unknownGuests() {
     Set<String> known =
         guests().stream().map(holder -> holder.guest().name()).collect(Collectors.toSet());
-    for (String name : LibvirtFiles.names(world.guests())) {
-      if (!known.contains(name)) {
-        DomainStatus.read(world.guests(), name)
-            .filter(status -> !status.isStarting() && status.hasProcess())
-            .filter(status -> !planner.wanted(status).isEmpty())
-            .ifPresent(status -> adopt(new Guest(status.domain().uuid(), name, status.pid())));
-      }
-    }
+    return LibvirtFiles.names(world.guests()).stream().filter(it -> !known.contains(it)).toList();
   }
 
   private void adopt(Guest guest) {

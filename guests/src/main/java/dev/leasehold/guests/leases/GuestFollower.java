@@ -163,11 +163,16 @@ final class GuestFollower implements AutoCloseable {
     }
 
     private void awaitChange(long seen, Optional<Instant> written) {
-      while (!changed.await(seen, POLL)
+      while (!changed.await(seen, untilNextPoll())
           && holder.alive()
           && holder.statusWritten().equals(written)) {
         // Nothing has changed.
       }
+    }
+
+    /** The tasks of all guests poll at the same moment, so that the daemon wakes only once. */
+    private Duration untilNextPoll() {
+      return POLL.minusNanos(Math.floorMod(world.clock().bootNanos(), POLL.toNanos()));
     }
 
     /**

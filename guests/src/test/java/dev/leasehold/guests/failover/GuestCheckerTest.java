@@ -26,6 +26,7 @@ class GuestCheckerTest implements GuestChecker.Site {
   private int reads;
   private int examinations;
   private int mounts;
+  private int inventories;
 
   private GuestRecord runs(String name, long digest) {
     GuestRecord guest = SampleRecords.of(name, 1, "", digest);
@@ -59,6 +60,17 @@ class GuestCheckerTest implements GuestChecker.Site {
     var _ = pass(21);
     assertThat(examinations).isGreaterThan(2000);
     assertThat(reads).isEqualTo(2000);
+  }
+
+  @Test
+  void aRoundInWhichNothingIsDueDoesNoWork() throws IOException {
+    manyAreChecked();
+    Verdicts verdicts = pass(1);
+    inventories = 0;
+    for (int i = 0; i < 100; i++) {
+      assertThat(checker.round(List.copyOf(records.values()))).isSameAs(verdicts);
+    }
+    assertThat(inventories).isLessThanOrEqualTo(1);
   }
 
   @Test
@@ -112,6 +124,7 @@ class GuestCheckerTest implements GuestChecker.Site {
 
   @Override
   public HostInventory inventory() {
+    inventories++;
     return new HostInventory();
   }
 

@@ -2,6 +2,7 @@
 package dev.leasehold.cli.view;
 
 import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
@@ -19,6 +20,7 @@ import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.ondisk.Geometry;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
@@ -26,6 +28,10 @@ import java.util.stream.Collectors;
 /** The lines of {@code status}. */
 final class StatusText {
   private static final int MOST_NAMES = 60;
+
+  /** Each lease costs several reads of the storage, so a large cluster lists only this host's. */
+  private static final int MOST_LEASES = 200;
+
   private static final String NOBODY =
       "none configured: nothing resets this host if a process cannot be killed";
 
@@ -170,22 +176,46 @@ final class StatusText {
 
   /** The remaining lines, which say what the lease directory contains. */
   static String text(View view, boolean all) {
-    long free =
-        view.leases(true).stream().filter(one -> view.state(one) == LeaseState.FREE).count();
-    String summary = "leases: %d, of these free: %d%n".formatted(view.leases(true).size(), free);
-    String leases = "\n" + leaseTable(view, all, summary);
     if (view.directory().isDefault()) {
-      return leases;
+      return "\n" + allLeases(view, all);
     }
+    String guests = guests(view, all);
+    long files = view.files().stream().filter(LeaseName::is).count();
+    boolean isShortened = !all && !guests.isEmpty() && files > MOST_LEASES;
     // The daemon's watchdog does not protect a "leasehold run" that holds its own leases.
     boolean armed = view.daemon().joined().filter(facts -> facts.watchdog().isSound()).isPresent();
     return line("lockspace", lockspace(view))
         + (armed ? runs(view, false, "no watchdog", "") : "")
         + runs(view, true, "own watchdog", "wdmd, ")
-        + guests(view, all)
+        + guests
         + "\n"
         + HostsCommand.table(view, all).orElse("no hosts\n")
-        + leases;
+        + "\n"
+        + (isShortened ? ownLeases(view, files) : allLeases(view, all));
+  }
+
+  private static String allLeases(View view, boolean all) {
+    long free =
+        view.leases(true).stream().filter(one -> view.state(one) == LeaseState.FREE).count();
+    String summary = "leases: %d, of these free: %d%n".formatted(view.leases(true).size(), free);
+    return leaseTable(view, view.leases(all), summary);
+  }
+
+  /** Reads and lists only the leases that this host's daemon holds. */
+  private static String ownLeases(View view, long files) {
+    List<LeaseLine> own =
+        view.daemon().said().stream()
+            .flatMap(facts -> facts.held().stream())
+            .map(DaemonHeld::lease)
+            .filter(LeaseName::is)
+            .distinct()
+            .flatMap(name -> view.lease(name).stream())
+            .sorted(Comparator.comparing(LeaseLine::title))
+            .toList();
+    String summary =
+        "leases: %d, of these on this host: %d; --all lists the others too%n"
+            .formatted(files, own.size());
+    return leaseTable(view, own, summary);
   }
 
   private static String guests(View view, boolean all) {
@@ -199,7 +229,7 @@ final class StatusText {
    */
   static String ofDaemon(View view) {
     String summary = "leases of this host, as its daemon says: " + view.leases(true).size() + "\n";
-    return view.hosts().isEmpty() ? "" : "\n" + leaseTable(view, false, summary);
+    return view.hosts().isEmpty() ? "" : "\n" + leaseTable(view, view.leases(false), summary);
   }
 
   private static String lockspace(View view) {
@@ -234,9 +264,9 @@ final class StatusText {
         : line(label, words + "for the " + them + " of \"leasehold run\" on this host");
   }
 
-  private static String leaseTable(View view, boolean all, String summary) {
+  private static String leaseTable(View view, List<LeaseLine> leases, String summary) {
     Table table = newTable();
-    for (LeaseLine lease : view.leases(all)) {
+    for (LeaseLine lease : leases) {
       List<Holding> holders = view.holders(lease);
       holders.forEach(holding -> row(table, lease, holding, view));
       if (holders.isEmpty()) {

@@ -43,6 +43,9 @@ final class ClusterOverview {
   /** After this long without an update, the states of guests count as unknown. */
   private static final Duration STALE = Duration.ofSeconds(30);
 
+  /** The offers are used again for this long for each guest of the cluster. */
+  private static final Duration OFFERS_PER_GUEST = Duration.ofMillis(5);
+
   private final DaemonContext context;
   private final LeaseholdConfig config;
   private final StoreLives lives;
@@ -50,6 +53,7 @@ final class ClusterOverview {
   private final Restarter restarter;
   private volatile Optional<Seen> last = Optional.empty();
   private Optional<Forecast> lastForecast = Optional.empty();
+  private long offersReadAt;
 
   /** A failover forecast, and the time of the facts from which it was made. */
   private record Forecast(Instant at, FailoverForecast result) {}
@@ -90,10 +94,11 @@ final class ClusterOverview {
    */
   void update(GuestStore store, Restarter.Cluster hosts) throws IOException {
     Instant now = context.clock().wallTime();
+    List<GuestRecord> records = store.records();
     FailoverFacts facts =
         new FailoverFacts(
-            store.records(),
-            store.offers(),
+            records,
+            offers(store, hosts, records.size()),
             store.policies(),
             member -> !hosts.life(member).isOver(),
             config.restarts()::rank,
@@ -120,6 +125,22 @@ final class ClusterOverview {
                 ProblemText.sentence(problemOf(host)));
       }
     }
+  }
+
+  /**
+   * Finding the offers means listing the records of all guests. So a large cluster reads them less
+   * often, unless the state of a host has changed.
+   */
+  private List<Offer> offers(GuestStore store, Restarter.Cluster hosts, int guests)
+      throws IOException {
+    long now = context.clock().bootNanos();
+    Optional<Seen> same = last.filter(seen -> seen.hosts().equals(hosts));
+    if (same.isPresent() && now - offersReadAt < OFFERS_PER_GUEST.multipliedBy(guests).toNanos()) {
+      return same.get().facts().offers();
+    }
+    List<Offer> offers = store.offers();
+    offersReadAt = now;
+    return offers;
   }
 
   /**

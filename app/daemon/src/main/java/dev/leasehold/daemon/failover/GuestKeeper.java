@@ -117,6 +117,9 @@ final class GuestKeeper implements DiskLeases.Witness {
 
   private final PackingPauses pauses = new PackingPauses();
 
+  /** Only the thread that calls {@link #follow} uses this cache. */
+  private final Outlines outlines;
+
   /**
    * Limits how many archives are packed at once, because each takes some MiB of the heap, and many
    * guests may start together.
@@ -172,6 +175,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     this.local = local;
     this.ha = ha;
     this.lives = lives;
+    this.outlines = new Outlines(context.clock()::bootNanos);
     this.attempts =
         new AttemptMarks(context.environment().stateDirectory().resolve("guests/attempts"));
   }
@@ -446,6 +450,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     List<GuestRecord> settled = gone.stream().filter(record -> !isEnding(record)).toList();
     packings.keySet().retainAll(all);
     pauses.retain(all);
+    outlines.refresh();
     Map<Integer, List<LeaseSnapshot>> leases = leasesByPid();
     for (GuestFiles files : guests) {
       Guest guest = new Guest(files.uuid(), files.name(), files.pid());
@@ -617,16 +622,23 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   private Duration checkInterval(Followed last) {
-    Instant recently = context.clock().wallTime().minus(CHECK);
-    return last.record().filter(it -> it.run().since().isAfter(recently)).isPresent()
-        ? CHECK_AFTER_ARRIVAL
-        : CHECK;
+    return last.record().filter(this::hasJustArrived).isPresent() ? CHECK_AFTER_ARRIVAL : CHECK;
+  }
+
+  private boolean hasJustArrived(GuestRecord record) {
+    return record.run().since().isAfter(context.clock().wallTime().minus(CHECK));
+  }
+
+  /** A routine check goes by the last poll of all records, which is at most some seconds old. */
+  private boolean isStored(GuestRecord record) {
+    return (!hasJustArrived(record) && store.lastRead(record.uuid()).equals(Optional.of(record)))
+        || store.isListed(record);
   }
 
   private void follow(Guest guest, GuestFiles files, List<RecordedLease> held, List<String> keys) {
     List<Boolean> haByAutostart =
         List.of(ha.isOn(guest.uuid(), false), ha.isOn(guest.uuid(), true));
-    List<Object> outline = List.of(files.outline(), held, context.watchdog().protects());
+    List<Object> outline = List.of(outlines.of(files), held, context.watchdog().protects());
     List<Object> version = List.of(files.versionWithinOutline(), keys, haByAutostart);
     long now = context.clock().bootNanos();
     Optional<Followed> alike =
@@ -639,7 +651,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     Optional<GuestRecord> record = Optional.empty();
     boolean isStale = alike.map(Followed::isStale).orElse(true);
     try {
-      Optional<GuestRecord> unchanged = same.flatMap(Followed::record).filter(store::isListed);
+      Optional<GuestRecord> unchanged = same.flatMap(Followed::record).filter(this::isStored);
       record = unchanged.isPresent() ? unchanged : keep(guest, false);
       isStale = false;
     } catch (ClusterKeyException e) {

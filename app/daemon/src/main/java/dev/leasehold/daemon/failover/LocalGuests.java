@@ -5,6 +5,7 @@ import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.journal.LossReport;
+import dev.leasehold.guests.domain.DirectoryChanges;
 import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
@@ -39,6 +40,7 @@ final class LocalGuests {
   private final Path ended;
 
   private final SystemShutdown shutdown;
+  private final DirectoryChanges statusFiles;
   private final Map<String, Seen> guests = new HashMap<>();
 
   /** Processes that were killed here, and have not ended yet. */
@@ -50,6 +52,7 @@ final class LocalGuests {
     this.context = context;
     this.ended = ended;
     this.shutdown = new SystemShutdown(SystemProgram.within(5), context.clock()::bootNanos);
+    this.statusFiles = new DirectoryChanges(ConfigFiles.RUNNING_GUESTS, context.clock()::bootNanos);
   }
 
   /** Whether this host is being shut down or rebooted. */
@@ -105,16 +108,23 @@ final class LocalGuests {
     for (Seen seen : List.copyOf(guests.values())) {
       if (!seen.guest().lives()) {
         guests.remove(seen.guest().name());
+        statusFiles.assumeChange();
         hasEnded(seen.guest());
       }
     }
+    if (statusFiles.isScanDue()) {
+      readStatusFiles();
+    }
+    return guests.values().stream().map(Seen::guest).toList();
+  }
+
+  private void readStatusFiles() {
     for (String name : LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS)) {
       Optional<Instant> noted = GuestFiles.noted(name);
       if (!guests.containsKey(name) || !guests.get(name).noted().equals(noted)) {
         GuestFiles.of(name).ifPresent(guest -> guests.put(name, new Seen(guest, noted)));
       }
     }
-    return guests.values().stream().map(Seen::guest).toList();
   }
 
   /** Kills a guest because its leases are lost. */
@@ -196,6 +206,7 @@ final class LocalGuests {
   /** Notes that a guest has leases again, and forgets how its earlier processes ended. */
   synchronized void runs(GuestFiles guest) throws IOException {
     guests.put(guest.name(), new Seen(guest, Optional.empty()));
+    statusFiles.assumeChange(); // libvirt may have written the file since the caller has read it.
     if (Files.isDirectory(ended)) {
       try (var marks = Files.newDirectoryStream(ended, guest.uuid() + ".*")) {
         for (Path mark : marks) {

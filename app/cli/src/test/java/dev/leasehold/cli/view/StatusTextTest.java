@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.view;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.hostdaemon.DaemonAnswer;
+import dev.leasehold.console.hostdaemon.DaemonHeld;
+import dev.leasehold.console.hostdaemon.DaemonInquiry.Answering;
+import dev.leasehold.console.hostdaemon.DaemonReport;
+import dev.leasehold.console.hostdaemon.DaemonWatchdog;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.console.report.Report.Guest;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Which leases {@code status} reads. Each lease file is empty, so each read shows as a fault. */
+class StatusTextTest {
+  private static final String OWN = LeaseName.ofPath("/images/0");
+
+  @TempDir Path leases;
+
+  private void createLeases(int count) throws IOException {
+    for (int i = 0; i < count; i++) {
+      Files.createFile(leases.resolve(LeaseName.ofPath("/images/" + i)));
+    }
+  }
+
+  private String status(Guest.State state, boolean all) throws Failure {
+    LeaseDirectory directory = new LeaseDirectory(leases.toString(), false);
+    Report.Builder report = new Report.Builder("kvm1");
+    report.addStore(directory.address());
+    report.addGuest(new Guest("web", state, "kvm1", true, Guest.Ha.ON, Optional.empty(), ""));
+    DaemonReport facts =
+        new DaemonReport(
+            "kvm1",
+            new DaemonWatchdog(Optional.empty(), true, Optional.of(1L), 1, 60, Optional.empty()),
+            List.of(),
+            Optional.empty(),
+            Map.of(),
+            List.of(new DaemonHeld(OWN, false, 1, "")),
+            "",
+            "",
+            Optional.of(report.build()),
+            0);
+    DaemonAnswer daemon = new DaemonAnswer.Told(leases.resolve("sanlock.sock"), facts);
+    LocalHost host = new LocalHost(directory, daemon, Optional.empty(), Answering.SOON, List.of());
+    PrintStream nowhere =
+        new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8);
+    try (View view = View.open(host, new Terminal(nowhere, nowhere, true))) {
+      return StatusText.text(view, all);
+    }
+  }
+
+  private static long listedLeases(String status) {
+    return status.lines().filter(line -> line.contains("the file is empty")).count();
+  }
+
+  @Test
+  void aLargeClusterListsOnlyTheLeasesOfThisHost() throws Exception {
+    createLeases(201);
+    String status = status(Guest.State.RUNNING, false);
+    assertThat(listedLeases(status)).isEqualTo(1);
+    assertThat(status).contains(OWN, "leases: 201, of these on this host: 1; --all lists");
+  }
+
+  @Test
+  void allLeasesAreListedOnRequestAndIfThereIsNoTableOfGuests() throws Exception {
+    createLeases(201);
+    assertThat(listedLeases(status(Guest.State.RUNNING, true))).isEqualTo(201);
+    assertThat(listedLeases(status(Guest.State.ACTIVE, false))).isEqualTo(201);
+  }
+
+  @Test
+  void aSmallClusterListsAllLeases() throws Exception {
+    createLeases(200);
+    assertThat(listedLeases(status(Guest.State.RUNNING, false))).isEqualTo(200);
+  }
+}
