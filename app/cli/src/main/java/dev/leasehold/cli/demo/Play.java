@@ -19,7 +19,7 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** What happens in the demo, and the words for it. */
+/** The script of the demo: its steps, and the text that explains them. */
 final class Play {
   private final Path directory;
   private final Terminal terminal;

@@ -263,7 +263,7 @@ public record SeenHost(
    *
    * @param hosts all hosts of a lockspace
    * @param isOwn whether a record is this host's, now or earlier
-   * @param guests the guests whose disks a host keeps
+   * @param guests the guests whose disks are leased to a host
    * @param recorded gives the verdicts on the guests whose state the cluster knows
    */
   public static List<StatusVerdict> gone(

@@ -156,7 +156,10 @@ public record StatusVerdict(
     return alarm.words.endsWith(": " + words);
   }
 
-  /** Returns this matter alone. Below an alarm, "protected, but" would seem to take that back. */
+  /**
+   * Returns this verdict alone, without the prefix "protected, but". Below an alarm that prefix
+   * would seem to contradict the alarm.
+   */
   private StatusVerdict withoutReassurance() {
     String matter = words.replaceFirst("^" + PROTECTED + ", but ", "");
     return new StatusVerdict(level, matter, remedy, List.of(), claim);

@@ -352,9 +352,8 @@ public final class HolderCommands implements Leases {
     }
     Optional<LeaseException> fault = disposal.of(toRelease);
     if (!context.table().hasLeases(holder)) {
-      stopper.cancelStop(
-          holder); // A holder that has released all its leases is not killed
-                   // (docs/spec/algorithms.md 4.6).
+      stopper.cancelStop(holder); // A holder that has released all its leases is not killed
+      // (docs/spec/algorithms.md 4.6).
     }
     return fault;
   }
