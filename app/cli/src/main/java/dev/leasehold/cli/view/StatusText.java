@@ -274,8 +274,7 @@ final class StatusText {
         table.row(view.state(lease).text(), "-", "-", "-", lease.title(), why);
       }
     }
-    boolean hasShared =
-        view.leases(all).stream().anyMatch(it -> view.state(it) == LeaseState.SHARED);
+    boolean hasShared = leases.stream().anyMatch(it -> view.state(it) == LeaseState.SHARED);
     String note = hasShared ? "a shared lease names only one of its holders on each host\n" : "";
     return table.text().map(text -> text + "\n").orElse("") + note + summary;
   }
