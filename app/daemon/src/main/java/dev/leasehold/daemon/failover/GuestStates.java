@@ -92,7 +92,19 @@ final class GuestStates {
     }
     String loss = end == End.CRASHED ? "its QEMU has crashed" : "it was lost with its host";
     return new Outlook(
-        State.FAILED, loss + (known.hasHa() ? " without failover" : "") + "; start it by hand");
+        State.FAILED, loss + (known.hasHa() ? " without failover" : "") + "; " + remedy(record));
+  }
+
+  /** A start by hand is not checked, so it must not be advised on a host that lacks the data. */
+  private static String remedy(GuestRecord record) {
+    GuestRecord.Traits guest = record.guest();
+    if (!guest.unfit().isEmpty()) {
+      return guest.unfit() + ", so find out which images have its data before you start it by hand";
+    }
+    return guest.bound().isEmpty()
+        ? "start it by hand"
+        : "it has %s, so start it by hand only on host %s"
+            .formatted(guest.bound(), record.run().host());
   }
 
   private static Outlook onUnresponsiveHost(GuestRecord record, Known known) {

@@ -22,6 +22,7 @@ class GuestStatesTest {
 
   private boolean hasHa = true;
   private boolean watchdog = true;
+  private String bound = "";
   private Optional<String> obstacle = Optional.empty();
   private Optional<Lost> lost = Optional.empty();
 
@@ -40,7 +41,7 @@ class GuestStatesTest {
             none,
             List.of(),
             List.of(),
-            "",
+            bound,
             "",
             0),
         new GuestRecord.Run(
@@ -82,6 +83,13 @@ class GuestStatesTest {
     assertThat(row(End.NONE, Life.DEAD).state()).isEqualTo(State.FAILED);
     assertThat(row(End.ON_PURPOSE, Life.DEAD).state()).isEqualTo(State.STOPPED);
     assertThat(row(End.HOST_SHUTDOWN, Life.LEFT).state()).isEqualTo(State.STOPPED);
+  }
+
+  @Test
+  void aLostGuestWithALocalDiskIsToBeStartedOnlyOnItsOwnHost() {
+    hasHa = false;
+    bound = "the local disk /d";
+    assertThat(row(End.NONE, Life.DEAD).cause()).endsWith("only on host kvm1");
   }
 
   @Test
