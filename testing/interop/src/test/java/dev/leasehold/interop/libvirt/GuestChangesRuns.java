@@ -100,24 +100,29 @@ class GuestChangesRuns {
           truncate -s 1M /var/lib/libvirt/setup.iso
           """
               .formatted(IMAGES));
+      define("snap", disk(image("snap"), "vda"));
       define(
-          "snap",
-          disk(image("snap"), "vda")
+          "setup",
+          disk(image("setup"), "vda")
               + "<disk type='file' device='cdrom'><source file='/var/lib/libvirt/setup.iso'/>"
               + "<target dev='hda'/></disk>");
-      sh("a", "virsh start snap");
+      sh("a", "virsh start snap; virsh start setup");
       for (String snapshot : List.of("zero", "one", "'and two'")) {
         sh("a", "virsh snapshot-create-as snap " + snapshot);
       }
       String tree = sh("a", "virsh snapshot-list snap --tree");
       awaitRecord("a", "snap");
-      awaitCheck("a", "guest snap on laba would fail over to labb with an empty CD drive");
+      awaitCheck("a", "guest setup on laba would fail over to labb with an empty CD drive");
 
       lab.run("cut", "a").succeeded();
-      await("snap is restarted", () -> lab.log("b").contains("guest snap was restarted"));
+      for (String guest : List.of("snap", "setup")) {
+        await(
+            guest + " is restarted",
+            () -> lab.log("b").contains("guest " + guest + " was restarted"));
+      }
       assertThat(sh("b", "virsh snapshot-list snap --tree")).isEqualTo(tree);
       assertThat(sh("b", "virsh snapshot-current snap --name")).isEqualTo("and two");
-      sh("b", "virsh snapshot-delete snap one; virsh destroy snap");
+      sh("b", "virsh snapshot-delete snap one; virsh destroy snap; virsh destroy setup");
       assertThat(sh("b", "qemu-img snapshot -l " + IMAGES + "snap.qcow2"))
           .contains("zero", "and two")
           .doesNotContain(" one ");
