@@ -20,6 +20,7 @@ import dev.leasehold.sanlock.wire.WirePart;
 import dev.leasehold.sanlock.wire.WireProgram;
 import dev.leasehold.sanlock.wire.WireResource;
 import dev.leasehold.sanlock.wire.WireState;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
@@ -66,6 +67,8 @@ class ConversationTest {
 
   private void beImpatient() throws Exception {
     server.close();
+    // A process that another test is spawning may have a copy of the old socket until its exec.
+    Files.deleteIfExists(server.path());
     server = new TestServer(dir, engine.manager(), SHORT);
   }
 
