@@ -185,6 +185,8 @@ final class GuestKeeper implements DiskLeases.Witness {
   @Override
   public void starts(Guest guest, DomainStatus status) throws LeaseFailure {
     noteLinks(guest, status.domain());
+    // This is read before the record, because recording the end removes it.
+    Optional<GuestRecord> ranHere = Optional.ofNullable(written.get(guest.uuid()));
     Optional<GuestRecord> last;
     try {
       boolean isAway = isWithoutPrimary(guest);
@@ -202,7 +204,7 @@ final class GuestKeeper implements DiskLeases.Witness {
               .formatted(guest.name(), config.diskLeaseDir(), Reason.of(e)));
     }
     Optional<String> older =
-        last.flatMap(it -> afterLastPivot(it).refusal(guest.name(), status.domain()))
+        last.flatMap(it -> afterLastPivot(it, ranHere).refusal(guest.name(), status.domain()))
             .or(() -> last.flatMap(it -> olderHardware(it, guest, status)));
     if (older.isPresent()) {
       throw LeaseFailure.unavailable(older.get());
@@ -465,7 +467,14 @@ final class GuestKeeper implements DiskLeases.Witness {
       }
     }
     recordEnds(settled);
-    settled.forEach(record -> written.remove(record.uuid(), record));
+    // No end was recorded for a guest that is being started again already.
+    settled.stream()
+        .filter(
+            record ->
+                GuestFiles.of(record.guest().name())
+                    .filter(it -> it.uuid().equals(record.uuid()))
+                    .isEmpty())
+        .forEach(record -> written.remove(record.uuid(), record));
   }
 
   /** Whether a guest has ended whose end {@link #follow} has yet to record. */
@@ -489,7 +498,8 @@ final class GuestKeeper implements DiskLeases.Witness {
           // While the primary store was unavailable, the guest may have stopped using a disk that
           // its record names.
           boolean isStale = end != End.ON_PURPOSE && local.endedWithOtherDisks(record);
-          GuestRecord last = end == End.ON_PURPOSE ? afterLastPivot(record) : record;
+          Optional<GuestRecord> ranHere = Optional.ofNullable(written.get(record.uuid()));
+          GuestRecord last = end == End.ON_PURPOSE ? afterLastPivot(record, ranHere) : record;
           GuestRecord after = (isStale ? last.withdrawn() : last).ended(end);
           if (replace(record, after, FirmwareState::afterEnd) && end == End.CRASHED) {
             tellOfCrash(record);
@@ -548,9 +558,12 @@ final class GuestKeeper implements DiskLeases.Witness {
   /**
    * Takes a block job out of the record of a guest that has ended here just after the pivot. Once
    * the end is recorded, a definition that names the job's target may be a mistaken edit instead.
+   *
+   * @param ranHere the guest's entry in {@link #written}
    */
-  private GuestRecord afterLastPivot(GuestRecord record) {
-    return record.equals(written.get(record.uuid())) && !record.guest().unfit().isEmpty()
+  private GuestRecord afterLastPivot(GuestRecord record, Optional<GuestRecord> ranHere) {
+    boolean hasJustEnded = ranHere.filter(it -> isOf(record, it.run().pid())).isPresent();
+    return hasJustEnded && !record.guest().unfit().isEmpty()
         ? GuestFiles.definitionOf(record.guest().name()).map(record::afterPivotTo).orElse(record)
         : record;
   }
