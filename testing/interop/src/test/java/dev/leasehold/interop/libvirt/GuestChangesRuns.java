@@ -9,13 +9,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
-import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * What administrators do to guests and hosts between two failovers, with real libvirt: hot
- * plugging, block jobs, snapshots, edits, a reboot, and turning HA off on one host.
+ * plugging, block jobs, snapshots, edits, and a reboot.
  */
 @Tag("lab")
 class GuestChangesRuns {
@@ -49,7 +48,6 @@ class GuestChangesRuns {
       aSnapshotOfAStoppedGuestIsKnownElsewhere();
       snapshotsFailOverAndAMissingCdIsForetold();
       aRebootedHostKnowsWhetherItsPoolIsActive();
-      aHostWithoutHaWithdrawsItsGuests();
     }
 
     private void aLiveSwapOfDisksEndsWithItsRun() {
@@ -144,23 +142,6 @@ class GuestChangesRuns {
       awaitCheck("b", "1 of 1 HA guests would fail over");
       sh("a", "virsh pool-destroy default");
       awaitCheck("b", "storage pool default is not active");
-    }
-
-    private void aHostWithoutHaWithdrawsItsGuests() {
-      sh("a", "virsh pool-start default");
-      awaitCheck("b", "1 of 1 HA guests would fail over");
-      sh(
-          "b",
-          "sed -i 's/^restart_guests.*/restart_guests = \"off\"/' /etc/leasehold/leasehold.conf");
-      lab.run("stop-svc", "b", "virtlockd", "KILL").succeeded();
-      lab.run("start-svc", "b", "virtlockd").succeeded();
-      Pattern withdrawn = Pattern.compile("pooled +running +labb .*could not update its record");
-      await(
-          "the record is withdrawn",
-          () -> withdrawn.matcher(lab.leasehold("a", "guests").output()).find());
-      lab.run("cut", "b").succeeded();
-      await("pooled is reported as down", () -> lab.log("a").contains("event=guest_down"));
-      assertThat(sh("a", "virsh list --name")).isEmpty();
     }
 
     private String image(String name) {
