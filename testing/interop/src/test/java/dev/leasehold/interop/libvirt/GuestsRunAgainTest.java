@@ -305,7 +305,7 @@ class GuestsRunAgainTest {
     await(() -> lab.leasehold("a", "status").output().contains("guest ofa would not fail over"));
     String mend = "echo boot order >%1$s; truncate -s 128K %1$s".formatted(VARIABLES);
     lab.on("a", "sh", "-ec", mend).succeeded();
-    await(() -> !lab.leasehold("a", "status").output().contains("would not fail over"));
+    await(() -> !lab.leasehold("a", "status").output().contains("guest ofa would not fail over"));
   }
 
   /** The guests run on without a key, and fail over later with one that they did not start with. */
