@@ -9,12 +9,9 @@ import java.io.IOException;
 import java.util.Optional;
 
 /**
- * The marks of hosts that were retired for good. A delta lease keeps the name of its last host, and
- * is not rewritten, because a late write could show the next owner of that host id as gone. So a
- * mark takes the place of the {@link HostRecord}, until that next owner publishes its own.
+ * Marks hosts that were retired permanently. A delta lease keeps the name of its last host. That name is not erased, because the write could land late and show the next owner of the host id as gone. Instead, a mark replaces the {@link HostRecord} until the next owner publishes its own record.
  *
- * <p>A mark only hides a name in reports. Callers apply it only to a host that has left or is
- * fenced, so a forged mark hides no live host.
+ * <p>A mark only hides a name in reports. Callers apply it only to a host that has left or is fenced, so a forged mark hides no live host.
  */
 public final class RetiredHosts {
   private static final RecordKind KIND = new RecordKind("retired-host", 1);
@@ -36,7 +33,7 @@ public final class RetiredHosts {
           .flatMap(fields -> fields.find(GENERATION))
           .equals(Optional.of(Long.toUnsignedString(host.generation())));
     } catch (IOException e) {
-      return false; // An ordinary host record is of another kind, and so counts as damaged.
+      return false; // A normal host record fails to decode as this kind of record.
     }
   }
 }

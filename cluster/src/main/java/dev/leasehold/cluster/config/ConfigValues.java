@@ -31,8 +31,7 @@ final class ConfigValues {
   private record Form(int longest, String pattern, String expected) {}
 
   /**
-   * The forms by key. A socket's path has at most 107 bytes. A path on disk has at most 1023,
-   * including the name of the lease or lockspace.
+   * The forms by key. A socket's path has at most 107 bytes. The path of a lease or lockspace has at most 1023 bytes, including the file name that is appended to the directory.
    */
   private static final Map<Key, Form> FORMS =
       Map.of(
@@ -254,7 +253,9 @@ final class ConfigValues {
     return number(key).orElse(usual ? 1 : 0) == 1;
   }
 
-  /** The number of a key for which 0 means the default; empty if it is 0 or not set. */
+  /**
+   * The value of a numeric key for which 0 selects the default; empty if the value is 0 or the key is not set.
+   */
   private OptionalInt set(Key key) {
     return number(key).orElse(0) == 0 ? OptionalInt.empty() : number(key);
   }
@@ -267,7 +268,9 @@ final class ConfigValues {
     return value(key, ConfValue.Text.class).map(ConfValue.Text::value).findFirst();
   }
 
-  /** The name of the constant that a word stands for. */
+  /**
+   * The key's value, or else {@code usual}, in upper case: the name of an enum constant.
+   */
   private String word(Key key, String usual) {
     return text(key).orElse(usual).toUpperCase(Locale.ROOT);
   }

@@ -12,22 +12,13 @@ import java.util.Optional;
 
 /**
  * The settings of an engine. Immutable.
- *
- * @param hostName the name this engine signs its host leases with: no other host and no earlier
- *     start should ever have had this name
- * @param nodeName what people call this host, for holders' notes and messages; empty to derive it
- *     from {@code hostName}
- * @param uniqueToMachine whether the caller declares that no other machine can ever sign with
- *     {@code hostName}. Then a record of ours from before a reboot is taken over after a short
- *     watch (the boot-time clock proves it old); otherwise it is waited for like any other host's.
- *     A clone of a machine, or one that was configured by copying, makes the declaration false, and
- *     then two machines may hold one lease
+ * @param hostName the owner name that this engine writes into its host leases; no other host may use this name
+ * @param nodeName the display name of this host, for holders' notes and messages; empty to derive it from {@code hostName}
+ * @param uniqueToMachine whether the caller declares that no other machine can ever use {@code hostName}. Then a record of ours from before a reboot is taken over after a short watch (the boot-time clock proves it old); otherwise it is waited for like any other host's. The declaration is false for a cloned machine, or one with a copied configuration, and then two machines may hold one lease
  * @param settings the numeric settings that differ from their defaults
  * @param zone for times of day in messages
- * @param holderNotes whether holders' notes are written beside the leases, for the messages that
- *     other hosts give
- * @param format the format in which clients' lockspaces and leases are initialised; it does not
- *     affect existing ones, or leases that are created automatically
+ * @param holderNotes whether holders' notes are written beside the leases, for the messages that other hosts give
+ * @param format the format in which clients' lockspaces and leases are initialised; it does not affect existing ones, or leases that are created automatically
  */
 public record EngineConfig(
     Name hostName,
@@ -42,24 +33,32 @@ public record EngineConfig(
   public enum Setting {
     /** N, the io timeout, for a join that gives none. */
     IO_TIMEOUT(10, 1, 255),
-    /** W, the watchdog fire timeout. It must be the same on all hosts; sanlock's hosts have 60. */
+    /**
+     * W, the watchdog fire timeout of this host. Other hosts assume that it equals their own, unless it is published; sanlock's hosts have 60.
+     */
     WATCHDOG_FIRE_TIMEOUT(60, 1, 3600),
     /**
      * The lowest watchdog fire timeout that is assumed for another host that has not published its
      * own.
      */
     UNPUBLISHED_FIRE_TIMEOUT(0, 0, 3600),
-    /** The grace period (g): how long holders have to stop before SIGKILL. */
+    /**
+     * The grace period (g): how long holders have to stop before SIGKILL. After the loss of a host lease, at most half of W is granted.
+     */
     GRACE_PERIOD(40, 0, 3600),
     /** How long a host's notification bit stays set; 0 means 6 io timeouts. */
     SET_BITMAP(0, 0, 86_400),
-    /** How long a late renewal read is waited for; -1 for one io timeout. */
+    /**
+     * How long a renewal waits for the late read of the previous renewal; -1 means one io timeout, and 0 means half a second.
+     */
     RENEWAL_READ_EXTEND(-1, -1, 86_400),
     /** How many renewals are kept in the history of a lockspace. */
     RENEWAL_HISTORY_SIZE(180, 1, 100_000),
     /** The timeout of the writes that initialise an area. */
     FORMAT_IO_TIMEOUT(60, 1, 86_400),
-    /** How often a shared acquire is repeated while another host has the lease for a moment. */
+    /**
+     * How many times a shared acquire is repeated while another host has the lease for a moment.
+     */
     SHARED_RETRIES(8, 0, 1000);
 
     private final int usual;

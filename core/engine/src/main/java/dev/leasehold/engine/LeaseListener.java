@@ -80,8 +80,7 @@ public interface LeaseListener {
   default void outOfRisk(Name lockspace) {}
 
   /**
-   * The leases of this lockspace are lost, for good. Holders are being stopped from now on; other
-   * hosts may take the leases once the watchdog's fire time has passed as well.
+   * The leases of this lockspace are permanently lost, and their holders are being stopped. After an expiry, other hosts may take the leases once the watchdog fire timeout has passed as well. If our record was overwritten or the file was replaced, they may have them already.
    */
   default void lost(Name lockspace, LossReason reason, String words) {}
 
@@ -102,13 +101,9 @@ public interface LeaseListener {
   default void holderStuck(Name lockspace, int pid) {}
 
   /**
-   * The leases of this lockspace are lost and a holder was stopped, but its writes may still reach
-   * a disk, perhaps when another host has the lease already. The host stays under its watchdog
-   * until it is proven that nothing can land; {@link #note} tells when that is so.
-   *
+   * The leases of this lockspace are lost and a holder was stopped, but its writes may still reach a disk, perhaps when another host has the lease already. The watchdog stays armed until it is proven that no write can land; a {@link #note} then reports that.
    * @param writer the process, and where its writes may land
-   * @param untilReset when the watchdog resets this host, unless that is proven before; empty if
-   *     there is no watchdog
+   * @param untilReset the time until the watchdog resets this host, unless the writes settle first; empty if there is no watchdog
    */
   default void writesMayLand(Name lockspace, LateWriter writer, Optional<Duration> untilReset) {}
 

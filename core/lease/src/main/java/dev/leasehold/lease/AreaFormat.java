@@ -69,8 +69,8 @@ public final class AreaFormat {
       Duration timeout,
       Clock clock)
       throws LeaseException {
-    // The write must follow the read closely, so that a host that joins at this moment finds our
-    // record when it reads its own back.
+    // The write must follow the read closely, so that a host that joins at this moment detects our
+    // write when it reads its record back.
     ValidityDeadline fresh = new ValidityDeadline(clock, clock.bootNanos() + timeout.toNanos());
     LeaderRecord found = DeltaRecords.read(area, lockspace, host.hostId(), timeout);
     String which = area.store().path() + ": host " + host.hostId() + " of lockspace " + lockspace;

@@ -14,12 +14,10 @@ public interface AreaObserver {
   AreaObserver NONE = (area, started, ended) -> {};
 
   /**
-   * Called when a whole lockspace area was read. Also called when the checks of our own record are
-   * about to fail.
-   *
+   * Called when a whole lockspace area was read. Also called when the checks of our own record are about to fail.
    * @param area all bytes of the area, read-only; valid only during the call
-   * @param startedBootNanos {@link Clock#bootNanos()} before the read: what it shows is not older
-   * @param endedBootNanos {@link Clock#bootNanos()} after the read: what it shows is not younger
+   * @param startedBootNanos {@link Clock#bootNanos()} before the read began
+   * @param endedBootNanos {@link Clock#bootNanos()} after the read ended. The bytes were on the disk at some moment between the two times
    */
   void observed(MemorySegment area, long startedBootNanos, long endedBootNanos);
 }

@@ -16,7 +16,9 @@ final class BackOff {
   private final RandomGenerator random;
   private long bound;
 
-  /** Creates a back-off whose first wait is about {@code first}. */
+  /**
+   * Creates a back-off whose first wait is at most {@code first}, or 1 ms if that is longer. A slow try raises this limit.
+   */
   BackOff(RandomGenerator random, Duration first) {
     this.random = random;
     this.bound = Math.clamp(first.toNanos(), LEAST, MOST);

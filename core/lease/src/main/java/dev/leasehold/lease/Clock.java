@@ -6,8 +6,7 @@ import java.time.Instant;
 /**
  * The clocks of this host (safety rule 4 of docs/internals/design.md). Thread-safe.
  *
- * <p>Durations that decide safety are taken from {@link #bootNanos()}; what other programs read
- * (the disk, wdmd) is {@link #monotonicSeconds()}.
+ * <p>Durations that decide safety are taken from {@link #bootNanos()}; times that other programs read, on the disk or in wdmd, are taken from {@link #monotonicSeconds()}.
  */
 public interface Clock {
 
@@ -21,8 +20,7 @@ public interface Clock {
   long bootNanos();
 
   /**
-   * Whether this machine may stand still without any of its clocks counting that: a virtual machine
-   * that its hypervisor pauses or saves, or runs twice. Returns true if that is not known.
+   * Whether this machine may be stopped for a time that none of its clocks counts. That is true of a virtual machine, which its hypervisor can pause, save, or restore twice. Returns true if that is not known.
    */
   default boolean mayStandStill() {
     return true;

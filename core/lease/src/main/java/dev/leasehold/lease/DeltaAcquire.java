@@ -65,19 +65,20 @@ final class DeltaAcquire {
     }
     Written written = take(found);
     while (aRivalMayHaveJoined(found)) {
-      // We may have overwritten the rival's record, and its leases have the generation that we have
-      // taken. The rival finds out and stops its holders, at the latest by its watchdog. Wait for
-      // that, then take a new generation.
+      // We may have overwritten the record of a rival whose leases have the same generation as
+      // ours. The rival detects that and stops its holders, or else its watchdog resets it. Wait
+      // for that, then take a new generation.
       found = awaitGone(readOwn(written));
       written = take(found);
     }
-    // Only now is it certain that no other host has joined under this id. Earlier, our write may
-    // have been too late.
+    // Only now is it certain that no other host has joined under this id, so only now may the
+    // caller remember the record as ours.
     left.accept(written.hold());
     Duration delay = timing.deltaShortDelay(found.record().ioTimeout());
     Found confirmed = readBack(written, delay);
     if (delay.compareTo(timing.renewalFail()) >= 0) {
-      // The record we took over had so long an io timeout that our own lease has run out meanwhile.
+      // The read-back delay, which follows the io timeout of the previous record, was so long that
+      // our own lease has expired meanwhile. Renew it.
       LeaderRecord fresh =
           confirmed.record().toBuilder().timestamp(clock.monotonicSeconds()).build();
       written = write(confirmed, fresh);
@@ -204,9 +205,7 @@ final class DeltaAcquire {
   }
 
   /**
-   * Takes the host id by compare-and-write. No rival can have written as well, so there is no
-   * read-back delay. The owner must still be gone first, although sanlock 5 takes the host id of a
-   * live one (docs/spec/sanlock-5.md 4).
+   * Takes the host id by compare-and-write. No rival can have written as well, so there is no read-back delay. The owner must still be gone first, although sanlock 5 takes the host id even from a live owner (docs/spec/sanlock-5.md 4).
    */
   private Written swap(Found found) throws LeaseException {
     try {
@@ -227,8 +226,7 @@ final class DeltaAcquire {
   }
 
   /**
-   * Writes our record. Its times are taken before the write, so that other hosts see it at that
-   * moment or later (docs/spec/algorithms.md 1.3).
+   * Writes our record. Its times are taken before the write, so that no other host can see the record earlier than the time from which we count its validity (docs/spec/algorithms.md 1.3).
    */
   private Written write(Found found, LeaderRecord mine) throws LeaseException {
     long bootNanos = clock.bootNanos();

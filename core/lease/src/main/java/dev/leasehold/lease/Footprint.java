@@ -32,8 +32,8 @@ final class Footprint {
   void wrote(Dblock dblock) {
     own = dblock;
     wroteOwn = true;
-    // Stays true when another value is adopted later: a host that has read ours may still commit
-    // it.
+    // The flag stays true even if we adopt another value later, because a host that has read our
+    // proposal may still commit it.
     proposedUs |= proposesUs(dblock);
     remember(dblock);
   }

@@ -25,7 +25,9 @@ public record HostSighting(
     return record.hasFlag(LeaderRecord.NO_TIMEOUT);
   }
 
-  /** Whether the last read found the record changed, which shows that the host is alive. */
+  /**
+   * Whether the last read found the record changed, which is taken to mean that the host is alive. The first read of a used record also counts as a change.
+   */
   public boolean changedAtLastLook() {
     return lastLive.isPresent() && lastLive.getAsLong() == lastCheck;
   }

@@ -74,7 +74,8 @@ final class LockspaceReader {
     if (done && ended < notAfter) {
       return Optional.of(new AreaRead(waiting.block(), waiting.startedNanos(), ended));
     }
-    // Either way the store takes the memory back when it is no longer in use.
+    // Closing is safe even if the read is still in flight: the store reuses the memory only after
+    // the read has ended.
     waiting.block().close();
     return Optional.empty();
   }

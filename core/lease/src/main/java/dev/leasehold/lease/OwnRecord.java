@@ -46,7 +46,9 @@ record OwnRecord(
     return area.geometry().deltaOffset(hostId);
   }
 
-  /** The deadline until which a record that we wrote keeps other hosts from taking our host id. */
+  /**
+   * A check that passes for 8 io timeouts after we wrote a record. In that time no other host can take our host id.
+   */
   ValidityDeadline validity(Written written) {
     return new ValidityDeadline(clock, written.bootNanos() + timing.renewalFail().toNanos());
   }

@@ -15,11 +15,8 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * The core of an acquisition (docs/spec/algorithms.md 3.2): reads who owns the lease, checks that
- * the owner is gone, and then holds ballots for the next version. This is also the first half of a
- * shared acquisition and of a conversion to exclusive.
- *
- * @param ownMode what our sector is to say beside the dblock
+ * The core of an acquisition (docs/spec/algorithms.md 3.2): reads who owns the lease, checks that the owner is gone, and then holds ballots for the next version. This is also the first half of a shared acquisition and of a conversion to exclusive.
+ * @param ownMode the mode block to write beside our dblock
  * @param footprint records what is left on the disk, also if {@link #run} throws
  */
 record PaxosAcquire(
@@ -241,10 +238,11 @@ record PaxosAcquire(
           if (!now.equals(start)) {
             return outcomeSeenIn(now);
           }
-          // The version of a dblock is at most one ahead of a leader that was on the disk before
-          // it. The leader has not changed, so a late write has set it back. The versions for which
-          // hosts have held ballots are decided or being decided, so join the ballot for the
-          // highest version. Never go back to a version that was used before.
+          // A dblock's version is at most one higher than that of a leader record which was on the
+          // disk earlier. If we have seen a higher version although the leader record is unchanged,
+          // a late write has set that record back. The versions for which hosts have held ballots
+          // are decided or being decided, so join the ballot for the highest version. Never go back
+          // to a version that was used before.
           raiseTo(highestLver);
         }
         leaderIsFresh = false;
@@ -312,7 +310,7 @@ record PaxosAcquire(
      */
     private Optional<Won> outcomeSeenIn(LeaderRecord now) throws AcquireException {
       if (now.lver() != lver || now.isFree()) {
-        // A free leader of our version means that its owner has come and gone
+        // If the record of our version is free, its owner has already released the lease
         // (docs/spec/algorithms.md 8, item 17).
         return Optional.empty();
       }

@@ -140,12 +140,8 @@ final class PaxosRelease {
   }
 
   /**
-   * Checks that no other host has taken the lease, which a host that was paused may not know yet.
-   * Once our sector says shared, a later owner in the leader record is no longer proof of that. So
-   * a conversion checks first, unlike in sanlock.
-   *
-   * @throws LeaseException RELEASE_LVER if the lease was taken; a failed check of the leader
-   *     record; an I/O error
+   * Checks that no other host has taken the lease, which a host that was paused may not know yet. Once our sector has the shared mark, a later owner in the leader record may just be another shared holder. So, unlike in sanlock, a conversion to shared checks before it writes.
+   * @throws LeaseException RELEASE_LVER if the lease was taken; a failed check of the leader record; an I/O error
    */
   void requireNoSuccessor(LeaderRecord held) throws LeaseException {
     LeaderRecord now = disks.readLeader();
@@ -177,8 +173,8 @@ final class PaxosRelease {
    */
   private void requireOurFile() throws LeaseException {
     if (disks.swaps()) {
-      // No check is needed: compare-and-write never overwrites an unknown record, and no host
-      // creates such files.
+      // No check is needed: compare-and-write never overwrites an unknown record, and Leasehold
+      // never creates lease files that use compare-and-write.
       return;
     }
     boolean used =

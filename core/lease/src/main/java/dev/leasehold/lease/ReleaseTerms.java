@@ -6,9 +6,7 @@ import java.util.Optional;
 
 /**
  * How a Paxos lease is to be released.
- *
- * @param lvb a new lock value block to be written before; at most a sector, exclusive leases only
- *     (for a shared one it is ignored, as sanlock does). A failure is only noted
+ * @param lvb a new lock value block of at most one sector, to write before the release. It is ignored for a shared lease, as in sanlock. A failure to write it is only logged
  * @param rename a new resource name to leave in the freed leader record
  */
 public record ReleaseTerms(Optional<byte[]> lvb, Optional<Name> rename) {

@@ -7,12 +7,9 @@ import dev.leasehold.ondisk.LeaseException;
 import java.time.Duration;
 
 /**
- * Finds out, after a restart, whether another host owns a lease exclusively in spite of our shared
- * mark. A host that is only trying to acquire the lease gives up as soon as it sees the mark of a
- * live host, so the leader record is polled for one io timeout.
+ * Finds out, after a restart, whether another host owns a lease exclusively in spite of our shared mark. A host that is only trying to acquire the lease gives up as soon as it sees the mark of a live host, so the leader record is polled for one io timeout.
  *
- * <p>A host that states outage terms may have lost the storage before it could give up, and may
- * live through that. Its time counts only from when it is seen to renew.
+ * <p>A host that states outage terms may have lost its storage before it could give up, and may survive that outage. So the wait for such a host begins only when it is seen to renew, and is long enough for it to retry its release.
  */
 record RivalOwner(DiskSet disks, LeaseEnvironment env, Pause pause) {
   private static final Duration LOOK_EVERY = Duration.ofSeconds(1);
@@ -21,8 +18,7 @@ record RivalOwner(DiskSet disks, LeaseEnvironment env, Pause pause) {
   private static final Duration CATCH_UP = Duration.ofSeconds(30);
 
   /**
-   * Waits until the owner has given up or is gone, or until its time is over.
-   *
+   * Waits until the rival has given up or is gone, or until the wait described above has ended.
    * @return the leader record, which names another host only if that host keeps the lease
    */
   LeaderRecord settle(LeaderRecord first) throws LeaseException {

@@ -15,19 +15,14 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * The guest that has run on a disk last. This record of Leasehold's own lies in a spare sector of
- * the disk's lease ({@link Geometry#lastWriterOffset}); {@code docs/internals/holder-note.md} has
- * its bytes.
+ * The guest that ran on a disk most recently. This record of Leasehold's own lies in a spare sector of the disk's lease ({@link Geometry#lastWriterOffset}); {@code docs/internals/holder-note.md} describes its layout.
  *
- * <p>A {@link HolderNote} names whoever has had the lease, also for a start that failed. This
- * record changes only when a guest can have changed the data. It decides nothing about the lease.
- *
+ * <p>A {@link HolderNote} names every holder of the lease, even a guest that failed to start. This record changes only when a guest can have changed the data. It has no influence on who gets the lease.
  * @param guest the guest's UUID
  * @param pid its QEMU process
  * @param pidStart when that process started, in clock ticks since the boot of its host
  * @param since when that process began to run on the disk, in whole milliseconds
- * @param overlay the image that the guest writes to instead, if the disk has become its backing
- *     file; else empty. A path that is too long for the record is left out
+ * @param overlay the image that the guest writes to instead, if the disk has become its backing file; else empty. A path that is too long for the record is left out
  */
 public record LastWriter(
     UUID guest,
@@ -51,8 +46,7 @@ public record LastWriter(
   private static final int TEXT_SPACE = AT_CHECKSUM - AT_TEXTS - 3 * Short.BYTES;
 
   /**
-   * Cuts the names to what fits.
-   *
+   * Truncates the guest name and the host name to 64 bytes each.
    * @throws IllegalArgumentException if the time is before 1970 or after 9999
    */
   public LastWriter {

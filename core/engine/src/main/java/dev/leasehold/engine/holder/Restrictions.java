@@ -2,9 +2,8 @@
 package dev.leasehold.engine.holder;
 
 /**
- * The messages and signals that a holder has asked to be spared (docs/spec/algorithms.md 5.1, 4.6).
- *
- * @param all its connection takes no further message; kept here for status, enforced by the server
+ * The restrictions that a holder has requested for its connection and for the signals that it gets (docs/spec/algorithms.md 5.1, 4.6).
+ * @param all the holder's connection accepts no further request. The server enforces that; it is kept here for status reports
  * @param sigkill SIGTERM is sent where SIGKILL would be
  * @param sigterm SIGKILL is sent where SIGTERM would be
  */

@@ -25,7 +25,9 @@ import java.util.random.RandomGenerator;
  * Not thread-safe.
  */
 final class HostIdChooser {
-  /** One host's record as the choice sees it. */
+  /**
+   * The delta record of one host id, and whether this host can use that id.
+   */
   record Slot(long hostId, Use use, LeaderRecord record) {
     boolean wasUsed() {
       return record.ownerId() != 0;
@@ -38,7 +40,9 @@ final class HostIdChooser {
     FREE,
     /** Held by an earlier instance of this host that is known to be gone. */
     OURS,
-    /** Held by another host, or by an earlier start of this one. */
+    /**
+     * Held by another host, or by an earlier instance of this host that is not known to be gone.
+     */
     HELD,
     /** The record fails its checks, and must not be touched. */
     BAD
@@ -54,9 +58,8 @@ final class HostIdChooser {
   }
 
   /**
-   * The records of an area, as far as the choice may use them.
-   *
-   * @param predecessor what this host was before its last boot, if that is known
+   * Decodes the records of all host ids that may be chosen.
+   * @param predecessor this host's former membership, if it is known
    */
   List<Slot> slots(
       MemorySegment area, Geometry geometry, Name lockspace, Optional<Predecessor> predecessor) {
@@ -86,9 +89,8 @@ final class HostIdChooser {
   }
 
   /**
-   * The id to try next that can be had without the long wait; empty if there is none.
-   *
-   * @param claimed the ids that other processes of this machine have
+   * The id to try next that can be taken without waiting for an owner to count as dead; empty if there is none.
+   * @param claimed the ids that other processes of this machine use
    */
   OptionalLong next(List<Slot> slots, Set<Long> claimed) {
     List<Slot> open =
@@ -118,8 +120,7 @@ final class HostIdChooser {
   }
 
   /**
-   * Whether existing leases may have no room for this id, because it is above the next lease size
-   * that fits all ids used so far.
+   * Whether existing leases may have no sector for this host id. New leases get room for 2^k - 2 hosts, so this compares the id with the smallest such size that fits all ids used so far.
    */
   boolean outgrowsLeases(List<Slot> slots, long hostId) {
     long highest = slots.stream().filter(Slot::wasUsed).mapToLong(Slot::hostId).max().orElse(0);
@@ -128,8 +129,7 @@ final class HostIdChooser {
   }
 
   /**
-   * An id whose record did not change between two reads, to be taken over with the long wait. The
-   * preferred id comes first, then the lowest.
+   * An id whose record did not change between two reads. The join takes it over after waiting until its owner counts as dead. The preferred id comes first, then the lowest.
    */
   OptionalLong nextStale(List<Slot> before, List<Slot> after, Set<Long> claimed) {
     List<Long> stale = new ArrayList<>();
@@ -157,8 +157,7 @@ final class HostIdChooser {
   }
 
   /**
-   * The longest io timeout among the held records: their owners write at least every 2 io timeouts
-   * plus 2 s.
+   * The longest io timeout in seconds among the held records, and at least {@code own}. A live owner normally renews within twice that time plus 2 s.
    */
   static int longestIoTimeout(List<Slot> slots, int own) {
     return slots.stream()

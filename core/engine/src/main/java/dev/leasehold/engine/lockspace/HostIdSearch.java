@@ -20,10 +20,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 
 /**
- * Joins a lockspace with a host id that is chosen automatically. Ids that are held are considered
- * only when none is free that leases have room for: first the area is watched for as long as any
- * live host needs to renew, then an id that did not change is taken over by the ordinary join, with
- * its long wait (docs/decisions/0032-which-host-id-is-taken.md).
+ * Joins a lockspace with a host id that is chosen automatically. A held id is considered only if the existing leases have room for none of the free ids. The area is then watched for one renewal interval, and an id whose record did not change is taken over by an ordinary join, which waits until the owner counts as dead (docs/decisions/0032-which-host-id-is-taken.md).
  */
 final class HostIdSearch {
 

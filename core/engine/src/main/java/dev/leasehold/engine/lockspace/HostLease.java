@@ -13,14 +13,9 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Decides whether our host lease in one lockspace is still good. Every grant depends on this
- * decision.
+ * Decides whether our host lease in one lockspace is still valid. Every grant depends on this decision.
  *
- * <p>It is good until its {@link LeaseTerm} ends, which is usually 8 io timeouts (8N) after the
- * last successful renewal. That is judged by the boot-time clock, which counts suspended time
- * (safety rule 4 of docs/internals/design.md). CLOCK_MONOTONIC, by whose truncated seconds the
- * watchdog expires, must agree: should it ever reach the end first, that counts. Once it was found
- * to be bad it stays bad, whatever is renewed later. Thread-safe.
+ * <p>The lease is valid until its {@link LeaseTerm} ends, which is usually 8 io timeouts (8N) after the last successful renewal. That is judged by the boot-time clock, which counts suspended time (safety rule 4 of docs/internals/design.md). The watchdog expires by the whole seconds of CLOCK_MONOTONIC, so the lease also expires if that clock reaches the end first. A lease that is lost stays lost, even if a later renewal succeeds. Thread-safe.
  */
 final class HostLease {
 
@@ -44,7 +39,7 @@ final class HostLease {
   /**
    * @param term the lease's term, in which the join is already confirmed
    * @param joined the hold that the join ended with
-   * @param onLoss called once, without a lock, by whoever finds the loss; must not block
+   * @param onLoss called once, without a lock, by the task that detects the loss; must not block
    */
   HostLease(Timing timing, Clock clock, LeaseTerm term, DeltaHold joined, Runnable onLoss) {
     this.timing = timing;
@@ -121,7 +116,9 @@ final class HostLease {
     }
   }
 
-  /** Marks the lease as lost for good; only the first reason counts. */
+  /**
+   * Marks the lease as permanently lost; only the first reason counts.
+   */
   void lose(LossReason reason, String words) {
     boolean taken =
         reason == LossReason.REPLACED
@@ -204,14 +201,15 @@ final class HostLease {
   }
 
   /**
-   * Whether other hosts may have taken the leases in spite of the last renewal, because it reached
-   * the disk too late or our record is not where they read. The watchdog is not fed any more then.
+   * Whether other hosts may have taken the leases in spite of the last renewal, because it reached the disk too late or they no longer see our record. The watchdog is not fed any more then.
    */
   synchronized boolean tooLateForWatchdog() {
     return renewedTooLate || loss.map(Loss::leasesMayBeTaken).orElse(false);
   }
 
-  /** Records that the watchdog has been told the present end of the lease. */
+  /**
+   * Records that the watchdog has been told the current expiry time of the lease.
+   */
   synchronized void watchdogFed() {
     fedUntil = term.runsOut();
   }
@@ -226,8 +224,7 @@ final class HostLease {
   }
 
   /**
-   * Whether other hosts may take the leases soon or already: our record is not renewed in time, or
-   * is not ours any more. False as long as the record is renewed, also after the loss.
+   * Whether other hosts may take our leases soon, or may have taken them already: our record has not been renewed in time, or is no longer ours. This can be false for a lost lease, as long as its record is still being renewed.
    */
   boolean isRunOut() {
     long boot = clock.bootNanos();
@@ -252,13 +249,8 @@ final class HostLease {
   }
 
   /**
-   * The time until which holders may stop cleanly: 8N plus the graceful period after the last
-   * successful renewal. A renewal that succeeds after the loss moves this time forward
-   * (docs/spec/algorithms.md 1.2), but only if other hosts had not been free to take the leases
-   * before that renewal. The time is never later than 8N plus the graceful period after the loss,
-   * because a holder that does not stop would otherwise keep the lockspace from being joined again.
-   *
-   * @param gracePeriod g in seconds
+   * The time until which holders may stop cleanly: 8N plus the graceful period after the last successful renewal. A renewal that succeeds after the loss postpones this time (docs/spec/algorithms.md 1.2), but only if other hosts had not been free to take the leases before that renewal. The time is never later than 8N plus the graceful period after the loss, because a holder that does not stop would otherwise keep the lockspace from being joined again.
+   * @param gracePeriod the graceful period in seconds
    * @return boot-time nanoseconds; already past if there is no time left
    */
   synchronized long graceEnds(int gracePeriod) {

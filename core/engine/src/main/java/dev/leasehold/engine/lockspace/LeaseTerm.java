@@ -19,20 +19,18 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * Until when this host's delta lease in one lockspace is good (docs/internals/outage-design.md). In
- * sanlock's format that is 8 io timeouts (8N) after the last renewal. A delta lease that states
- * {@link OutageTerms} is good for their short time, and can be prolonged up to their long time for
- * as long as every witness promises to wait.
+ * Tracks when this host's delta lease in one lockspace expires (docs/internals/outage-design.md). In sanlock's format that is 8 io timeouts (8N) after the last renewal. A delta lease that states {@link OutageTerms} is good for their short time, and can be prolonged up to their long time for as long as every witness promises to wait.
  *
- * <p>The end never moves back, and is never more than the short time ahead. So whatever the
- * watchdog, the guard and the journal were told stays true, however late they hear of a change.
+ * <p>The expiry time (the "end") never moves to an earlier time, and is never more than the short time ahead. So an end that the watchdog, the guard process or the journal was told stays safe, however late they learn of a change.
  *
  * <p>Times are boot-time nanoseconds. Thread-safe.
  */
 final class LeaseTerm implements RenewalTerms {
   private static final long SECOND = 1_000_000_000L;
 
-  /** The credit for a witness that has sent its farewell, which never ends. */
+  /**
+   * The credit of a witness that has sent its farewell. It does not expire, but the next renewal revokes it.
+   */
   private static final long FOR_GOOD = Long.MAX_VALUE;
 
   /** The number of most recent rounds of questions to which answers are accepted. */
@@ -45,13 +43,17 @@ final class LeaseTerm implements RenewalTerms {
    */
   record Offer(boolean hasLeaseholdFormat, Optional<OutageTerms> terms) {}
 
-  /** One question to all witnesses. */
+  /**
+   * One round of questions: the same question, sent to all witnesses.
+   */
   private record Round(long nonce, long sentAt, Duration length) {}
 
   private final Timing timing;
   private final Clock clock;
 
-  /** For each counted witness, until when it will not assume that the lease has run out. */
+  /**
+   * The credit of each witness that counts: the time until which that witness is certain to treat our lease as valid.
+   */
   private final Map<Long, Long> credits = new TreeMap<>();
 
   private final Deque<Round> rounds = new ArrayDeque<>();
@@ -142,15 +144,16 @@ final class LeaseTerm implements RenewalTerms {
   @Override
   public synchronized LeaderRecord state(LeaderRecord renewal, long bootNanos) {
     Offer next = offer.orElse(new Offer(renewal.hasLeaseholdFormat(), renewal.outageTerms()));
-    // A shorter short time is reached in steps, so that no record states an earlier end than the
+    // The short time is lowered only in steps, so that no record states an earlier end than the
     // watchdog was told.
     int granted = (int) Math.ceilDiv(Math.max(0, end - bootNanos), SECOND);
     Optional<OutageTerms> terms =
         next.terms().map(it -> it.withShortTime(Math.max(it.shortTime(), granted)));
     counted = OutageTerms.strictest(counted, terms);
     long safeUntil = bootNanos + goodFor(terms).toNanos();
-    // The renewal ends every farewell, and voids the answers that are on their way: the successor
-    // of a witness that has left uses the short time again when it has seen two renewals.
+    // The renewal revokes every farewell, and voids the answers that are still on their way. That
+    // is necessary because the next owner of a departed witness's host id judges us by the short
+    // time again once it has seen two renewals.
     credits.replaceAll((_, credit) -> Math.min(credit, safeUntil));
     rounds.clear();
     terms.ifPresent(it -> it.witnesses().forEach(named -> credits.putIfAbsent(named, safeUntil)));
@@ -178,10 +181,8 @@ final class LeaseTerm implements RenewalTerms {
   // ---- promises ----
 
   /**
-   * Notes that all witnesses are asked now.
-   *
-   * @return the length of the promise to ask for. It is the short time of this very moment, because
-   *     a witness that is restarted assumes no longer promise
+   * Records that a round of questions is being sent to all witnesses.
+   * @return the length of the promise to ask for. It is the current short time, because a restarted witness assumes that it has given no promise longer than that
    */
   synchronized Duration asking(long nonce) {
     rounds.addLast(new Round(nonce, clock.bootNanos(), shortTime()));
@@ -214,8 +215,7 @@ final class LeaseTerm implements RenewalTerms {
   }
 
   /**
-   * Moves the end as far as the witnesses and the long time allow, if a renewal is overdue.
-   *
+   * Postpones the end as far as the witnesses and the long time allow, if a renewal is overdue.
    * @return whether the end has moved
    */
   synchronized boolean prolong() {
@@ -239,7 +239,7 @@ final class LeaseTerm implements RenewalTerms {
     isFrozen = true;
   }
 
-  // ---- questions ----
+  // ---- queries ----
 
   synchronized boolean isFrozen() {
     return isFrozen;
@@ -273,7 +273,9 @@ final class LeaseTerm implements RenewalTerms {
     return clock.bootNanos() - renewed > shortTime().toNanos() * 3 / 8;
   }
 
-  /** The end as the watchdog is to be told it, in whole seconds of CLOCK_MONOTONIC. */
+  /**
+   * The end of the lease for the watchdog, in whole seconds of CLOCK_MONOTONIC.
+   */
   synchronized long expirySeconds() {
     return expirySeconds;
   }

@@ -20,9 +20,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * One lockspace of this host from the request to join it until nothing of it is left
- * (docs/spec/algorithms.md 4.2). Its state changes only through {@link LockspaceTable}, so that the
- * list and the states agree. Thread-safe.
+ * One lockspace of this host, from the request to join until it has been left (docs/spec/algorithms.md 4.2). Its state changes only through {@link LockspaceTable}, so that the list and the states agree. Thread-safe.
  */
 final class Lockspace {
 
@@ -80,7 +78,9 @@ final class Lockspace {
     return timing;
   }
 
-  /** Until when the delta lease is good. After a restart that is known before the join. */
+  /**
+   * Tracks when the delta lease expires. After a restart of the daemon, the journal supplies that time before the lease is resumed.
+   */
   LeaseTerm term() {
     return term;
   }
@@ -139,7 +139,9 @@ final class Lockspace {
     seenHosts = Optional.of(table);
   }
 
-  /** Records the io timeout that our record had before the join, by which the join waits. */
+  /**
+   * Records the io timeout in seconds that the record of our host id had before the join. The length of the join's waits depends on it.
+   */
   synchronized void setFormerIoTimeout(int ioTimeout) {
     formerIoTimeout = Math.max(formerIoTimeout, ioTimeout);
   }
@@ -201,8 +203,7 @@ final class Lockspace {
 
   /**
    * Sets or clears a use flag.
-   *
-   * @throws LeaseException ENOSPC for a "used" form on a dead lockspace
+   * @throws LeaseException ENOSPC if a flag is to be set while the lockspace is not usable
    */
   void setUse(LockspaceUse use) throws LeaseException {
     boolean dead = membership().map(joined -> !joined.usable()).orElse(true);
@@ -230,7 +231,8 @@ final class Lockspace {
 
   /** The state of this lockspace for the next process. */
   Resumption.Joined resumption() {
-    // Read the lease's end last: an older renewal with a newer end is still a true statement.
+    // Read the lease's end last. If a renewal happens in between, the result has an older renewal
+    // with a newer end, which is still correct.
     Resumption.Joined joined =
         Resumption.Joined.of(
             view(),

@@ -44,8 +44,7 @@ final class LockspaceLife {
   private final Optional<JoinOptions.Former> former;
 
   /**
-   * The end of the first try to resume. The record on the disk may be newer than the journal says,
-   * so it is read even if the lease seems to have run out.
+   * The boot-time nanoseconds until which resuming is tried in any case. The record on the disk may be newer than the journal says, so it is read even if the lease seems to have run out.
    */
   private final long firstTryEnds;
 
@@ -137,9 +136,9 @@ final class LockspaceLife {
     services.holders().lockspaceGone(lost);
     // Callers that wait for the end of the lockspace need not wait for what follows.
     table.toSettling(lockspace, Optional.empty());
-    // Wait for the previous process's writes. A write that landed after the next join would set the
-    // record back. A write that lands late may also wipe out the record of a host that has taken
-    // our id since, so the record is remembered only if the wait was short.
+    // Wait for the previous process's writes. If such a write landed after the next join, it would
+    // restore an old record. A write that lands late may also wipe out the record of a host that
+    // has taken our id since, so the record is remembered only if the wait was short.
     long soon = services.clock().bootNanos() + timing.io().toNanos();
     boolean _ = awaitFormerWrites(before, this::always);
     if (services.clock().bootNanos() < soon) {
@@ -296,7 +295,7 @@ final class LockspaceLife {
       membership.ensureValid();
       joined = table.toJoined(lockspace, membership);
     } finally {
-      // Resumed holders keep running, so they stay guarded until they have exited.
+      // Resumed holders keep running, so the watchdog must stay armed until they have exited.
       if (!joined && former.isEmpty()) {
         undo(delta, watchdog);
       }

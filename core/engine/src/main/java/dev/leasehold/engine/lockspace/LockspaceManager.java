@@ -85,7 +85,9 @@ public final class LockspaceManager implements Lockspaces {
     this.table = table;
   }
 
-  /** What keeps the leases of these lockspaces through an outage of their storage. */
+  /**
+   * Returns the interface that keeps the leases of these lockspaces through a storage outage.
+   */
   public Outages outages() {
     return new OutageManager(services, table);
   }

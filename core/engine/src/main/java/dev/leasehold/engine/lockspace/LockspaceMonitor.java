@@ -17,8 +17,7 @@ import java.util.Optional;
 final class LockspaceMonitor {
 
   /**
-   * The longest time between two checks. It only covers our own bugs: every real event wakes this
-   * task.
+   * The longest time between two checks. This is only a safeguard against bugs, because every relevant event wakes this task.
    */
   private static final Duration TICK = Duration.ofSeconds(10);
 
@@ -81,12 +80,7 @@ final class LockspaceMonitor {
   }
 
   /**
-   * Tells the listeners in good time that the leases will be lost: when no renewal has succeeded
-   * for more than 4 io timeouts, and then every io timeout. By then two renewals in a row are
-   * missing, which does not happen to storage that works, and half of the time is left. For a fast
-   * failover these times are shorter, but a stall of the storage that the witnesses' promises cover
-   * is still not reported before 4 io timeouts.
-   *
+   * Warns the listeners that the leases are at risk: when no renewal has succeeded for more than 4 io timeouts, and then every io timeout. By then two renewals in a row are missing, which does not happen on healthy storage, and half of the time is left. For a fast failover these times are shorter, but a stall of the storage that the witnesses' promises cover is still not reported before 4 io timeouts.
    * @return when to check again, boot-time nanoseconds
    */
   private long warn(long now) {
@@ -95,7 +89,8 @@ final class LockspaceMonitor {
     if (success != watchedHold) {
       watchedHold = success;
       nextAlarm = success + 4 * interval + 1;
-      // A renewal counts from its start, so one that has hung for long does not end the risk.
+      // A renewal counts from its start, so a renewal that succeeded after a long hang does not end
+      // the risk.
       if (hasWarned && now < nextAlarm) {
         hasWarned = false;
         services.tell(listener -> listener.outOfRisk(membership.name()));
@@ -160,9 +155,7 @@ final class LockspaceMonitor {
   }
 
   /**
-   * Cuts off the holders' pending writes when that is due. As long as our record is renewed, nobody
-   * takes the leases, so the writes have time to land. But a caller that wants to leave or rejoin
-   * is not kept waiting for ever by a server that does not come back.
+   * Cuts the holders off from their storage when that is due, so that their pending writes cannot land. As long as our record is renewed, nobody takes the leases, so the writes have time to land. But a caller that wants to leave or rejoin is not kept waiting for ever by a server that does not come back.
    */
   private void cutOff(Loss loss) {
     Duration patience =
@@ -177,14 +170,15 @@ final class LockspaceMonitor {
 
   private long graceEnds(Loss loss, boolean tellOnly) {
     int grace = services.config().get(Setting.GRACE_PERIOD);
-    // The other half of the watchdog's time is for pending writes: storage that does not answer
-    // keeps a process from exiting, and has to be cut off before the reset.
+    // The graceful period may use only half of the watchdog's time. The other half is for pending
+    // writes: unresponsive storage keeps a process from exiting, and has to be cut off before the
+    // reset.
     int half = services.config().get(Setting.WATCHDOG_FIRE_TIMEOUT) / 2;
     return switch (loss.reason()) {
       case EXPIRED, CORRUPT, REPLACED -> lease.graceEnds(Math.min(grace, half));
-      // A request to leave skips the graceful phase (docs/spec/algorithms.md 4.6). Only an embedded
-      // holder, which would be
-      // the caller itself, gets time to release its leases.
+      // A request to leave skips the graceful phase (docs/spec/algorithms.md 4.6). The exception is
+      // a program that embeds the engine (TELL_THEN_KILL): the holder may be that program itself,
+      // so it gets time to release its leases.
       case REMOVED, SHUTDOWN ->
           tellOnly ? loss.atBootNanos() + Duration.ofSeconds(grace).toNanos() : loss.atBootNanos();
     };

@@ -37,7 +37,8 @@ public final class LockspaceTable implements LockspaceDirectory {
   private final List<Lockspace> lockspaces = new ArrayList<>();
   // Lockspaces that are about to be resumed; no other join of them is accepted.
   private final List<Name> expected = new ArrayList<>();
-  // Lockspaces in which this host may have left a record without being a member, by location.
+  // The lockspaces in which this host may have left a delta record without being a member. The keys
+  // have host id 0.
   private final Map<LockspaceSpec, Resumption.Joined> left = new HashMap<>();
   private boolean closed;
 
@@ -71,8 +72,8 @@ public final class LockspaceTable implements LockspaceDirectory {
    */
   synchronized void notGivenBack(Lockspace lockspace) {
     LockspaceView last = lockspace.view();
-    // After a corrupt result another host writes to our record, perhaps under our name, so it is
-    // not remembered.
+    // A corrupt renewal means that another host writes to our record, perhaps under our name. Such
+    // a record must not be reused, so it is not remembered.
     if (last.corruptResult().isEmpty()) {
       left.put(lockspace.spec().withHostId(0), Resumption.Joined.of(last, "", List.of()));
     }
@@ -119,8 +120,7 @@ public final class LockspaceTable implements LockspaceDirectory {
   }
 
   /**
-   * Returns the options with the record that this host has left in the lockspace as their
-   * predecessor, so that the join reuses that record.
+   * If this host has left a delta record in the lockspace, returns the options with that record as their predecessor, so that the join need not wait for the record to expire. Otherwise returns them unchanged.
    */
   synchronized JoinOptions knowing(LockspaceSpec spec, JoinOptions options) {
     Resumption.Joined last = left.get(spec.withHostId(0));
@@ -289,7 +289,10 @@ public final class LockspaceTable implements LockspaceDirectory {
     changed.raise();
   }
 
-  /** Stops accepting lockspaces if there is none now. */
+  /**
+   * Stops accepting lockspaces if the table is empty and no lockspace is about to be resumed.
+   * @return whether the table is closed now
+   */
   synchronized boolean closeIfEmpty() {
     closed |= expected.isEmpty() && lockspaces.isEmpty();
     return closed;

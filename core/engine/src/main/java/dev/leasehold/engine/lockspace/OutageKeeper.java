@@ -36,20 +36,21 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Carries one lockspace through an outage of its storage (docs/internals/outage-design.md). It
- * connects this host's {@link LeaseTerm} and its {@link Witness} to the {@link OutagePort}, by two
- * tasks that never touch the shared storage. One task asks the witnesses and prolongs the lease.
- * The other task chooses the terms of the next renewals, and saves the {@link WitnessNotes} on the
- * local disk, which must precede them.
+ * Carries one lockspace through an outage of its storage (docs/internals/outage-design.md). During an outage, the other hosts act as witnesses: they promise to wait before they take this host's leases. A witness that leaves sends a farewell, after which its promise is no longer needed.
  *
- * <p>The tasks start when the lockspace is first seen in Leasehold's format or that format is
- * requested, and when a restarted daemon finds outage terms. Thread-safe.
+ * <p>This class connects this host's {@link LeaseTerm} and its {@link Witness} to the {@link OutagePort}, by two tasks that never touch the shared storage. One task asks the witnesses and prolongs the lease. The other task chooses the terms of the next renewals, and saves the {@link WitnessNotes} on the local disk before any renewal states those terms.
+ *
+ * <p>The tasks start when the lockspace is first seen in Leasehold's format or that format is requested, and when a restarted daemon finds outage terms. Thread-safe.
  */
 final class OutageKeeper {
-  /** With fast_failover, a renewal keeps the lease good for this long without any promise. */
+  /**
+   * With fast_failover, the short time: how long a renewal keeps the lease valid without any promise, unless 8 io timeouts are less.
+   */
   private static final Duration FAST_SHORT_TIME = Duration.ofSeconds(16);
 
-  /** With fast_failover, the pause between two renewals. */
+  /**
+   * With fast_failover, the longest pause between two renewals.
+   */
   private static final Duration FAST_RENEWAL = FAST_SHORT_TIME.dividedBy(4);
 
   /**
@@ -98,7 +99,9 @@ final class OutageKeeper {
 
   private volatile boolean hasLooked;
 
-  /** After this time another machine may have this host id, and this host must not answer. */
+  /**
+   * The boot-time nanoseconds after which another machine may have this host id, so that this host must not answer questions any more.
+   */
   private volatile long answersUntil = Long.MAX_VALUE;
 
   /**
@@ -117,8 +120,7 @@ final class OutageKeeper {
   private volatile boolean isGoing;
 
   /**
-   * By how many generations the witness notes of this machine's last membership may precede the
-   * current generation.
+   * How many generations older than the current one the saved witness notes may be, and still prove that no other machine has had the host id in between.
    */
   private volatile int notesBehind = 1;
 
@@ -178,8 +180,8 @@ final class OutageKeeper {
       hosts.sighting(hostId).ifPresent(seen -> witness.look(hostId, seen.record()));
     }
     if (port().isEmpty()) {
-      // Without a port the terms never change. The record's format follows that of the other hosts,
-      // so that they can state terms.
+      // Without a port this host cannot change its terms. Its record still follows the lockspace's
+      // format, because the other hosts can state terms only when all records are converted.
       if (term.counted().isEmpty()) {
         term.offer(new Offer(hasLeaseholdFormat, Optional.empty()));
       }
@@ -191,8 +193,7 @@ final class OutageKeeper {
   }
 
   /**
-   * Finds the lockspace's format in its last delta lease, where a conversion in either direction
-   * begins.
+   * Reads the lockspace's format from the delta lease with the highest host id, which a conversion in either direction rewrites first.
    */
   private void readFormat(MemorySegment area, Geometry geometry) {
     LeaderRecord last = LeaderRecord.decode(area, geometry.deltaOffset(geometry.maxHosts()));
@@ -216,8 +217,7 @@ final class OutageKeeper {
   }
 
   /**
-   * Has the witness notes updated after a renewal. Only now may they drop the earlier terms, which
-   * a restarted daemon needs in order to prolong the lease.
+   * Triggers an update of the witness notes after a renewal. Until the renewal has succeeded, the notes must keep the earlier terms, which a restarted daemon needs in order to prolong the lease.
    */
   void renewed() {
     notesDue.raise();
@@ -237,8 +237,7 @@ final class OutageKeeper {
   }
 
   /**
-   * Called just before the host id is released. This host answers for two more io timeouts, which
-   * the next owner of the id needs to join.
+   * Called just before the host id is released. This host may answer questions for two more io timeouts, because the next owner of the id needs that long to join.
    */
   void releasing() {
     isGoing = true;
@@ -246,11 +245,7 @@ final class OutageKeeper {
   }
 
   /**
-   * Waits until the other hosts have asked, and so have received their farewells. They need the
-   * farewells even if the host id is released, because an outage may begin before they have read
-   * that. During an outage this host stays long enough for two questions of each host. A host that
-   * has renewed later than this one is not overdue yet, and still asks at the slower pace of {@link
-   * #calmRound}.
+   * Waits until the other hosts have asked, and so have received their farewells. They need the farewells even if the host id is released, because an outage may begin before they have read the released record. During an outage this host stays long enough for two questions of each host. A host that has renewed later than this one is not overdue yet, and still asks at the slower pace of {@link #calmRound}.
    */
   void sayFarewell(boolean isReleased) {
     isGoing = true;
@@ -363,8 +358,8 @@ final class OutageKeeper {
 
   private void prolong() {
     Optional<HostLease> lease = lockspace.membership().map(Membership::lease);
-    // The lease may have run out by a clock that the term does not know. Then this freezes the
-    // term.
+    // The host lease may have expired for a reason that the term does not know, such as a pause of
+    // this machine. The check then freezes the term.
     lease.ifPresent(HostLease::check);
     if (!term.prolong()) {
       return;
@@ -460,7 +455,7 @@ final class OutageKeeper {
         .ifPresent(record -> witness.want(host.hostId(), record));
   }
 
-  // ---- the outage terms, and the witness notes that precede them ----
+  // ---- the outage terms, and the witness notes that are saved before them ----
 
   private void keepNotes() {
     while (!stop.calledOff()) {
@@ -508,10 +503,8 @@ final class OutageKeeper {
   }
 
   /**
-   * Finds out which hosts this host must doubt, because they may rely on a farewell. Its witness
-   * notes name them, provided that no other machine has had the host id since they were written.
-   *
-   * @return false if that cannot be known before the area is read
+   * Finds out which hosts may rely on a farewell that was given under this host id, and so must be doubted (see {@link Witness}). The saved witness notes list them, provided that no other machine has had the host id since. Without such notes, all hosts that have not left are doubted.
+   * @return false if the area must be read first
    */
   private boolean recall(OutagePort port, Member own) {
     Optional<WitnessNotes> notes =
@@ -593,10 +586,7 @@ final class OutageKeeper {
   }
 
   /**
-   * The hosts that are to be witnesses: all live hosts. A record that has long been unchanged, or
-   * was never seen to change, may be that of a dead host, whose promise could never be had. A
-   * {@code leasehold run} with its own engine answers no question, and always waits for the long
-   * time.
+   * The hosts to name as witnesses: all live hosts that can answer. A host is left out if its record has long been unchanged, or was never seen to change, because a dead host would never give its promise. A {@code leasehold run} with its own engine is left out too: it answers no question, and always waits for the long time.
    */
   private Set<Long> candidates() {
     Set<Long> named = term.counted().map(OutageTerms::witnesses).orElse(Set.of());
@@ -641,8 +631,7 @@ final class OutageKeeper {
   }
 
   /**
-   * Whether a renewal is overdue, and the lease will be prolonged for a good while yet unless
-   * something else fails.
+   * Whether a renewal is overdue, every witness is promising, and the long time is more than 4 io timeouts away.
    */
   boolean isSurviving() {
     Duration untilLimit = Duration.ofNanos(term.limit() - services.clock().bootNanos());

@@ -27,7 +27,9 @@ final class PublicationSources {
     sources.put(new Where(lockspace.toString(), path), source);
   }
 
-  /** The publications of one lockspace, from whatever source is set when they are asked for. */
+  /**
+   * The publications of one lockspace. Each call on the result uses the source that is set at that moment.
+   */
   HostPublications of(LockspaceSpec spec) {
     Where where = new Where(spec.name().toString(), spec.path());
     return new HostPublications() {

@@ -18,18 +18,16 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * This host as a witness of the other hosts in one lockspace (docs/internals/outage-design.md). It
- * decides which promises are given, remembers them, and says whose short time this host may use.
+ * This host as a witness of the other hosts in one lockspace (docs/internals/outage-design.md). It decides which promises are given, remembers them, and says which hosts may be judged by their short time.
  *
- * <p>Only two things here are a matter of safety: a promise is recorded before it is answered, and
- * a host that may rely on a farewell is <em>doubted</em>, which means that its short time is not
- * used. When to promise is a matter of availability.
+ * <p>Safety depends on only two things here: a promise is recorded before it is sent, and a host that may rely on a farewell is <em>doubted</em>, which means that its short time is not used. The decision when to promise affects only availability.
  *
- * <p>Times are boot-time nanoseconds. Thread-safe. The {@link HostStatusTable} calls this class
- * under its own lock, so this class is given what that table has seen, and never calls it.
+ * <p>Times are boot-time nanoseconds. Thread-safe. The {@link HostStatusTable} calls this class under its own lock, so this class is given what that table has seen, and never calls it.
  */
 final class Witness implements Promises {
-  /** After an outage the clients of a file server reconnect at different times, up to this late. */
+  /**
+   * After an outage, the clients of a file server reconnect at different times. This is the longest delay that is allowed for.
+   */
   private static final Duration RECONNECT = Duration.ofMinutes(3);
 
   /** A question may seem this much older than it is, since timestamps are whole seconds. */
@@ -42,9 +40,8 @@ final class Witness implements Promises {
   private static final int RENEWALS_THAT_END_DOUBT = 2;
 
   /**
-   * What was last read of the asker.
-   *
-   * @param since when its record was first seen as it is
+   * What this host has last read about the host that sent a question.
+   * @param since when its record was first seen with its current content
    * @param lastRead when its record was last read
    * @param isGone whether it has left, is fenced, or has been found dead
    */
@@ -61,7 +58,7 @@ final class Witness implements Promises {
 
     Doubt after(LeaderRecord record) {
       if (record.isClaim()) {
-        return this; // a late write of another machine is no renewal
+        return this; // A claim may be a late write of another machine, and is not a renewal.
       }
       if (newest.isEmpty()) {
         return new Doubt(Optional.of(record), 0);
@@ -87,7 +84,9 @@ final class Witness implements Promises {
   /** For each host whose renewal is overdue, when it first said so. */
   private final Map<Long, Long> overdueSince = new TreeMap<>();
 
-  /** The hosts that are due a farewell. They stay doubted for as long as this membership lasts. */
+  /**
+   * The hosts that are to get a farewell. They stay doubted for as long as this membership lasts.
+   */
   private final Set<Long> parting = new TreeSet<>();
 
   /** The hosts that the saved witness notes list as doubted, and will continue to list. */
@@ -111,8 +110,9 @@ final class Witness implements Promises {
   }
 
   /**
-   * Includes an assumed promise: the previous owner of this host id may have promised until this
-   * membership began.
+   * {@inheritDoc}
+   *
+   * <p>The result includes an assumed promise, because the previous owner of this host id may have given promises until this membership began.
    */
   @Override
   public synchronized long promisedUntil(long hostId, LeaderRecord record) {
@@ -137,7 +137,9 @@ final class Witness implements Promises {
 
   // ---- doubts ----
 
-  /** Begins to act as a witness of all hosts but these. */
+  /**
+   * Adds doubts about these hosts, and begins to act as a witness of all other hosts.
+   */
   synchronized void doubt(Set<Long> hostIds) {
     hostIds.forEach(hostId -> doubts.put(hostId, Doubt.NEW));
     knowsDoubts = true;
@@ -154,13 +156,17 @@ final class Witness implements Promises {
     return all;
   }
 
-  /** Takes the record of a doubted host from a read that began after this host had joined. */
+  /**
+   * Counts the renewals of a doubted host, and ends the doubt after the second. The record must be from a read that began after this host had joined.
+   */
   synchronized void look(long hostId, LeaderRecord record) {
     doubts.computeIfPresent(hostId, (_, doubt) -> doubt.after(record));
     doubts.values().removeIf(doubt -> doubt.renewals() >= RENEWALS_THAT_END_DOUBT);
   }
 
-  /** Marks a host as due a farewell, and returns true if it was not marked before. */
+  /**
+   * Marks a host as one that is to get a farewell. Returns false if it was already marked, or if this host does not know its doubts yet.
+   */
   synchronized boolean partFrom(long hostId) {
     return knowsDoubts && parting.add(hostId);
   }
@@ -224,7 +230,8 @@ final class Witness implements Promises {
    */
   synchronized Optional<Answer> answer(Question question, Optional<Seen> seen, Timing timing) {
     long now = clock.bootNanos();
-    // A record of an earlier generation says nothing: this host has not yet seen the asker join.
+    // Ignore a record of an earlier generation: it only shows that this host has not yet seen the
+    // asker join.
     long generation = question.asker().generation();
     Optional<Seen> current =
         seen.filter(it -> Long.compareUnsigned(it.record().ownerGeneration(), generation) >= 0);
@@ -248,13 +255,15 @@ final class Witness implements Promises {
     if (current.isPresent() && !isReconnecting(now)) {
       long io = Duration.ofSeconds(timing.orOwn(current.get().record().ioTimeout())).toNanos();
       long silence = now - current.get().since();
-      // Until a read shows that the asker has missed a renewal, the outage may affect all hosts. A
-      // host with a longer io timeout than the asker's notices that late.
+      // A request for the asker's disks counts only after one of our reads has shown that the asker
+      // missed a renewal. Until then the outage may affect all hosts, and a host with a longer io
+      // timeout than the asker's notices that late.
       boolean isWanted =
           current.get().record().equals(wanted.get(hostId))
               && current.get().lastRead() - current.get().since() >= 3 * io;
-      // A promise up to 8 io timeouts after the asker's renewal delays no failover. A longer
-      // promise is given only when a failover would already have asked for the disks.
+      // A promise that ends 8 io timeouts after the asker's renewal delays no failover. A longer
+      // promise is given only if nobody wants the asker's disks after 5 io timeouts, by when a
+      // failover would have asked for them.
       if (isWanted || silence < 5 * io) {
         until = Math.min(until, current.get().since() + 8 * io);
       }

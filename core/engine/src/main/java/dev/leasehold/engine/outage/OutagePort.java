@@ -26,10 +26,8 @@ public interface OutagePort {
   Optional<WitnessNotes> loadNotes();
 
   /**
-   * Replaces the notes, and returns when they would outlive a power cut.
-   *
-   * @throws IOException with a message for an administrator; the notes may have been replaced
-   *     anyway
+   * Replaces the notes, and returns when they are durable.
+   * @throws IOException with a message for an administrator; the notes may have been replaced anyway
    */
   void saveNotes(WitnessNotes notes) throws IOException;
 }

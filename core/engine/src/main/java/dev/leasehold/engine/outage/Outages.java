@@ -16,8 +16,7 @@ public interface Outages {
   void use(Name lockspace, String path, OutagePort port);
 
   /**
-   * Takes a message of another host. Does no I/O.
-   *
+   * Handles a message from another host. Does no I/O.
    * @return the answer to send back, if there is one
    */
   Optional<PromiseMessage.Answer> receive(Name lockspace, PromiseMessage message);

@@ -4,13 +4,10 @@ package dev.leasehold.engine.outage;
 import java.time.Duration;
 
 /**
- * How much longer than usual this host waits for another host, because of that host's {@link
- * OutageTerms} or of a promise to it.
- *
- * @param extra is added to 8 io timeouts after its last renewal; negative for a fast failover
- * @param promised for how long a promise of this host still runs that goes beyond those 8 io
- *     timeouts
- * @param isSpared whether the host may be riding out an outage, so that it must not be fenced
+ * How much longer than usual this host waits for another host, because of that host's {@link OutageTerms} or of a promise to it.
+ * @param extra the time that is added to the usual wait; negative for a fast failover
+ * @param promised the remaining time of this host's promise to it; zero unless the promise lasts beyond 8 io timeouts after its last renewal
+ * @param isSpared whether the host may be surviving a storage outage, so that it must not be fenced
  */
 public record Respite(Duration extra, Duration promised, boolean isSpared) {
   /** For a host that states no terms. */

@@ -10,7 +10,9 @@ import java.util.OptionalLong;
  */
 public interface Watchdog {
 
-  /** Whether a reset is really armed by {@link Test#live}; if not, the administrator is warned. */
+  /**
+   * Whether {@link Test#live} really arms a reset. If it does not, the administrator is warned.
+   */
   boolean protects();
 
   /**
@@ -59,14 +61,15 @@ public interface Watchdog {
     return open(name);
   }
 
-  /** One lockspace's test. */
+  /**
+   * The watchdog's timer for one lockspace, which wdmd calls a test. If an armed test expires, the host is reset after the fire timeout.
+   */
   interface Test extends AutoCloseable {
     /**
-     * Registers and arms, or renews: the host is reset unless renewed or cleared before expiry.
-     *
-     * @param renewalSeconds CLOCK_MONOTONIC seconds that were written to disk
-     * @param expireSeconds CLOCK_MONOTONIC seconds
-     * @throws WatchdogException if the watchdog did not take it
+     * Arms the test, or sets a new expiry time for it.
+     * @param renewalSeconds the timestamp that was written to the disk, in CLOCK_MONOTONIC seconds
+     * @param expireSeconds when the test expires, in CLOCK_MONOTONIC seconds
+     * @throws WatchdogException if the watchdog could not be told
      */
     void live(long renewalSeconds, long expireSeconds) throws WatchdogException;
 

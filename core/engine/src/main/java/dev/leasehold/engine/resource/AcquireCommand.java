@@ -71,9 +71,7 @@ record AcquireCommand(
 
   /**
    * Makes one attempt to acquire all leases.
-   *
-   * @param doubtful the lease that was refused in the attempt before: it is tried first, and the
-   *     others only if it is acquired, so that a long wait for one does not keep taking the others
+   * @param doubtful the index of the lease that was refused in the previous attempt. It is tried first, and the other leases only if it is acquired, so that they are not acquired and released again and again during a long wait
    */
   private AcquireResult attempt(
       HolderSnapshot holder, AcquireRequest request, long deadline, OptionalInt doubtful) {
@@ -129,7 +127,9 @@ record AcquireCommand(
     private final CommandWaits.Wait wait;
     private final List<Part> parts = new ArrayList<>();
 
-    /** One lease of the request, as far as the attempt has come with it. */
+    /**
+     * One lease of the request, and the attempt's progress with it.
+     */
     private static final class Part {
       private final int index;
       private final LeaseRequest lease;

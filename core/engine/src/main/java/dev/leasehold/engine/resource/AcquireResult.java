@@ -16,6 +16,8 @@ public sealed interface AcquireResult {
     }
   }
 
-  /** No lease of the request is held. */
+  /**
+   * The request was refused. The holder has no lease that it did not have before.
+   */
   record Refused(Refusal refusal) implements AcquireResult {}
 }

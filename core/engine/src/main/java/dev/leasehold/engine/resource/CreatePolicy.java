@@ -30,7 +30,9 @@ public record CreatePolicy(
     int permissions,
     OptionalInt uid,
     OptionalInt gid) {
-  /** Room for 14 host ids: with leader and request record that is a ballot read of 16 sectors. */
+  /**
+   * Room for 14 host ids. With the leader record and the request record, a ballot then reads 16 sectors.
+   */
   public static final int SMALL = 14;
 
   private static final int HEADROOM = 4;
@@ -39,7 +41,9 @@ public record CreatePolicy(
   /** The most host ids that any lease has room for. */
   public static final int MOST = 2000;
 
-  /** The lockspace's sizes, room for as few host ids as will do, and mode 0600. */
+  /**
+   * The lockspace's sizes, room for as few host ids as necessary, but at least {@link #SMALL}, and mode 0600.
+   */
   public static final CreatePolicy DEFAULT =
       new CreatePolicy(
           Optional.empty(), SMALL, MOST, 0600, OptionalInt.empty(), OptionalInt.empty());
@@ -75,7 +79,9 @@ public record CreatePolicy(
     return Math.min(most, roundedUp(Math.max(highest + HEADROOM, minHosts)));
   }
 
-  /** The number of host ids that just fills a ballot read of 2^k sectors. */
+  /**
+   * Rounds a number of host ids up, so that the number of sectors that a ballot reads is a power of two.
+   */
   private static int roundedUp(int wanted) {
     int sectors = Integer.highestOneBit(wanted + LEADER_AND_REQUEST - 1) << 1;
     return sectors - LEADER_AND_REQUEST;

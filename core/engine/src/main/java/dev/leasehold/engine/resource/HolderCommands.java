@@ -352,8 +352,8 @@ public final class HolderCommands implements Leases {
     }
     Optional<LeaseException> fault = disposal.of(toRelease);
     if (!context.table().hasLeases(holder)) {
-      stopper.cancelStop(holder); // A holder that has released all its leases is not killed
-      // (docs/spec/algorithms.md 4.6).
+      // A holder that has released all its leases is not killed (docs/spec/algorithms.md 4.6).
+      stopper.cancelStop(holder);
     }
     return fault;
   }
@@ -402,7 +402,7 @@ public final class HolderCommands implements Leases {
 
   @Override
   public List<GrantedLease> inquire(HolderId holder) throws LeaseException {
-    context.holders().requireIdle(holder); // a query must not block other commands
+    context.holders().requireIdle(holder); // Only check, because a query blocks no other command.
     return context.table().leasesOf(holder);
   }
 

@@ -15,11 +15,9 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Writes the holder's note of a lease, after it was granted and without delaying the grant. The
- * write waits a moment: only one write to a lease may be in flight, so a holder that releases the
- * lease at once would have to wait for a note that nobody reads. A note that could not be written
- * is only missing; a note that is out of date is bound to an older version of the lease and not
- * shown (docs/internals/holder-note.md), so none is ever erased.
+ * Writes the holder note of a lease in the background, after the lease was granted (docs/internals/holder-note.md). The write is delayed a little. Only one write to a lease may be in flight, so a holder that releases its lease at once would otherwise wait for a note that nobody reads.
+ *
+ * <p>A failure to write a note is ignored. Notes need not be erased, because each is bound to a version of the lease, and is not shown for a later version.
  */
 record HolderNotes(EngineContext context) {
 

@@ -41,7 +41,9 @@ record LeaseAcquirer(
 
   private static final Duration LONGEST_CREATION = Duration.ofSeconds(5);
 
-  /** An acquisition is refused if outage terms would make it wait this much longer than usual. */
+  /**
+   * An acquisition without a time limit of its own is refused if the owner's outage terms would make it wait this much longer than usual.
+   */
   private static final Duration LONGEST_EXTRA_WAIT = Duration.ofMinutes(2);
 
   private static final Duration FIRST_PAUSE = Duration.ofMillis(5);

@@ -83,7 +83,9 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
     return lease(resource, openAll(resource.where(), resource.member().timing().io()));
   }
 
-  /** A lease on disks that are open already; they are closed if it cannot be made. */
+  /**
+   * Builds a lease on disks that are already open. The disks are closed if that fails.
+   */
   private static OpenLease lease(Resource resource, List<BlockStore> stores) throws LeaseException {
     List<LeaseDisk> disks = new ArrayList<>();
     for (int i = 0; i < stores.size(); i++) {
@@ -124,12 +126,10 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
   }
 
   /**
-   * Stands for a disk of a lease that could not be opened, so that it counts when a majority is
-   * looked for (docs/spec/algorithms.md 3.10): every transfer fails.
-   *
+   * A placeholder for a disk of a lease that could not be opened. Every transfer fails, but the disk still counts in the total of which a majority is needed (docs/spec/algorithms.md 3.10).
    * @param path the disk
    * @param errno why it could not be opened
-   * @param present disks of the same lease, of which the first lends the blocks
+   * @param present the open disks of the same lease; buffers are borrowed from the first
    */
   private record AbsentStore(String path, int errno, List<BlockStore> present)
       implements BlockStore {
@@ -167,7 +167,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
     public void close() {}
   }
 
-  // ---- making ----
+  // ---- creating ----
 
   /**
    * A lease file whose creation timed out, and that may still appear.
@@ -313,9 +313,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
   }
 
   /**
-   * Waits for a lease file whose creation had an unknown outcome, and opens it. The file is not
-   * opened while the kernel still works on the request: another host's file may have the name then,
-   * and lose it to ours.
+   * Waits for a lease file whose creation had an unknown outcome, and opens it. The file is not opened while the kernel still works on the request: until then the name may belong to another host's file, which may be removed and replaced by ours.
    */
   private OpenLease awaitAppearance(
       Resource resource, String path, BooleanSupplier underWay, Pause wait) throws LeaseException {
@@ -339,7 +337,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
             + " still be there is not known. Check the storage and try again");
   }
 
-  // ---- a file that was made late ----
+  // ---- a file that was created late ----
 
   /**
    * Checks whether a lease file whose creation timed out has appeared after all.

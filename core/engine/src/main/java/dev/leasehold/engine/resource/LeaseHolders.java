@@ -119,8 +119,7 @@ record LeaseHolders(EngineContext context) {
   }
 
   /**
-   * Everybody who holds a lease according to its disk: the exclusive owner, then the sharers.
-   *
+   * All holders of a lease according to its disk: the exclusive owner, then the sharers.
    * @param member its lockspace, if it is joined
    */
   List<LeaseHolder> all(
@@ -255,7 +254,9 @@ record LeaseHolders(EngineContext context) {
         : Optional.empty();
   }
 
-  /** Whether a host is alive, where that is certain (docs/spec/algorithms.md 4.4). */
+  /**
+   * Whether the owner's host is alive; empty if that is not certain (docs/spec/algorithms.md 4.4).
+   */
   private Optional<Boolean> alive(MemberLockspace member, Owner owner) {
     Optional<HostSighting> sighting = sighting(member, owner.hostId());
     if (sighting.isEmpty() || sighting.get().record().ownerGeneration() != owner.generation()) {

@@ -11,13 +11,12 @@ import java.util.Optional;
 
 /**
  * One resource of this engine as it was at one moment, for status and for resuming.
- *
  * @param member this host's id and generation in its lockspace
  * @param hold what is needed to keep holding the lease; empty before it is acquired
  * @param since when it was acquired or converted; empty before it is
- * @param diskPath the disk that it protects, if it is for one
- * @param lvb its lock value block, if it was acquired with that
- * @param holders who holds it, or is acquiring it, in the order of their acquisition
+ * @param diskPath the disk that it protects, if any
+ * @param lvb its lock value block, if that was requested with the acquisition
+ * @param holders the holders that have or are acquiring the lease, oldest first
  */
 public record LeaseSnapshot(
     ResourceLocation where,

@@ -7,13 +7,11 @@ import java.util.Optional;
 import java.util.OptionalInt;
 
 /**
- * Why an acquire command got nothing: the first resource, in request order, that could not be
- * acquired.
- *
+ * Why an acquire command was refused. It describes the first resource, in request order, that could not be acquired.
  * @param code what clients of the sanlock socket see
  * @param index position of that resource in the request; empty when the command itself was refused
  * @param lease that resource's request
- * @param message a sentence for people, which names the holder if that is known
+ * @param message a human-readable sentence, which names the holder if that is known
  * @param culprit who holds the lease, as far as it could be found out
  */
 public record Refusal(

@@ -89,8 +89,7 @@ final class Resource {
   private boolean beingAdopted;
 
   /**
-   * Whether this is an orphan that waits for its holder's successor. After a restart it is
-   * released.
+   * Whether this orphan is kept only until its holder's successor adopts it. The journal records it as RELEASING, so that a restarted daemon releases it.
    */
   private boolean awaitsSuccessor;
 
@@ -520,8 +519,7 @@ final class Resource {
   }
 
   /**
-   * Records that after a restart the lease's records do not name us, but what we wrote there must
-   * still be retracted.
+   * Records that, after a restart, the lease on the disk is no longer ours. Whatever the previous process wrote there must still be retracted.
    */
   void lostOnDisk() {
     synchronized (lock) {

@@ -17,6 +17,8 @@ public enum ResourceState {
    * list "rem"). Nobody on this host can acquire it before that is settled.
    */
   RELEASING,
-  /** Still owned on the disk after its persistent holder has ended. */
+  /**
+   * Still owned on the disk after its holder has ended, because the lease is persistent or is kept for a successor.
+   */
   ORPHAN
 }

@@ -106,9 +106,7 @@ final class ResourceTable {
   }
 
   /**
-   * Checks whether any holder on this host has one resource of a command, in the order of
-   * docs/spec/algorithms.md 3.7.
-   *
+   * Decides whether the other holders on this host allow the request for one resource (docs/spec/algorithms.md 3.7). If they do, the holder gets a token that is not granted yet, unless it has the lease already.
    * @param mine resources that this command is acquiring already
    */
   synchronized LocalDecision place(
@@ -218,7 +216,7 @@ final class ResourceTable {
         }
       }
     }
-    changed.remove(resource.id()); // keep the journal's entry until the disk is read
+    changed.remove(resource.id()); // Keep the journal's entry until the disk is read.
     return resource;
   }
 
@@ -250,7 +248,7 @@ final class ResourceTable {
    */
   private void occupy(Token token, int wanted) {
     Slots own = slots.computeIfAbsent(token.holder, _ -> new Slots());
-    // the lowest free slot, as in docs/spec/wire.md 4.4
+    // A token gets the lowest free slot, as in docs/spec/wire.md 4.4.
     token.slot = own.taken.get(wanted) ? own.taken.nextClearBit(0) : wanted;
     own.taken.set(token.slot);
     own.tokens.put(token.slot, token);
@@ -400,10 +398,7 @@ final class ResourceTable {
   }
 
   /**
-   * Remembers what makes the next acquisition of a released lease cheaper
-   * (docs/internals/design.md, "Later acquisitions read less"). A hint is valid only until we next
-   * try to acquire the lease, by whatever path, so hints are kept by name. The longest unused is
-   * forgotten first.
+   * Stores the hint that speeds up the next acquisition of a released lease (docs/internals/design.md, "Later acquisitions read less"). A hint is valid only until we next try to acquire the lease, by whatever path, so hints are kept by name. When there are too many hints, the oldest is dropped.
    */
   synchronized void remember(ResourceId id, AcquireHint hint) {
     hints.remove(id);

@@ -8,7 +8,7 @@ import java.time.Duration;
 import java.util.function.BooleanSupplier;
 
 /**
- * A {@link Pause} over {@link Tasks}, whose waits can be cancelled once and for all. Thread-safe.
+ * A {@link Pause} that any thread can cancel. The cancellation wakes every current wait and is permanent. Thread-safe.
  */
 public final class StopSwitch implements Pause {
 
@@ -24,8 +24,7 @@ public final class StopSwitch implements Pause {
 
   /**
    * Creates a switch that also counts as cancelled while {@code over} is true.
-   *
-   * @param signal raised by whoever makes {@code over} true
+   * @param signal must be raised by the code that makes {@code over} true, so that the waits end
    */
   public StopSwitch(Clock clock, Tasks.Signal signal, BooleanSupplier over) {
     this.clock = clock;

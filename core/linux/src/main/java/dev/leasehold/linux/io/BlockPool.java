@@ -12,12 +12,13 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Page-aligned memory for transfers, in sizes of powers of two from a page to 8 MiB, kept for reuse
- * up to a bound. Thread-safe.
+ * A pool of page-aligned buffers for direct I/O. Their sizes are powers of two from one page to 8 MiB. Returned buffers are kept for reuse, up to a total of {@code maxIdleBytes}. Thread-safe.
  */
 final class BlockPool {
 
-  /** Longest block, the largest lease area (docs/spec/algorithms.md 0.2). */
+  /**
+   * The greatest length of a block in bytes, which is the size of the largest lease area (docs/spec/algorithms.md 0.2).
+   */
   static final int MAX_LENGTH = 8 << 20;
 
   /** The length of every block is a multiple of this many bytes. */
@@ -38,7 +39,10 @@ final class BlockPool {
   /** One mapping; unmapped when its arena is closed. */
   record Slab(Arena arena, MemorySegment memory, int sizeClass) {}
 
-  /** Lends zeroed memory. */
+  /**
+   * Lends a zeroed block of {@code length} bytes.
+   * @throws IllegalArgumentException unless the length is a positive multiple of {@link #UNIT} and at most {@link #MAX_LENGTH}
+   */
   PooledBlock lend(int length) {
     if (length <= 0 || length > MAX_LENGTH || length % UNIT != 0) {
       throw new IllegalArgumentException(

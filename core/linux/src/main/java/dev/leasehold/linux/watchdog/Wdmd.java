@@ -10,8 +10,7 @@ import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * wdmd, the daemon that multiplexes the watchdog device: one connection per lockspace
- * (docs/spec/algorithms.md 6). Thread-safe.
+ * A client of wdmd, the daemon that multiplexes the watchdog device (docs/spec/algorithms.md 6). Each lockspace has its own connection, and on it a "test": an expiry time after which wdmd lets the watchdog reset the host. Thread-safe.
  */
 public final class Wdmd implements Watchdog {
   /** The socket on which wdmd listens. */
@@ -20,7 +19,9 @@ public final class Wdmd implements Watchdog {
   /** How long wdmd may take to answer; it answers from its main loop, at once. */
   public static final Duration PATIENCE = Duration.ofSeconds(5);
 
-  /** The most answers that a killed process may have asked for and not read. */
+  /**
+   * The greatest number of unread answers that a killed process can have left in an inherited connection.
+   */
   private static final int MOST_UNREAD = 4;
 
   private final UnixSockets sockets;
@@ -70,8 +71,8 @@ public final class Wdmd implements Watchdog {
   @Override
   public Connected open(String name) throws WatchdogException {
     StreamConnection connection = connect();
-    // Keep the connection first: a test belongs to its connection, and whoever has that can resume
-    // it.
+    // Give the connection to the keeper before it is used. A test belongs to its connection, so the
+    // next process can resume the test only with a copy of that connection.
     String kept = keeper.keep(name, connection.descriptor());
     try {
       WdmdTest test = new WdmdTest(connection, name, kept);
@@ -85,9 +86,7 @@ public final class Wdmd implements Watchdog {
   }
 
   /**
-   * Resumes the test of a process that has ended, over a copy of its connection. For wdmd a test
-   * belongs to the connection, and runs on to its expiry if that is closed without {@link
-   * Test#clear}.
+   * Resumes the test of a process that has ended, over a copy of its connection. For wdmd a test belongs to the connection, and still expires if the connection is closed without {@link Test#clear}.
    */
   public Test inherited(StreamConnection connection, String name) {
     return inherited(connection, name, "");
@@ -118,7 +117,9 @@ public final class Wdmd implements Watchdog {
     }
   }
 
-  /** Keeps copies of connections while no process of this service runs. */
+  /**
+   * Keeps copies of the connections open while the daemon is restarted.
+   */
   public interface Keeper {
     /** A keeper that keeps nothing. */
     Keeper NONE = new Keeper() {};
@@ -225,9 +226,7 @@ public final class Wdmd implements Watchdog {
     }
 
     /**
-     * Disarms the test, and returns when wdmd has handled that. When a client hangs up, wdmd
-     * handles one more of its messages and drops the rest: a clearing that is still among them
-     * would be lost, and the host reset.
+     * Disarms the test, and returns when wdmd has handled that. When a client hangs up, wdmd handles one more of its messages and drops the rest: if the message that clears the test were dropped, the host would be reset.
      */
     @Override
     public synchronized void clear() throws WatchdogException {
@@ -236,7 +235,7 @@ public final class Wdmd implements Watchdog {
           send(WdmdMessage.live(0, 0));
           send(WdmdMessage.of(WdmdMessage.REFCOUNT_CLEAR));
           for (int i = 0; i <= unread; i++) {
-            ask(); // Ask often enough that one of the answers that are read is to our own question.
+            ask(); // Old answers may come first, so ask more often than there can be of them.
           }
           WdmdMessage _ = lastAnswer();
           registered = false; // live() sets the refcount again
@@ -298,13 +297,17 @@ public final class Wdmd implements Watchdog {
       connection.write(message.encode(), 0, WdmdMessage.SIZE, patience);
     }
 
-    /** Sends the one command that every wdmd answers, in its turn. */
+    /**
+     * Sends STATUS, the only command that every version of wdmd answers. wdmd handles commands in order.
+     */
     private void ask() throws IOException {
       send(WdmdMessage.of(WdmdMessage.STATUS));
       unanswered++;
     }
 
-    /** The answer to the last question: everything that was sent before it has been handled. */
+    /**
+     * Reads all outstanding answers and returns the last. By then wdmd has handled every message that was sent before the last STATUS.
+     */
     private WdmdMessage lastAnswer() throws IOException {
       WdmdMessage last = receive();
       for (unanswered--; unanswered > 0; unanswered--) {
