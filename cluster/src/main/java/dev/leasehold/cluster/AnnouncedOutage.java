@@ -11,11 +11,7 @@ import java.time.Instant;
 import java.util.Optional;
 
 /**
- * An outage of a store's storage that an administrator has announced (docs/guide/outages.md). It is
- * a record in that store. While the announcement is in effect, no host names a witness, so every
- * host keeps its leases without a network. The wall clock decides only when hosts name their
- * witnesses again, and safety does not depend on that.
- *
+ * A planned storage outage that an administrator has announced for one store (docs/guide/outages.md). The announcement is saved as a record in that store. While the announcement is in effect, no host names a witness, so every host keeps its leases even if the network is down too. The wall clock decides only when hosts name their witnesses again, and safety does not depend on that.
  * @param until when the announcement ends
  * @param length how long the outage may last
  */

@@ -34,8 +34,7 @@ public final class Cluster implements AutoCloseable {
   private final LeaseLocator locator;
 
   /**
-   * A callback that is asked before a free lease moves to another store. The moved lease no longer
-   * records its last holder.
+   * A callback that decides whether a free lease may move to another store. A move loses the lease's record of its last holder.
    */
   @FunctionalInterface
   public interface Consent {
@@ -52,8 +51,7 @@ public final class Cluster implements AutoCloseable {
 
   /**
    * Creates the cluster, which joins nothing before {@link #start}.
-   *
-   * @param tasks the same as the engine uses
+   * @param tasks the same task runner that the engine uses
    * @param facts what this host publishes; asked every few seconds
    */
   public Cluster(
@@ -81,8 +79,8 @@ public final class Cluster implements AutoCloseable {
   public void start() {
     stores.start();
     repeat("the list of stores", this::followPrimary);
-    // These are separate tasks, because storage that is gone may hang, and must not delay the
-    // reading of the list of stores.
+    // These are separate tasks, because a call to storage that is gone may hang, which must not
+    // delay the reading of the list of stores.
     repeat("stores that are being removed", stores::mendAbandoned);
     repeat("stores that were removed", stores::closeReturned);
   }
@@ -188,7 +186,9 @@ public final class Cluster implements AutoCloseable {
     return stores.primary().registry().hosts();
   }
 
-  /** What keeps this host from starting any guest that needs the primary store. */
+  /**
+   * The obstacle that keeps this host from starting any guest that needs the primary store; empty if there is none.
+   */
   public Optional<Obstacle> obstacle() {
     Optional<String> disagreement =
         stores.picture().disagreement().filter(_ -> stores.primary().isJoined());

@@ -65,7 +65,9 @@ record ClusterServices(
             Key.FAST_FAILOVER, config.outages().failsOverFast() ? "1" : "0"));
   }
 
-  /** The changes of stores that the daemon makes by itself, to repair an interrupted command. */
+  /**
+   * Returns the {@link StoreChange} with which the daemon repairs an interrupted {@code leasehold stores} command.
+   */
   StoreChange storeChange() {
     return new StoreChange(host, config, () -> new DaemonsClaim(manager, host), tasks::sleep);
   }

@@ -28,8 +28,7 @@ final class HeartbeatMonitor {
 
   /**
    * A host that has not left the store.
-   *
-   * @param renewed when its delta lease was first read as it is now, by the boot-time clock
+   * @param renewed when its delta lease was first read with its current content, in boot-time nanoseconds
    */
   record Sighting(LeaderRecord record, Heartbeat heartbeat, long renewed) {
     Liveness liveness() {
@@ -59,8 +58,8 @@ final class HeartbeatMonitor {
    * @throws LeaseException ENOENT if there is no lockspace; faults of the storage
    */
   Poll poll() throws LeaseException {
-    // An unchanged record proves a lack of renewals only until the read began. A changed record may
-    // have been written as late as the end of the read.
+    // An unchanged record proves a lack of renewals only up to the start of the read. A changed
+    // record may have been written as late as the end of the read.
     long begun = host.clock().bootNanos();
     LockspaceSnapshot lockspace =
         store

@@ -33,10 +33,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * The {@link HostRecord}s of one store. The registry publishes this host's record, reads the
- * records of the other hosts, and tells the engine how long their watchdogs take
- * (docs/decisions/0082-hosts-publish-their-times.md), and which hosts they have found dead.
- * Thread-safe.
+ * The {@link HostRecord}s of one store. The registry publishes this host's record, reads the records of the other hosts, and tells the engine their watchdog fire timeouts (docs/decisions/0082-hosts-publish-their-times.md), and which hosts they have found dead. Thread-safe.
  */
 final class HostRegistry implements HostPublications {
   /** The least time between two publications in which only the free memory has changed. */
@@ -113,8 +110,9 @@ final class HostRegistry implements HostPublications {
     Optional<HostRecord> record = reading.records().getOrDefault(hostId, Optional.empty());
     OptionalInt cluster = clusterFireTimeout.get();
     int longest = Math.max(record.map(HostRecord::fireTimeout).orElse(0), cluster.orElse(0));
-    // A host without a record, such as one with sanlock, may not know the cluster's settings.
-    // This daemon may still obey a short timeout that the settings do not have any more.
+    // A host without a current record, such as one that runs sanlock, may not know the cluster's
+    // settings. So assume at least the timeout of this host's own files, and at least the default
+    // if the cluster sets a timeout.
     int ofFiles = services.manager().config().get(Setting.UNPUBLISHED_FIRE_TIMEOUT);
     int assumed = Math.max(ofFiles, cluster.isPresent() ? USUAL : 0);
     boolean mayBeUnaware = record.filter(reading::isCurrent).isEmpty();
@@ -258,9 +256,8 @@ final class HostRegistry implements HostPublications {
   // ---- this host ----
 
   /**
-   * Checks that other hosts will wait long enough for this host, before it is granted a lease. If
-   * this host's fire timeout exceeds neither the default nor the cluster's, a failed write of its
-   * record refuses no lease, unless the storage hangs.
+   * Publishes this host's fire timeout if necessary, so that other hosts wait long enough for this host. Call this before a lease is granted.
+   * @throws LeaseFailure if the storage hangs; or if the record cannot be written, and the fire timeout exceeds both the default and the value in the record that is already stored
    */
   void requirePublished(LockspaceView member) throws LeaseFailure {
     try {
@@ -268,7 +265,8 @@ final class HostRegistry implements HostPublications {
         publish(member);
       }
     } catch (LeaseFailure e) {
-      // Other hosts also go by the record that an earlier generation of this host id has left.
+      // Other hosts also use the timeout in the record that an earlier generation of this host id
+      // has left.
       int assumed = Math.max(USUAL, own.map(it -> it.record().fireTimeout()).orElse(0));
       if (services.fireTimeout() > assumed || e.kind() == LeaseFailure.Kind.HANGS) {
         throw e;

@@ -29,23 +29,21 @@ import java.util.UUID;
 import java.util.stream.Stream;
 
 /**
- * What this host remembers of a store that it has joined. It recognizes the store by the identity
- * of its lockspace: if a share was not mounted at boot, the directory below the mount point still
- * exists, and no other host would see leases in it. It also recognizes its own delta lease after a
- * power cut, by its host id and its signature.
+ * What this host remembers of a store that it has joined. It recognizes the store by the identity of its lockspace: if a share was not mounted at boot, the directory below the mount point still exists, and no other host would see leases in it. It also recognizes its own delta lease after a power cut, by its host id and its signature (the owner name in the delta lease).
  *
- * <p>The memory is a record on this host's own disk. If that is lost, every store is new.
- * Thread-safe; the checks block while the store's storage hangs.
+ * <p>This memory is a record on the host's local disk. If the record is lost, the store counts as new. Thread-safe; the checks block while the store's storage hangs.
  */
 public final class KnownStore {
   private static final RecordKind KIND = new RecordKind("known-store", 1);
 
   /**
-   * The topic for the stores that have been this host's primary store, by a digest of their paths.
+   * The topic of the records for this host's present and former primary stores. Each record is named after a digest of the store's path.
    */
   private static final String PRIMARY_TOPIC = "lease-directories";
 
-  /** The topic for the additional stores, by the names of their lockspaces. */
+  /**
+   * The topic of the records for additional stores. Each record is named after the store's lockspace.
+   */
   private static final String ADDITIONAL_TOPIC = "additional-stores";
 
   /**

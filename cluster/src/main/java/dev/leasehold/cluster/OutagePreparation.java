@@ -39,8 +39,7 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
   private static final Duration POLL = Duration.ofSeconds(1);
 
   /**
-   * The most renewals that are waited for. The longest change, back to sanlock's format, takes each
-   * host five renewals.
+   * The most renewals that are waited for. The slowest change, the conversion back to sanlock's format, takes five renewals on each host.
    */
   private static final int MOST_RENEWALS = 8;
 
@@ -164,7 +163,7 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
     List<LeaderRecord> atFirst = members(read());
     long begun = host.clock().bootNanos();
     while (true) {
-      // Measured before the read, which proves nothing about the time that the round takes.
+      // Measure the time before the read, because the read proves nothing about later moments.
       Duration waited = Duration.ofNanos(host.clock().bootNanos() - begun);
       LockspaceSnapshot lockspace = read();
       round.run(lockspace);

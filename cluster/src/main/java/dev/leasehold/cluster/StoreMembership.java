@@ -78,7 +78,9 @@ final class StoreMembership implements AutoCloseable {
      * not answered in time.
      */
     BLOCKED,
-    /** The lockspace has refused the last attempt, and will probably refuse the next attempt. */
+    /**
+     * The last attempt has failed in the join itself, for example because the host id is in use. The next attempt will probably fail too.
+     */
     REFUSED,
     /** The store is being removed from the cluster, so the host leaves it and stays out. */
     STORE_CLOSED,
@@ -336,9 +338,7 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /**
-   * The member that this machine was last. Only a reboot proves that this member is gone. In a
-   * virtual machine not even that does: the machine may have been started a second time, while the
-   * first copy has lost the storage and prolongs its leases.
+   * This machine's previous membership. Only a reboot proves that its holders are gone. In a virtual machine, not even a reboot proves that: the machine may have been started a second time, while the first copy has lost the storage and prolongs its leases.
    */
   private Optional<Predecessor> predecessor() {
     String bootId = services.manager().state().bootId();
@@ -354,8 +354,8 @@ final class StoreMembership implements AutoCloseable {
     } catch (LeaseException e) {
       return;
     }
-    // A lost lockspace without leases is left within a moment, and the next attempt joins it. So a
-    // join that the end of the former daemon has interrupted is not reported as a failure.
+    // A lost lockspace without leases is left within a moment, and the next attempt joins it. So no
+    // failure is reported if the previous daemon merely exited during its join.
     if (!isJoined() && leases().findAny().isPresent()) {
       boolean hangs = view.lastResult().filter(ErrorCode.AIO_TIMEOUT::equals).isPresent();
       throw new LeaseFailure(
@@ -433,8 +433,7 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /**
-   * Saves the store's identity on this host's own disk. It is the right identity, because it was
-   * read together with this host's delta lease.
+   * Saves the store's identity on this host's own disk. The identity is certain to be that of the joined lockspace, because it was read together with this host's delta lease.
    */
   private void remember(LockspaceView view, LockspaceIdentity identity)
       throws LeaseException, LeaseFailure {
@@ -551,8 +550,7 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /**
-   * The longest time that a join legitimately takes: until the last user of the host id is dead.
-   *
+   * The longest time that a join legitimately takes, including the wait until the last user of the host id counts as dead. Outage terms are not included.
    * @param before the io timeout of that user in seconds; 0 for this host's own
    */
   private Duration longestJoin(int before) {
@@ -565,8 +563,7 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /**
-   * Checks that the store is there, and is not being removed. The command that removes a store
-   * closes it first, and then waits for all members. So a member that finds it open is waited for.
+   * Checks that the store is there, and is not being removed. The command that removes a store closes it first, and then waits for all members. So if this member finds the store open, that command will wait until this member has left.
    */
   void requireOpen() throws LeaseFailure {
     String path = ShellWord.of(store.path());
@@ -675,8 +672,7 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /**
-   * Whether guests of this host may be riding out an outage of the store. A restarted daemon does
-   * not know its guests' leases before it has read the store.
+   * Whether guests of this host may be running through an outage of the store. A restarted daemon does not know its guests' leases before it has read the store.
    */
   boolean keepsGuests() {
     return inEngine()
@@ -779,7 +775,9 @@ final class StoreMembership implements AutoCloseable {
     return refusal.isEmpty();
   }
 
-  /** Returns why the lockspace was not left, if it was not. */
+  /**
+   * Leaves the lockspace unless it is in use, and waits until it is left. Returns the error if that is refused.
+   */
   private Optional<LeaseException> leave() {
     Optional<LockspaceView> view = inEngine();
     try {

@@ -271,7 +271,8 @@ final class StoreOutagePort implements OutagePort {
     long now = services.clock().bootNanos();
     boolean areOld = now - contactsReadAt >= ADDRESS_AGE.toNanos();
     Map<Long, Contact> before = contacts.map(Contacts::byHostId).orElse(Map.of());
-    // The witnesses return after an announced outage, and the store may not answer by then.
+    // While an outage is announced there are no witnesses. Keep their addresses: the witnesses are
+    // named again when the announcement ends, and the store may not answer then.
     Map<Long, Contact> found = new TreeMap<>(view.get().witnesses().isEmpty() ? before : Map.of());
     for (OutageView.WitnessView witness : view.get().witnesses()) {
       Optional<Contact> contact = Optional.ofNullable(before.get(witness.hostId()));

@@ -98,9 +98,7 @@ final class StoreSet implements AutoCloseable {
   }
 
   /**
-   * The preferred host id in a new store: the id in the primary store, unless leases may lack room
-   * for it. All hosts join a new store in the same seconds. If each took the first free id, the
-   * late write of one could end the guests of another.
+   * The preferred host id in a new store: the id in the primary store, unless leases may lack room for it. All hosts join a new store within seconds of each other. If they all competed for the first free id, a late write of a loser could overwrite the winner's record, and so stop the winner's guests.
    */
   private OptionalLong hostIdForNewStore() {
     return primary.known().hostId().stream()
@@ -297,7 +295,7 @@ final class StoreSet implements AutoCloseable {
     if (hasOnlyPrimary() && list.entries().isEmpty()) {
       return;
     }
-    // This fails where the storage was unmounted, and the list only seems to be empty.
+    // If the storage was unmounted, the list only seems to be empty. This read fails then.
     Optional<LockspaceIdentity> identity = primary.identity();
     Picture before = picture;
     try {
@@ -390,8 +388,7 @@ final class StoreSet implements AutoCloseable {
   }
 
   /**
-   * Closes the stores that were removed as gone and have come back. Otherwise a host that was
-   * powered off, and cannot reach the primary store, would use the old leases there.
+   * Closes the stores that were removed with {@code --gone} and are reachable again. Otherwise a host that was powered off, and cannot reach the primary store, would use the old leases there.
    */
   void closeReturned() {
     List<StoreAddress> removed = listed(Stage.REMOVED);

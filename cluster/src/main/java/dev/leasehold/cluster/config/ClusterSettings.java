@@ -40,7 +40,9 @@ public record ClusterSettings(Map<Key, String> values) {
   /** The name of the record. */
   public static final String RECORD = "settings";
 
-  /** The name under which a host keeps, on its own disk, what it knows of its cluster. */
+  /**
+   * The topic of the records in which a host keeps, on its own disk, what it knows of its cluster.
+   */
   public static final String MEMORY = "cluster";
 
   /** Where a value comes from, in messages that would otherwise name a file and a line. */
@@ -87,7 +89,9 @@ public record ClusterSettings(Map<Key, String> values) {
     return fields;
   }
 
-  /** This host's copy; {@link #NONE} if it has none of the cluster with this primary store. */
+  /**
+   * Reads this host's copy of the settings; {@link #NONE} if the copy is missing, is damaged, or belongs to a cluster with another primary store.
+   */
   public static ClusterSettings remembered(Records memory, String primary) {
     try {
       Optional<Fields> copy =
@@ -98,7 +102,9 @@ public record ClusterSettings(Map<Key, String> values) {
     }
   }
 
-  /** Makes these settings the ones from which this host's daemon starts next. */
+  /**
+   * Saves these settings as this host's copy, from which its next daemon starts.
+   */
   public void remember(Records memory, String primary) throws IOException {
     if (!equals(remembered(memory, primary))) {
       memory.replace(RECORD, KIND.encode(fields().put(PRIMARY, primary)));

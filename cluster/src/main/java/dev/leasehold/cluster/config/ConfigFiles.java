@@ -46,7 +46,9 @@ public final class ConfigFiles {
   private final List<String> remarks = new ArrayList<>();
   private final LeaseholdConfig config;
 
-  /** The files alone; empty if this object has no settings of the cluster. */
+  /**
+   * The same files without the cluster's settings; empty if this object does not include such settings.
+   */
   private final Optional<ConfigFiles> alone;
 
   /** Copies {@code files}, and lets the cluster's settings override their values. */
@@ -105,15 +107,16 @@ public final class ConfigFiles {
     return read(LEASEHOLD, QEMU_SANLOCK);
   }
 
-  /** Takes files that were parsed already. */
+  /**
+   * Merges files that were already parsed.
+   */
   public static ConfigFiles of(ConfFile ours, ConfFile original) throws ConfException {
     return new ConfigFiles(ours, original);
   }
 
   /**
-   * These files together with this host's copy of the cluster's settings, which count first.
-   *
-   * @param state the directory in which this host keeps its memory
+   * Returns these files, overridden by this host's copy of the cluster's settings.
+   * @param state this host's local state directory
    */
   public ConfigFiles withClusterSettings(Path state) {
     return withClusterSettings(
@@ -156,9 +159,7 @@ public final class ConfigFiles {
   }
 
   /**
-   * Takes the settings of one file. Mistakes in Leasehold's file are errors. In libvirt's file,
-   * what libvirt tolerates is only remarked on: it uses the first of several assignments, and a
-   * later version may know keys that we do not.
+   * Adds the settings of one file. Mistakes in Leasehold's file are errors. In libvirt's file, what libvirt tolerates is only remarked on: libvirt uses the first of several assignments, and a later version may know keys that we do not.
    */
   private void take(ConfFile file, boolean original) throws ConfException {
     Map<String, Integer> lines = new HashMap<>();

@@ -8,10 +8,9 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
 /**
- * Which lost guests failover restarts (docs/guide/high-availability.md).
- *
+ * Which guests of a failed host are restarted by failover (docs/guide/high-availability.md).
  * @param first names of the guests that are started before others; * stands for any text
- * @param reserve MiB of free memory that guests of other hosts do not get
+ * @param reserve the free memory, in MiB, that is not given to guests of other hosts
  */
 public record RestartPolicy(Which guests, List<String> first, int reserve) {
   /** The policy if no key is set. */
@@ -35,9 +34,7 @@ public record RestartPolicy(Which guests, List<String> first, int reserve) {
   }
 
   /**
-   * Returns this policy with the cluster's present default. A running daemon follows that default,
-   * but needs a restart to begin or to cease taking part in failover.
-   *
+   * Returns this policy with the cluster's current value of {@code restart_guests}. A running daemon follows changes of that value, except changes from or to "none", which need a restart.
    * @param memory the records on this host's own disk that have its copy of the cluster's settings
    * @param primary the path of the primary store
    */

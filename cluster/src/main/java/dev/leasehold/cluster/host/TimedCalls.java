@@ -13,10 +13,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * Makes file calls on platform threads, and waits for them only for a time. The JDK's file calls
- * hold the carrier of a virtual thread, and there are only as many carriers as processors. So the
- * starts of a few guests on storage that hangs would otherwise stop the renewal of every lease.
- * Thread-safe.
+ * Makes file calls on platform threads, and waits for each only up to a time limit. The JDK's file calls block the carrier thread of a virtual thread, and there are only as many carriers as processors. So the starts of a few guests on storage that hangs would otherwise stop the renewal of every lease. Thread-safe.
  */
 public final class TimedCalls implements BoundedCalls {
   /** The most concurrent calls. Each occupies a thread for as long as its storage hangs. */

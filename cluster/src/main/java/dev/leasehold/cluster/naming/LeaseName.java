@@ -11,7 +11,9 @@ import java.util.HexFormat;
 public final class LeaseName {
   private static final int LENGTH = 32;
 
-  /** With the prefix, such a name fits into the 48 bytes of a leader record. */
+  /**
+   * The greatest length of a named lease's name. With its prefix, the name still fits into the 48 bytes of a leader record.
+   */
   private static final int LONGEST_NAME = 40;
 
   private LeaseName() {}

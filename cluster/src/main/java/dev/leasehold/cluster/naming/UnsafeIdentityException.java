@@ -4,8 +4,7 @@ package dev.leasehold.cluster.naming;
 import java.io.Serial;
 
 /**
- * A disk cannot be identified in the way that {@code lease_identity} asks for so that every host
- * comes to the same answer. The message says why and what to do.
+ * Under the configured {@code lease_identity}, hosts could derive different lease names for one disk. The message says why, and what to do.
  */
 public final class UnsafeIdentityException extends Exception {
   @Serial private static final long serialVersionUID = 1L;

@@ -63,9 +63,7 @@ public final class RecordDirectory implements Records {
   }
 
   /**
-   * An existing directory of this host, whose records only their owner may read. A power cut may
-   * damage them.
-   *
+   * Returns the records in an existing local directory. Only their owner may read them. A power cut may damage them.
    * @param mostBytes a longer file counts as damaged, and is not read
    */
   public static RecordDirectory runtime(Path directory, int mostBytes) {
@@ -78,8 +76,7 @@ public final class RecordDirectory implements Records {
   }
 
   /**
-   * A directory in a lease directory. Whoever may enter it may read its records.
-   *
+   * Returns the records in a subdirectory of a lease directory. Every user who may enter it can read them.
    * @param mostBytes a longer file counts as damaged, and is not read
    */
   public static RecordDirectory onStorage(Path directory, int mostBytes) {

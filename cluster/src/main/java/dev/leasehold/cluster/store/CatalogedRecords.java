@@ -238,9 +238,7 @@ final class CatalogedRecords implements Records {
     }
 
     /**
-     * Replaces a record in its extent. The catalog is read before each transfer, so a slow writer
-     * damages at most one copy of a record that has got the pages since.
-     *
+     * Replaces a record in its extent. The catalog is read before each transfer, so a slow writer damages at most one copy of another record that has been given these pages meanwhile.
      * @return false if the record has lost that extent meanwhile
      */
     boolean overwrite(String name, Extent extent, byte[] content)

@@ -18,7 +18,9 @@ import java.util.concurrent.locks.LockSupport;
 final class DeviceGuard {
   private static final Duration PAUSE = Duration.ofMillis(50);
 
-  /** How often the guard is tried. A host holds it for milliseconds, unless it is unresponsive. */
+  /**
+   * How many times the guard is tried. A host holds it for milliseconds, unless it is unresponsive.
+   */
   private static final int TRIES = 200;
 
   private final String device;

@@ -49,7 +49,7 @@ final class DeviceStore extends LeaseStore {
   static final String TYPE = "a block device";
 
   /**
-   * The bytes that are checked before the user is asked. A device with data usually has some there.
+   * The number of bytes at the start of a device that are checked before the user is asked to confirm. A device that holds data usually has some of it there.
    */
   private static final long FIRST_BYTES = 64L << 20;
 

@@ -381,7 +381,8 @@ final class DirectoryStore extends LeaseStore {
         return files.readPart(name, reader);
       }
 
-      // Below a mount point whose mount is gone, no other host would see the record.
+      // If the storage was unmounted, the record would go to the local disk, where no other host
+      // sees it.
       @Override
       public void replace(String name, byte[] content) throws IOException {
         if (host.typeOf(address.lockspacePath()) == FileType.MISSING) {
@@ -433,8 +434,7 @@ final class DirectoryStore extends LeaseStore {
   }
 
   /**
-   * Warns of a lockspace on NFS without the set-group-ID bit. Each daemon that is allowed to sets
-   * that bit when it opens the lockspace.
+   * Warns of a lockspace on NFS without the set-group-ID bit. A daemon sets that bit when it opens the lockspace, if it has the permission.
    */
   @Override
   public Optional<Finding> lockspaceFinding() {

@@ -274,7 +274,9 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
     return storage.list(path(), TIMEOUT.multipliedBy(6));
   }
 
-  /** The names of the leases of disks, and of forwarding records. */
+  /**
+   * The names of all leases, including named leases and forwarding records, sorted.
+   */
   public final List<String> leases() throws StorageException {
     return names().stream().filter(LeaseName::is).sorted().toList();
   }
@@ -363,7 +365,9 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
   /** The findings about the storage that need neither a write nor a read of its leases. */
   public abstract List<Finding> storageFindings();
 
-  /** A warning about the lockspace of the store that only this kind of store can have. */
+  /**
+   * A warning about the lockspace that is specific to this kind of store; empty if there is none.
+   */
   public abstract Optional<Finding> lockspaceFinding();
 
   /**

@@ -22,20 +22,13 @@ import java.util.stream.IntStream;
 import java.util.zip.CRC32C;
 
 /**
- * The three copies of one record on a lease device. A device has no rename, so each copy has a
- * sequence number and a checksum, and the sound copy with the highest number is the record. A
- * writer replaces one copy at a time, and the current copy last. So a torn write destroys no
- * current content, and neither do two writes of the past that land late.
+ * The three copies of one record on a lease device. A device has no rename, so each copy has a sequence number and a checksum, and the sound copy with the highest number is the record. A writer replaces one copy at a time, and the current copy last. So the current content survives a torn write, and also up to two old writes that land late.
  *
- * <p>Records are addressed in pages, from the end of the last slot. The space there is divided into
- * stripes of three areas, one for each copy. So a write to one copy of a record can hit only that
- * same copy of a record which has got its pages since.
- *
+ * <p>Records are addressed in pages, from the end of the last slot. The space there is divided into stripes of three areas, one for each copy. So if a record's pages are given to another record, a late write to one copy can damage only the same copy of that other record.
  * @param start the offset of the first stripe on the device
  * @param firstPage where the record begins
  * @param pages how much room the record has
- * @param salt is part of the checksum unless it is 0, so that the copies of an earlier record in
- *     these pages are not sound
+ * @param salt is part of the checksum unless it is 0, so that the copies of an earlier record in these pages are not sound
  */
 record RecordCopies(BlockStore device, long start, long firstPage, int pages, long salt) {
   static final int PAGE = 4096;
@@ -48,7 +41,9 @@ record RecordCopies(BlockStore device, long start, long firstPage, int pages, lo
   /** The sequence number, the checksum, and the length of the content. */
   private static final int HEAD = Long.BYTES + 2 * Integer.BYTES;
 
-  /** A reader that keeps pace with a writer finds every copy torn, so it tries this often. */
+  /**
+   * The most attempts of a read. A reader that keeps pace with a writer can find every copy torn.
+   */
   private static final int MOST_READS = 4;
 
   /**

@@ -29,7 +29,9 @@ public record StoreEntry(
     UNFINISHED,
     /** A file that was being made under a temporary name. */
     TEMPORARY,
-    /** Something that is no lease. */
+    /**
+     * Something that is not a lease.
+     */
     OTHER
   }
 }
