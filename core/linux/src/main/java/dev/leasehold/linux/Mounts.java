@@ -31,7 +31,9 @@ public record Mounts(Map<Integer, Mount> byId) {
   /** The maximum size of a field, in bytes. It fits a path in which each byte is escaped. */
   private static final int MOST_FIELD = 4 * 4096;
 
-  /** The maximum length of a field of a FUSE mount that another user than root has made. */
+  /**
+   * The maximum length of a field of a FUSE mount that a user other than root has made.
+   */
   private static final int MOST_FIELD_OF_USER = 255;
 
   /**
@@ -111,7 +113,8 @@ public record Mounts(Map<Integer, Mount> byId) {
     if (!Thread.currentThread().isVirtual()) {
       return read(table, most);
     }
-    // The kernel may take minutes over such a table, and renewals need the carrier of this thread.
+    // The kernel may need minutes to produce such a table. That must not block the carrier of this
+    // virtual thread, because renewals need the carriers.
     FutureTask<List<String>> reading = new FutureTask<>(() -> read(table, most));
     CompletableFuture.runAsync(reading, task -> Threads.start("leasehold-mounts", task)).join();
     if (reading.state() == Future.State.SUCCESS) {

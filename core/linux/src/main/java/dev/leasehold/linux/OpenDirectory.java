@@ -368,11 +368,8 @@ public final class OpenDirectory implements Closeable {
   }
 
   /**
-   * Like {@link #read}, but a file that belongs to a given user is opened with the rights of that
-   * user. The name is still looked up with the rights of this directory.
-   *
-   * @param uid the user who may own the file. Root's id has no effect, because the directory's
-   *     owner could else have root's files read by renaming them
+   * Like {@link #read}, but a file that belongs to a given user is opened with the rights of that user. The name is still looked up with the rights of this directory.
+   * @param uid the user who may own the file. Root's id has no effect, because otherwise the directory's owner could rename one of root's files and so have it read
    */
   public FileChannel readAlsoAs(String name, int uid) throws IOException {
     int opened = openName(name, OpenFlags.PATH | OpenFlags.NO_FOLLOW, 0);
@@ -415,7 +412,9 @@ public final class OpenDirectory implements Closeable {
     boolean holdsFor(String path, DirectoryEntry file) throws StorageException;
   }
 
-  /** Whether a name is a regular file for which a question is answered with yes. */
+  /**
+   * Whether a name is a regular file that passes a test.
+   */
   public boolean isFileThat(String name, FileQuestion question)
       throws IOException, StorageException {
     int opened = openName(name, OpenFlags.PATH | OpenFlags.NO_FOLLOW, 0);

@@ -4,8 +4,7 @@ package dev.leasehold.linux;
 import java.util.function.LongSupplier;
 
 /**
- * A budget for requests of users who are not trusted. The daemon serves them at its real-time
- * priority, so without a budget they could take the processors from its renewals. Thread-safe.
+ * A rate limit for the requests of untrusted users. The daemon serves them at its real-time priority, so without a limit they could starve its renewals of CPU time. Thread-safe.
  */
 public final class Pace {
   private static final long SECOND = 1_000_000_000L;

@@ -5,9 +5,7 @@ import java.lang.foreign.MemorySegment;
 import java.util.stream.LongStream;
 
 /**
- * A view of the sectors that a ballot reads: the start of a resource area, up to and including the
- * host sector of the last host (docs/spec/ondisk.md 6.9). Sectors of hosts that never used the
- * lease cost a few loads each and make no object, so that scanning 2000 of them stays cheap.
+ * A view of the sectors that a ballot reads: the start of a resource area, up to and including the host sector of the last host (docs/spec/ondisk.md 6.9). Sectors of hosts that never used the lease cost a few memory reads each and allocate no object, so that scanning 2000 of them stays cheap.
  *
  * <p>The view changes when the segment does, and is as thread-safe as the segment.
  */
@@ -53,8 +51,7 @@ public final class BallotArea {
   }
 
   /**
-   * Returns the first host id from {@code hostId} on whose sector is not all zero; above numHosts
-   * if there is none. Compared in bulk: a loop over 2000 sectors would cost more than reading them.
+   * Returns the lowest host id, starting at {@code hostId}, whose sector is not all zero; a number above numHosts if there is none. The bytes are compared in bulk, because a loop over 2000 sectors would cost more than reading them.
    */
   private long touched(long hostId) {
     long first = geometry.hostSectorOffset(1);
@@ -94,8 +91,7 @@ public final class BallotArea {
   }
 
   /**
-   * Whether the owner that the leader record names has released the lease, and a third host wrote
-   * the record for it later (docs/spec/algorithms.md 3.2, 3.5).
+   * Whether the leader record was written by a third host on the owner's behalf, and the owner's dblock proves that the owner has given the lease up (docs/spec/algorithms.md 3.2, 3.5).
    */
   public boolean isGivenBack() {
     LeaderRecord leader = leader();

@@ -2,8 +2,7 @@
 package dev.leasehold.ondisk;
 
 /**
- * Quotes names for use in shell commands. People copy the commands that they are advised to run,
- * and whoever can write to the storage has chosen the names of hosts and guests in them.
+ * Quotes names for use in shell commands. Administrators copy the commands that our messages suggest, and anyone who can write to the storage can choose the names of hosts and guests in those commands.
  */
 public final class ShellWord {
   private static final String PLAIN = "[\\w./@:+-]+";

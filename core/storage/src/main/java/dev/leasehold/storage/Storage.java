@@ -28,9 +28,7 @@ public interface Storage {
   BlockStore openReadOnly(String path, Duration timeout) throws StorageException;
 
   /**
-   * Creates a file atomically under {@code path}. The content is written and allocated first, and
-   * then the file gets its name, unless that name is taken. With {@link Publication.Created}
-   * content and name are on stable storage.
+   * Creates a file atomically under {@code path}. The content is written and allocated first, and then the file gets its name, unless that name is taken. If the result is {@link Publication.Created}, both content and name are on stable storage.
    */
   Publication publish(String path, NewFile file, Duration timeout);
 

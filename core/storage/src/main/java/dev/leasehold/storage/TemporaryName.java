@@ -4,9 +4,7 @@ package dev.leasehold.storage;
 import java.util.Locale;
 
 /**
- * Names of files that are being made and have not got their own name yet ({@link Storage#publish}).
- * Such a file is left behind if its creator crashes. It is not a lease file, and may be removed
- * once its creator is certainly gone.
+ * Temporary names for files that are being created and do not have their final name yet ({@link Storage#publish}). Such a file is left behind if its creator crashes. It is not a lease file, and may be removed once its creator is certainly gone.
  */
 public final class TemporaryName {
 

@@ -15,10 +15,7 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Changes the owner and mode of existing lease files. Whoever may write to a lease directory can
- * put a hard link there to any file of the same file system, and root would give that away. So only
- * an open file is changed, and only if it is seen to be a lockspace or lease, has one name, and
- * cannot be executed.
+ * Changes the owner and mode of existing lease files. Whoever may write to a lease directory can put a hard link there to any file of the same file system, and root would then change the owner of that file. So a file is changed only through an open descriptor, and only if its content is a lockspace or lease, it has a single link, and it is not executable.
  */
 public final class LeaseFile {
 

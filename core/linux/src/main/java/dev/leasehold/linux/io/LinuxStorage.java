@@ -164,7 +164,8 @@ public final class LinuxStorage implements Storage {
     // NFS caches names until it sees that their directory has changed.
     StatResult _ = io.calls().statusOf(directory(path), Freshness.FRESH);
     return switch (io.calls().statusOf(path, Freshness.FRESH)) {
-      // No link left: a cached name of NFS still leads there, but the server has removed it.
+      // A link count of 0 means that the server has removed the file, although the NFS client's
+      // cached name still leads to it.
       case StatResult.Ok(FileStatus named) -> named.sameFile(open) && open.links() > 0;
       case StatResult.Failed(int errno) when errno == Errno.ENOENT || errno == Errno.ENOTDIR ->
           false;

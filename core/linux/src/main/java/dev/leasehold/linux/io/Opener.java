@@ -91,7 +91,9 @@ final class Opener {
     }
   }
 
-  /** Whether this thread has root's rights, and so may open more than the maker of a link. */
+  /**
+   * Whether this thread accesses files as root, so that a symbolic link could lead it to a file which the link's creator may not open.
+   */
   static boolean mayOpenMore() {
     return FileRights.usualUser() == 0 && FileRights.current().isEmpty();
   }

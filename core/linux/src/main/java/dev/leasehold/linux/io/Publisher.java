@@ -19,11 +19,8 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.BooleanSupplier;
 
 /**
- * Makes one file under a temporary name and gives it its own name when it is complete
- * (docs/internals/design.md, "Lease files are created and removed without races"). Every method may
- * hang.
- *
- * @param abandoned whether the caller has gone: then the file does not get its name any more
+ * Creates one file under a temporary name, and gives it its final name when it is complete (docs/internals/design.md, "Lease files are created and removed without races"). Every method may hang.
+ * @param abandoned whether the caller has stopped waiting; the file then does not get its final name
  */
 record Publisher(
     IoContext io,
@@ -176,7 +173,8 @@ record Publisher(
     if (linked == 0) {
       return openNamed(draft);
     }
-    // NFS: the reply to a link that was made can get lost, and its repetition finds the name taken.
+    // On NFS, the reply to a successful link can get lost. The retransmitted request then finds the
+    // name taken, so check the link count.
     return switch (io.calls().status(draft.fd, Freshness.FRESH)) {
       case StatResult.Ok(FileStatus status) when status.links() > 1 -> openNamed(draft);
       case StatResult.Ok _ -> withoutLink(draft, -linked);
@@ -224,7 +222,7 @@ record Publisher(
 
   private Publication failed(int errno) throws StorageException {
     return switch (errno) {
-      // A server may have got the request and not done it yet.
+      // The server may have received the request, and may still carry it out.
       case Errno.EIO, Errno.ETIMEDOUT, Errno.ESTALE, Errno.EINTR -> Publication.Unknown.ended();
       default -> throw Words.failed(path, CREATE, errno);
     };

@@ -91,9 +91,7 @@ public class StreamConnection implements AutoCloseable {
   }
 
   /**
-   * Waits until it is worth while to try again: something can perhaps be read, or written. An
-   * interrupt ends the wait, and is kept: so a signal ends a wait for a daemon's answer.
-   *
+   * Waits until the socket may be readable or writable. An interrupt ends the wait, and the interrupt flag is kept, so that a signal can end a command's wait for the daemon's answer.
    * @param what {@link Readiness#READABLE} or {@link Readiness#WRITABLE}
    * @param end the deadline, by {@link System#nanoTime}
    */

@@ -36,8 +36,7 @@ public final class UnixSockets implements AutoCloseable {
   private static final long RETRY_NANOS = 5_000_000;
 
   /**
-   * Closes connections with descriptors in them, which takes as long as their sender likes. No more
-   * of them can wait here than fitted into the queue of a listener before it was inherited.
+   * Closes connections that hold descriptors sent by the client; the client can make such a close block for any time. The queue is bounded by the backlog that a listener had before this process inherited it.
    */
   private static final Executor CLOSER =
       new ThreadPoolExecutor(

@@ -11,12 +11,9 @@ import java.util.HashSet;
 import java.util.Set;
 
 /**
- * The TCP connections to a file server. The data that was given to a connection is eventually sent,
- * even when the request that it belongs to has ended here; only a connection that is destroyed
- * sends nothing more. An ordinary close delivers all of it.
+ * The TCP connections to a file server. Data in a connection's send buffer is eventually sent, even if the request that it belongs to was aborted on this host, and even after an ordinary close. Only destroying the connection drops that data.
  *
- * <p>No program is started for this: its start may hang on that very server
- * (docs/spec/late-writes.md 7).
+ * <p>No program is started for this: its start may hang on that very server (docs/spec/late-writes.md 7).
  */
 record ServerConnections(Kernel kernel) {
   /**

@@ -15,10 +15,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
- * One file system of a file server, and the way to cut it off: every request that waits is ended,
- * then the connections to the server are destroyed, in this order (an ended request may still be in
- * a send buffer, and a request that was not ended is sent again by the next connection).
- * Thread-safe.
+ * One mounted file system of a file server, which this class can cut off. A cut aborts every waiting request, and afterwards destroys the connections to the server. Both steps are needed, in this order: an aborted request may still be in a send buffer, and a request that was not aborted is sent again over the next connection. Thread-safe.
  */
 final class ServerMount {
   private static final int LEAST_ROUNDS = 5;
@@ -98,8 +95,7 @@ final class ServerMount {
   }
 
   /**
-   * Whether a request that has ended here was answered by the server. If not, its data may still be
-   * sent: requests were ended by force, and no cut succeeded after that.
+   * Whether every request that has ended on this host was answered by the server. False if requests were aborted and no cut has succeeded since, because their data may still be sent.
    */
   synchronized boolean clear() {
     return !unclear;
@@ -123,7 +119,7 @@ final class ServerMount {
   }
 
   private void ask(int descriptor) {
-    // The free space is never answered from a cache.
+    // statfs is never answered from a cache, so it reaches the server.
     long _ = FileSystemCalls.fileSystemType(descriptor);
     synchronized (this) {
       askedSince = 0;

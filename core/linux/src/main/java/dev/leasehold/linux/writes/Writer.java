@@ -41,14 +41,18 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Writer implements KeptFiles.Watch, AutoCloseable {
   /**
-   * How long a file server that answers may take to write what it was sent, before it is cut off.
+   * How many nanoseconds a file server that answers may take to write what it was sent, before it is cut off.
    */
   private static final long WRITE_PATIENCE = 6_000_000_000L;
 
-  /** How long writes of io_uring to a device may take after a flush, when there is no more time. */
+  /**
+   * How many nanoseconds io_uring's writes to a device are waited for after a flush, once the leases are lost.
+   */
   private static final long DEVICE_PATIENCE = 2_000_000_000L;
 
-  /** How long after its exit a write may land from a process whose files could not be scanned. */
+  /**
+   * For how many nanoseconds after a process's exit its writes are assumed to be pending, if its files could not be scanned.
+   */
   private static final long BLIND_PATIENCE = 10_000_000_000L;
 
   /** The most files of one process that are tracked. */
@@ -259,8 +263,9 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
       long now = System.nanoTime();
       endedAt = endedAt == 0 ? now : endedAt;
       if (!seen) {
-        // The process's files are unknown. But the storage of a host that still has its leases
-        // answers, so earlier writes arrive within this time.
+        // The process's files are unknown. While this host still has its leases, the storage is
+        // assumed to answer, so that earlier writes arrive within this time. After a loss, no time
+        // is long enough.
         settled = !toCut && now - endedAt > BLIND_PATIENCE;
         return settled;
       }
@@ -312,8 +317,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   }
 
   /**
-   * Cuts off each server that does not answer. A server that answers is left alone for some
-   * seconds: then everything lands or fails.
+   * Cuts off each server that does not answer. A server that answers is first given some seconds, in which the pending writes normally land or fail.
    */
   private void cutIfSilent() {
     if (!toCut || settled) {
@@ -414,10 +418,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   }
 
   /**
-   * Moves a descriptor into a socket, as an unread message. Every close of a guest's disk on NFS
-   * can wait for the server (docs/spec/late-writes.md 7). With the descriptor itself this process
-   * could neither start a program nor exit while the server is away.
-   *
+   * Moves a descriptor into a socket, as an unread message. Every close of a guest's disk on NFS can wait for the server (docs/spec/late-writes.md 7). If this process held the descriptor directly, it could neither start a program nor exit while the server is unreachable.
    * @return the socket; empty if the descriptor stays as it is
    */
   private static OptionalInt park(int descriptor) {
@@ -475,8 +476,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   }
 
   /**
-   * Opens a name only if it leads to a file of that file system: a process may have names of its
-   * own, and another user may have put a link, or a device whose opening has side effects, there.
+   * Opens a name only if it leads to a file on the expected file system. The watched process may have its own mount namespace, and another user may have replaced the file with a link, or with a device whose opening has side effects.
    */
   static int open(String name, OpenFile file) {
     int follow = name.startsWith("/proc/") ? 0 : OpenFlags.NO_FOLLOW;
