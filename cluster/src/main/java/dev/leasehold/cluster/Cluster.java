@@ -206,7 +206,7 @@ public final class Cluster implements AutoCloseable {
     List<ClusterFault> faults = new ArrayList<>();
     for (StoreMembership member : now.additional()) {
       Optional<Obstacle> obstacle = member.obstacle().filter(_ -> !member.isLost());
-      if (obstacle.isPresent()) { // a lost lockspace has its own, more detailed report
+      if (obstacle.isPresent()) { // A lost lockspace has its own, more detailed report.
         boolean wasMember =
             member.phase() != StoreMembership.Phase.STORE_CLOSED
                 && member.known().hostId().isPresent();

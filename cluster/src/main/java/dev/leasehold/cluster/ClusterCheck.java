@@ -226,7 +226,7 @@ public record ClusterCheck(
           .map(HostRecord::settings)
           .orElse(ClusterSettings.NONE);
     } catch (IOException e) {
-      return ClusterSettings.NONE; // the daemon reports records that cannot be read
+      return ClusterSettings.NONE; // The daemon reports records that cannot be read.
     }
   }
 

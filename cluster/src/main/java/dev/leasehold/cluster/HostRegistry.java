@@ -265,8 +265,8 @@ final class HostRegistry implements HostPublications {
         publish(member);
       }
     } catch (LeaseFailure e) {
-      // Other hosts also use the timeout in the record that an earlier generation of this host id
-      // has left.
+      // Other hosts also use the timeout in the record that an earlier generation of this host
+      // id has left.
       int assumed = Math.max(USUAL, own.map(it -> it.record().fireTimeout()).orElse(0));
       if (services.fireTimeout() > assumed || e.kind() == LeaseFailure.Kind.HANGS) {
         throw e;

@@ -213,7 +213,7 @@ public final class KnownStore {
           .filter(it -> it.order() > 0)
           .max(Comparator.comparingLong(Memory::order));
     } catch (IOException e) {
-      return Optional.empty(); // the next write reports the error
+      return Optional.empty(); // The next write reports the error.
     }
   }
 

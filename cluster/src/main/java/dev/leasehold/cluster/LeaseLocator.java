@@ -122,7 +122,7 @@ final class LeaseLocator {
     // Check the mount: no other host sees what was read or created below an empty mount point.
     Geometry _ = primary.requireMounted();
     if (membership(lockspace).filter(StoreMembership::isJoined).isEmpty()) {
-      stores.readList(); // the store may have been added or removed a moment ago
+      stores.readList(); // The store may have been added or removed a moment ago.
     }
     Optional<StoreMembership> named = membership(lockspace);
     if (named.isPresent()) {
@@ -152,8 +152,8 @@ final class LeaseLocator {
    * the record was created, or another host was faster.
    */
   private Optional<StoreMembership> forwardIfWished(Search search) throws LeaseFailure {
-    // If the lease already exists in an additional store, its forwarding record was removed by
-    // hand.
+    // If the lease already exists in an additional store, its forwarding record was
+    // removed by hand.
     Optional<StoreMembership> target = holding(search).or(() -> wished(search));
     if (target.isEmpty()) {
       return Optional.of(primary);

@@ -240,7 +240,7 @@ public record StoreList(List<Entry> entries) {
         }
         return new Copy(fields.find("primary").orElse(""), stores);
       } catch (IOException e) {
-        return new Copy("", List.of()); // the daemon rewrites the copy, or reports why it cannot
+        return new Copy("", List.of()); // The daemon rewrites the copy, or reports why it cannot.
       }
     }
 

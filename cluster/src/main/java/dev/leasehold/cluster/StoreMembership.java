@@ -283,7 +283,7 @@ final class StoreMembership implements AutoCloseable {
     }
     if (phase == Phase.STORE_CLOSED) {
       services.log().info(why.words()); // The store was closed on purpose, so this is no alarm.
-    } else if (!isLost()) { // a loss has been reported already
+    } else if (!isLost()) { // A loss has been reported already.
       services.log().cannotJoin(name, why.words());
     }
   }
@@ -762,7 +762,7 @@ final class StoreMembership implements AutoCloseable {
     State _ = enter(Phase.RETIRED, Optional.empty());
     Optional<LeaseException> refusal = leave();
     for (int i = 0; i < RETIRE_TRIES && refusal.isPresent() && !hasHolders(); i++) {
-      services.tasks().sleep(FIRST_PAUSE); // a guest has just ended, and its leases are released
+      services.tasks().sleep(FIRST_PAUSE); // A guest has just ended, and its leases are released.
       refusal = leave();
     }
     if (refusal.isPresent()) {

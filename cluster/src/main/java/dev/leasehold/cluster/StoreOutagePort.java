@@ -125,7 +125,7 @@ final class StoreOutagePort implements OutagePort {
       Optional<Fields> fields = memory.read(name, NOTES).filter(this::isOfThisMachine);
       return fields.isEmpty() ? Optional.empty() : Optional.of(notesIn(fields.get()));
     } catch (IOException e) {
-      return Optional.empty(); // without witness notes the engine assumes the worst
+      return Optional.empty(); // Without witness notes the engine assumes the worst.
     }
   }
 

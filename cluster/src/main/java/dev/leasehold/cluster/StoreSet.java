@@ -314,7 +314,7 @@ final class StoreSet implements AutoCloseable {
     }
     picture = new Picture(keep(list.used()), Optional.of(list), Optional.empty(), unremembered);
     if (isClosed()) {
-      close(); // the daemon has ended meanwhile, and has missed the new memberships
+      close(); // The daemon has ended meanwhile, and has missed the new memberships.
     }
   }
 
@@ -381,7 +381,7 @@ final class StoreSet implements AutoCloseable {
           }
         }
       } catch (LeaseFailure e) {
-        // usually the command that removes the store is still running
+        // Usually the command that removes the store is still running.
         services.log().debug(e.words());
       }
     }

@@ -129,8 +129,8 @@ public final class Cleaner {
   private void surveyLease(Surveyed lease) {
     boolean owned = lease.entry().owned();
     if (LeaseName.isNamed(lease.name())) {
-      // A new file would begin with version 0 again, and holders use the version as a fencing
-      // token.
+      // A new file would begin with version 0 again, and holders use the version as
+      // a fencing token.
       tell(lease, owned ? Outcome.IN_USE : Outcome.KEPT, "a named lease keeps its fencing token");
     } else if (isYounger(lease, options.olderThan())) {
       tell(lease, owned ? Outcome.IN_USE : Outcome.RECENT, "last written " + age(lease));

@@ -98,7 +98,7 @@ public record ClusterSettings(Map<Key, String> values) {
           memory.read(RECORD, KIND).filter(it -> it.all(PRIMARY).contains(primary));
       return copy.isEmpty() ? NONE : of(copy.get());
     } catch (IOException e) {
-      return NONE; // the daemon rewrites the copy, or reports why it cannot
+      return NONE; // The daemon rewrites the copy, or reports why it cannot.
     }
   }
 

@@ -348,7 +348,7 @@ final class DeviceStore extends LeaseStore {
     try {
       return full(path(), room() == 0);
     } catch (LeaseFailure e) {
-      return Optional.empty(); // the next reader of the device reports the error
+      return Optional.empty(); // The next reader of the device reports the error.
     }
   }
 

@@ -84,7 +84,7 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
     try (OpenDirectory leases = OpenDirectory.onStorage(Path.of(directory))) {
       return LeaseStore.full(directory, leases.usableSpace() < ONE_LEASE);
     } catch (IOException e) {
-      return Optional.empty(); // the next reader of the directory reports the error
+      return Optional.empty(); // The next reader of the directory reports the error.
     }
   }
 

@@ -381,8 +381,8 @@ final class DirectoryStore extends LeaseStore {
         return files.readPart(name, reader);
       }
 
-      // If the storage was unmounted, the record would go to the local disk, where no other host
-      // sees it.
+      // If the storage was unmounted, the record would go to the local disk,
+      // where no other host sees it.
       @Override
       public void replace(String name, byte[] content) throws IOException {
         if (host.typeOf(address.lockspacePath()) == FileType.MISSING) {
@@ -454,7 +454,7 @@ final class DirectoryStore extends LeaseStore {
         return Optional.empty();
       }
     } catch (IOException e) {
-      return Optional.empty(); // the next user of the lockspace reports the error
+      return Optional.empty(); // The next user of the lockspace reports the error.
     }
     return Optional.of(
         Finding.warning(

@@ -153,8 +153,8 @@ record RecordCopies(BlockStore device, long start, long firstPage, int pages, lo
     Optional<Copy> current = newestSound(found, Optional.empty());
     int last = current.map(Copy::number).orElse(-1);
     found.sort(Comparator.comparing(first -> first.number() == last));
-    // Another host may have written the highest possible sequence number, whose successor would be
-    // negative.
+    // Another host may have written the highest possible sequence number,
+    // whose successor would be negative.
     long sequence = Math.min(current.map(Copy::sequence).orElse(0L), Long.MAX_VALUE - COPIES);
     byte[] bytes = new byte[pagesFor(content.length) * PAGE];
     ByteBuffer copy = ByteBuffer.wrap(bytes);

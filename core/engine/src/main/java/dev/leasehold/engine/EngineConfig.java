@@ -34,7 +34,7 @@ public record EngineConfig(
     /** N, the io timeout, for a join that gives none. */
     IO_TIMEOUT(10, 1, 255),
     /**
-     * W, the watchdog fire timeout of this host. Other hosts assume that it equals their own, unless it is published; sanlock's hosts have 60.
+     * W, the watchdog fire timeout of this host. Other hosts wait by their own value, unless this host publishes a longer one. Hosts with sanlock use 60.
      */
     WATCHDOG_FIRE_TIMEOUT(60, 1, 3600),
     /**

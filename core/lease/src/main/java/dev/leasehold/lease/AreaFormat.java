@@ -101,8 +101,8 @@ public final class AreaFormat {
   public static void neverExpires(
       LeaseArea area, Name lockspace, boolean on, Duration timeout, Clock clock)
       throws LeaseException {
-    // Check all records before changing any: a lockspace in which only some have the flag is
-    // useless.
+    // Check all records before changing any: a lockspace in which only some have the
+    // flag is useless.
     List<LeaderRecord> before = new ArrayList<>();
     for (long hostId = 1; hostId <= area.geometry().maxHosts(); hostId++) {
       LeaderRecord found = DeltaRecords.read(area, lockspace, hostId, timeout);

@@ -70,8 +70,8 @@ final class Conversion {
     AcquireException failure = Acquisition.takeBack(cause, release);
     if (release.skipped()) {
       // Another host wrote the leader record for us, so we must not free it. RELEASED in our dblock
-      // must then say that we do not own the lease exclusively (docs/spec/algorithms.md 8, item
-      // 11).
+      // must then say that we do not own the lease exclusively
+      // (docs/spec/algorithms.md 8, item 11).
       PaxosRelease mark =
           PaxosRelease.of(disks, won.dblock(), shared, new LeaderPart.Leave(), ReleaseTerms.PLAIN);
       failure = Acquisition.takeBack(cause, mark);

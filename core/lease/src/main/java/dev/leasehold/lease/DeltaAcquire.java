@@ -16,8 +16,8 @@ import java.util.function.Consumer;
  * provably gone; write; wait; read back.
  */
 final class DeltaAcquire {
-  // How often the record is polled while its owner may be alive (docs/spec/algorithms.md 8, item
-  // 20).
+  // How often the record is polled while its owner may be alive
+  // (docs/spec/algorithms.md 8, item 20).
   private static final Duration POLL = Duration.ofSeconds(3);
 
   private final OwnRecord own;

@@ -194,8 +194,8 @@ public final class DeltaLease {
       }
       long runsOut = terms.runsOut();
       boolean late = read.startedNanos() >= runsOut;
-      // Even a late renewal must follow its read closely, since another host may take the id at any
-      // moment.
+      // Even a late renewal must follow its read closely, since another host may take the id
+      // at any moment.
       long writeBy = late ? read.startedNanos() + timing.renewal().toNanos() : runsOut;
       long bootNanos = clock.bootNanos();
       LeaderRecord renewed =

@@ -97,8 +97,8 @@ public record DeviceFormat(
   }
 
   private void write(long offset, MemorySegment content) throws LeaseException {
-    // The check and the write together take less than the two io timeouts for which a joining host
-    // waits.
+    // The check and the write together take less than the two io timeouts for which a
+    // joining host waits.
     ValidityCheck fresh =
         new ValidityDeadline(clock, clock.bootNanos() + timing.io().toNanos() / 2);
     if (LeaseDevice.on(store, timing.io()).isEmpty()) {

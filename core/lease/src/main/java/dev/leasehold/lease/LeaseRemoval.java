@@ -44,8 +44,8 @@ public record LeaseRemoval(Storage storage, Name lockspace, Duration timeout) {
         unlink(path, store, validity);
         try (Block head = area.read(0, 4096, timeout)) {
           if (!LeaderRecord.decode(head.bytes(), 0).isCleared()) {
-            // A host that competed in our ballot has rewritten our leader record over the cleared
-            // mark.
+            // A host that competed in our ballot has rewritten our leader record over
+            // the cleared mark.
             clear(area, leader, validity);
           }
         }

@@ -32,10 +32,10 @@ record LeaseStart(LeaderRecord leader, long maxMbal, Dblock own, OptionalLong hi
     if (hint.isPresent()) {
       LeaderRecord leader = disks.readLeader();
       if (leader.equals(hint.get().lastLeader()) && leader.isFree()) {
-        // This is safe whatever has happened since. maxMbal only has to be a guess, because a
-        // ballot number that is too low ends in an abort. And nothing that we proposed for the next
-        // version can be forgotten, because we have not proposed anything since we freed this very
-        // record.
+        // This is safe whatever has happened since. maxMbal only has to be a
+        // guess, because a ballot number that is too low ends in an abort. And
+        // nothing that we proposed for the next version can be forgotten,
+        // because we have not proposed anything since we freed this very record.
         disks.adopt(leader);
         return new LeaseStart(leader, hint.get().maxMbal(), Dblock.EMPTY, OptionalLong.empty());
       }

@@ -244,7 +244,7 @@ final class PaxosRelease {
     }
     skipped = writtenByAnother(now);
     if (skipped || freed.filter(now::equals).isPresent()) {
-      return; // an earlier attempt may have taken effect after all
+      return; // An earlier attempt may have taken effect after all.
     }
     if (now.lver() != held.lver()) {
       throw changed(ErrorCode.RELEASE_LVER, "its version changed while we held it", now);

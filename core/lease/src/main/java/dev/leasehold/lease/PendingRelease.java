@@ -59,9 +59,9 @@ public final class PendingRelease {
       settled = Optional.of(new Attempt.Done());
       whenDone.run();
     } catch (LeaseException e) {
-      // Retrying all I/O errors, not only time-outs, is compatible (docs/spec/algorithms.md 8, item
-      // 12): otherwise the
-      // lease would stay owned until this host leaves the lockspace.
+      // Retrying all I/O errors, not only time-outs, is compatible
+      // (docs/spec/algorithms.md 8, item 12): otherwise the lease would stay owned until this host
+      // leaves the lockspace.
       if (!(e instanceof NotValidException) && IoFaults.isIo(e)) {
         return new Attempt.StillPending(e);
       }

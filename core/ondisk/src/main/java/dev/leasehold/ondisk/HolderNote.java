@@ -140,8 +140,8 @@ public record HolderNote(
               /* hostName= */ nextText(in),
               /* diskPath= */ nextText(in)));
     } catch (CharacterCodingException | BufferUnderflowException | IllegalArgumentException e) {
-      // Anyone who can write to the storage can forge a checksum, so the numbers and texts are not
-      // trusted.
+      // Anyone who can write to the storage can forge a checksum,
+      // so the numbers and texts are not trusted.
       return Optional.empty();
     }
   }

@@ -186,11 +186,11 @@ final class LockspaceLife {
     }
   }
 
-  // A caller that waits for the end of the join or of the removal gets the answer now. But the
-  // lockspace stays on the removing list until no write to our record is in flight any more,
-  // however long that takes: if such a write landed after the next join, it would set the record
-  // back to an older generation, and the join after that would use a generation for the second
-  // time.
+  // A caller that waits for the end of the join or of the removal gets the answer now. But
+  // the lockspace stays on the removing list until no write to our record is in flight any
+  // more, however long that takes: if such a write landed after the next join, it would set
+  // the record back to an older generation, and the join after that would use a generation
+  // for the second time.
   private void settle(BlockStore store, Optional<LeaseException> failure) {
     if (store.unsettledWrites() == 0) {
       return;
@@ -267,8 +267,8 @@ final class LockspaceLife {
   private Membership join(
       DeltaLease delta, LeaseArea area, HostStatusTable seen, WatchdogGuard watchdog)
       throws LeaseException {
-    // Watch the other hosts from the start, so that a live owner is known as such right after the
-    // join.
+    // Watch the other hosts from the start, so that a live owner is known as such right
+    // after the join.
     AreaObserver observer =
         (bytes, started, ended) -> {
           var _ = seen.look(bytes, started, ended);

@@ -154,8 +154,8 @@ public final class LockspaceManager implements Lockspaces {
   LockspaceView join(LockspaceSpec spec, JoinOptions options, StopSwitch search)
       throws LeaseException {
     Lockspace lockspace = start(spec, options);
-    // The caller that cancelled the search may have looked for the lockspace just before it was
-    // added.
+    // The caller that cancelled the search may have looked for the lockspace just before
+    // it was added.
     if (search.calledOff()) {
       lockspace.leave(LossReason.REMOVED);
     }

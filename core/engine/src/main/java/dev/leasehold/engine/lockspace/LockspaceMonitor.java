@@ -89,8 +89,8 @@ final class LockspaceMonitor {
     if (success != watchedHold) {
       watchedHold = success;
       nextAlarm = success + 4 * interval + 1;
-      // A renewal counts from its start, so a renewal that succeeded after a long hang does not end
-      // the risk.
+      // A renewal counts from its start, so a renewal that succeeded after a long hang does not
+      // end the risk.
       if (hasWarned && now < nextAlarm) {
         hasWarned = false;
         services.tell(listener -> listener.outOfRisk(membership.name()));
@@ -170,9 +170,9 @@ final class LockspaceMonitor {
 
   private long graceEnds(Loss loss, boolean tellOnly) {
     int grace = services.config().get(Setting.GRACE_PERIOD);
-    // The graceful period may use only half of the watchdog's time. The other half is for pending
-    // writes: unresponsive storage keeps a process from exiting, and has to be cut off before the
-    // reset.
+    // The graceful period may use only half of the watchdog's time. The other half
+    // is for pending writes: unresponsive storage keeps a process from exiting,
+    // and has to be cut off before the reset.
     int half = services.config().get(Setting.WATCHDOG_FIRE_TIMEOUT) / 2;
     return switch (loss.reason()) {
       case EXPIRED, CORRUPT, REPLACED -> lease.graceEnds(Math.min(grace, half));

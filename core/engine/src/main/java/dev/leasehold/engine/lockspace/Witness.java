@@ -128,8 +128,8 @@ final class Witness implements Promises {
   public synchronized boolean spares(long hostId, LeaderRecord record, long usualEnd) {
     long now = clock.bootNanos();
     boolean isProlonged = promised.getOrDefault(hostId, Long.MIN_VALUE) > Math.max(now, usualEnd);
-    // A claim may have landed on the record of another host, which still has its leases and keeps
-    // running.
+    // A claim may have landed on the record of another host,
+    // which still has its leases and keeps running.
     return record.isClaim()
         || (record.outageTerms().isPresent()
             && (isProlonged || isAnnounced || isReconnecting(now)));
@@ -230,8 +230,8 @@ final class Witness implements Promises {
    */
   synchronized Optional<Answer> answer(Question question, Optional<Seen> seen, Timing timing) {
     long now = clock.bootNanos();
-    // Ignore a record of an earlier generation: it only shows that this host has not yet seen the
-    // asker join.
+    // Ignore a record of an earlier generation: it only shows that this host has not yet seen
+    // the asker join.
     long generation = question.asker().generation();
     Optional<Seen> current =
         seen.filter(it -> Long.compareUnsigned(it.record().ownerGeneration(), generation) >= 0);

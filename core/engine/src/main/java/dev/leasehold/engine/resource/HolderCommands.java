@@ -341,8 +341,8 @@ public final class HolderCommands implements Leases {
   /** Takes the tokens from the holder at once. Returns the fault of the last lease that failed. */
   private Optional<LeaseException> releaseTokens(
       HolderId holder, List<Token> tokens, Disposal disposal) {
-    // The caller may be another process that has just killed the guest, so its writes may be
-    // pending.
+    // The caller may be another process that has just killed the guest,
+    // so its writes may be pending.
     Optional<PendingWrites> pendingWrites = context.holders().pendingWritesOf(holder);
     List<Resource> toRelease = new ArrayList<>();
     for (Token token : tokens) {

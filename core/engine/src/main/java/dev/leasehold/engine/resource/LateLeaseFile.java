@@ -35,7 +35,7 @@ record LateLeaseFile(EngineContext context, LeaseFiles files, Releaser releaser,
         }
       } catch (LeaseException e) {
         if (e.code() == ErrorCode.EAGAIN && context.table().find(missing.id()).isPresent()) {
-          return; // a local holder has the lease now, and will release it
+          return; // A local holder has the lease now, and will release it.
         }
       }
     }

@@ -51,8 +51,8 @@ record RequestCommand(EngineContext context, Stopper stopper) {
       return;
     }
     resource.lookBegins();
-    // Only an exclusive holder can be asked, because a shared lease looks free to the requesting
-    // host.
+    // Only an exclusive holder can be asked, because a shared lease looks free to
+    // the requesting host.
     Optional<Resource.InUse> lease;
     Optional<RequestRecord> request;
     try {

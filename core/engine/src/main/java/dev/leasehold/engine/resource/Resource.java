@@ -436,8 +436,8 @@ final class Resource {
       if (state != ResourceState.HELD || conversionFault != ConversionFault.NONE) {
         throw ErrorCode.EAGAIN.fault(name + ": another conversion is under way");
       }
-      // Unlike sanlock, which forgets the sharers on its own host (docs/spec/algorithms.md 8, item
-      // 4).
+      // Unlike sanlock, which forgets the sharers on its own host
+      // (docs/spec/algorithms.md 8, item 4).
       if (wanted == HoldMode.EXCLUSIVE && tokens.size() > 1) {
         throw ErrorCode.EAGAIN.fault(name + " is shared by others on this host");
       }

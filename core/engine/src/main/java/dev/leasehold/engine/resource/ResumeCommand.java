@@ -291,7 +291,7 @@ record ResumeCommand(
       return;
     }
     context.table().keep(resource);
-    notes.refresh(resource); // the previous process may have died before writing the holder note
+    notes.refresh(resource); // The previous process may have died before writing the holder note.
     long owner = found.leader().ownerId();
     if (found.mode() == HoldMode.SHARED
         && !found.leader().isFree()

@@ -330,6 +330,6 @@ public final class SocketCalls {
 
   /** fcntl(2): whether a program started by exec(3) inherits the descriptor. */
   public static int keepOnExec(int descriptor, boolean keep) {
-    return callInt("fcntl", descriptor, F_SETFD, keep ? 0 : FD_CLOEXEC); // there is no other flag
+    return callInt("fcntl", descriptor, F_SETFD, keep ? 0 : FD_CLOEXEC); // There is no other flag.
   }
 }

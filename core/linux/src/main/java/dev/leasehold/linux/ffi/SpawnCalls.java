@@ -66,8 +66,8 @@ public final class SpawnCalls {
       int _ = callInt("posix_spawn_file_actions_init", actions);
       int _ = callInt("posix_spawnattr_init", attributes);
       try {
-        // Copy each descriptor to a high number first, so that none is overwritten before it is
-        // copied.
+        // Copy each descriptor to a high number first, so that none is overwritten before
+        // it is copied.
         for (Map.Entry<Integer, Integer> wanted : descriptors.entrySet()) {
           int copy = callInt("fcntl", wanted.getValue(), F_DUPFD_CLOEXEC, ASIDE);
           if (copy < 0) {

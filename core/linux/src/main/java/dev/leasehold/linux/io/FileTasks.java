@@ -153,7 +153,7 @@ record FileTasks(IoThreads threads, Map<String, Semaphore> slots) {
         }
       } catch (StorageException e) {
         result.completeExceptionally(said(e));
-      } catch (Throwable e) { // the caller is waiting and must learn of every failure
+      } catch (Throwable e) { // The caller is waiting and must learn of every failure.
         result.completeExceptionally(
             Words.of(Errno.EIO, path, "the operation failed: " + Reason.of(e)));
       }

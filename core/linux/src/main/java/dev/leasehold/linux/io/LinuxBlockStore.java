@@ -324,7 +324,7 @@ final class LinuxBlockStore implements BlockStore {
           result = call();
         }
         return outcomeOf(result);
-      } catch (Throwable t) { // either no call was made or it has returned
+      } catch (Throwable t) { // Either no call was made or it has returned.
         return new Outcome.Failed(Errno.EIO, operation() + " (" + t + ")");
       }
     }

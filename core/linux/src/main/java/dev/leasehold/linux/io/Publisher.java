@@ -77,7 +77,7 @@ record Publisher(
       fd = io.calls().open(name, flags, 0600);
     }
     if (fd == -Errno.EINVAL) {
-      io.calls().unlink(name); // the file was created before direct I/O was refused
+      io.calls().unlink(name); // The file was created before direct I/O was refused.
       throw Words.noDirectIo(path);
     }
     if (fd < 0) {

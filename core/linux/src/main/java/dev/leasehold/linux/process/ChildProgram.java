@@ -79,7 +79,7 @@ public final class ChildProgram {
       int pidfd = Errno.check(pid < 0 ? pid : ProcessCalls.pidfdOpen(pid), argv.getFirst());
       return new ChildProgram(pid, owned(pidfd), ours);
     } catch (IOException | RuntimeException e) {
-      ours.close(); // if the child runs, it exits at the end of its input
+      ours.close(); // If the child runs, it exits at the end of its input.
       throw e;
     } finally {
       FileSystemCalls.close(ends[1]);

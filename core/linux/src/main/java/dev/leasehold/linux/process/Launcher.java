@@ -63,7 +63,7 @@ final class Launcher {
       return false;
     }
     boolean _ = overdue.remove(key, started);
-    return started.join(); // the start may have finished just after the wait
+    return started.join(); // The start may have finished just after the wait.
   }
 
   /**

@@ -101,7 +101,7 @@ public class StreamConnection implements AutoCloseable {
       int seen;
       synchronized (this) {
         seen = changes;
-        wanted |= what; // another thread may wait for the other direction
+        wanted |= what; // Another thread may wait for the other direction.
         if (!readiness.await(wanted)) {
           throw new ClosedChannelException();
         }

@@ -235,7 +235,7 @@ public final class Wdmd implements Watchdog {
           send(WdmdMessage.live(0, 0));
           send(WdmdMessage.of(WdmdMessage.REFCOUNT_CLEAR));
           for (int i = 0; i <= unread; i++) {
-            ask(); // Old answers may come first, so ask more often than there can be of them.
+            ask(); // Up to "unread" old answers come first, so ask once more than that.
           }
           WdmdMessage _ = lastAnswer();
           registered = false; // live() sets the refcount again

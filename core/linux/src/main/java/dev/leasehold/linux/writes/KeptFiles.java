@@ -95,7 +95,7 @@ public final class KeptFiles implements AutoCloseable {
   void keepAll(int... numbers) {
     for (int from = 0; from < numbers.length; from += BATCH) {
       int[] batch = Arrays.copyOfRange(numbers, from, Math.min(from + BATCH, numbers.length));
-      if (send(batch) == -Errno.EBADF) { // one of these files has been closed meanwhile
+      if (send(batch) == -Errno.EBADF) { // One of these files has been closed meanwhile.
         for (int number : batch) {
           int _ = send(number);
         }

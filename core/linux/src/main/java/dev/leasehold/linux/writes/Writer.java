@@ -46,12 +46,12 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   private static final long WRITE_PATIENCE = 6_000_000_000L;
 
   /**
-   * How many nanoseconds io_uring's writes to a device are waited for after a flush, once the leases are lost.
+   * For how many nanoseconds after a flush io_uring's writes to a device are assumed to be pending, while the leases are still valid.
    */
   private static final long DEVICE_PATIENCE = 2_000_000_000L;
 
   /**
-   * For how many nanoseconds after a process's exit its writes are assumed to be pending, if its files could not be scanned.
+   * For how many nanoseconds after a process's exit its writes are assumed to be pending, if its files could not be scanned. The same time applies to io_uring's writes to a device once the leases are lost.
    */
   private static final long BLIND_PATIENCE = 10_000_000_000L;
 
@@ -177,8 +177,8 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     } catch (IOException | RuntimeException e) {
       return; // The scan is not permitted, or the process is gone. The previous result stays valid.
     }
-    // An exiting process has already closed its files, and its pid may belong to another process by
-    // now.
+    // An exiting process has already closed its files, and its pid may belong to another
+    // process by now.
     if (!ProcFile.ending(pid) && alive.getAsBoolean()) {
       note(found);
     }
@@ -240,7 +240,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   private boolean isForgotten(Watched file) {
     file.missed++;
     if (file.missed > 1 && file.descriptor >= 0) {
-      closeLater(file.descriptor); // closing may hang, and the scanning thread must not
+      closeLater(file.descriptor); // Closing may hang, and the scanning thread must not.
     }
     return file.missed > 1;
   }
@@ -547,7 +547,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     }
     int copy = SocketCalls.peekDescriptor(descriptor);
     if (copy < 0) {
-      return false; // no descriptor is free just now
+      return false; // No descriptor is free just now.
     }
     try {
       return drainFile(file, state, copy);

@@ -67,8 +67,8 @@ public final class SanlockClient {
       return true;
     }
     try (Connection connection = connect()) {
-      // Send a command that does not exist, followed in the same write by one that every daemon
-      // answers.
+      // Send a command that does not exist, followed in the same write by one that
+      // every daemon answers.
       Header version = Header.of(WireCommand.VERSION.number());
       connection.send(new WireMessage(Header.of(Header.NO_COMMAND), List.of(version)).encode());
       Header first = Header.read(connection);

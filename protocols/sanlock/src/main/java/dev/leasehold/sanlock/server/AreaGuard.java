@@ -164,7 +164,7 @@ record AreaGuard(LeaseManager manager) implements AreaCheck {
 
   private boolean mayLive(Name space, LeaseOwners.Owner owner) {
     if (manager.lockspaces().find(space).isEmpty()) {
-      return true; // this host has not joined the lockspace, so it knows no heartbeats
+      return true; // This host has not joined the lockspace, so it knows no heartbeats.
     }
     try {
       return manager.lockspaces().hosts(space, OptionalLong.of(owner.hostId())).stream()

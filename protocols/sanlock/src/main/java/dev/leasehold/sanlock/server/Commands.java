@@ -184,7 +184,7 @@ final class Commands {
         switch (command) {
           case READ_LOCKSPACE -> denied; // "leasehold status" tries this for every user
           case READ_RESOURCE -> e.code() == ErrorCode.LEADER_MAGIC; // lvmlockd seeks a free area
-          case REGISTER -> denied; // the next command is refused and logged, too
+          case REGISTER -> denied; // The next command is refused and logged, too.
           default -> false;
         };
     // A lookup that finds nothing is not worth logging.
@@ -193,7 +193,7 @@ final class Commands {
     System.Logger.Level level = denied ? WARNING : INFO;
     context.say(usual || !client.isNewRefusal(words) ? DEBUG : level, client, words);
     return switch (command) {
-      case REGISTER, SHUTDOWN -> Answer.Reply.SILENCE; // clients read no reply to these commands
+      case REGISTER, SHUTDOWN -> Answer.Reply.SILENCE; // Clients read no reply to these commands.
       default -> errorReply(command, request, e.code());
     };
   }

@@ -219,7 +219,7 @@ record LeaseCommands(ServerContext context) {
       String was = lease.substring(end + 1);
       String is = has.getOrDefault(lease.substring(0, Math.max(0, end)), NOT_HELD);
       if (acquire && is.equals(NOT_HELD)) {
-        return false; // the holder would write without this lease
+        return false; // The holder would write without this lease.
       }
       changed |=
           switch (asked) {

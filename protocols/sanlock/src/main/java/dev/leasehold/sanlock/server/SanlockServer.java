@@ -96,7 +96,7 @@ public final class SanlockServer implements AutoCloseable {
     context.manager().addListener(context.memory());
     Consumer<String> trouble = words -> context.daemon().say(ERROR, words);
     AcceptLoop loop = new AcceptLoop(listener, this::admit, trouble);
-    ownThread().name("sanlock listener").start(loop); // closing a refused connection can block
+    ownThread().name("sanlock listener").start(loop); // Closing a refused connection can block.
   }
 
   /**

@@ -53,8 +53,8 @@ record StatusCommands(ServerContext context) {
             .collect(Collectors.toMap(HolderSnapshot::id, one -> one));
     List<WireState> states = new ArrayList<>(List.of(daemon()));
     if (last != WireState.DAEMON) {
-      // Parsers of sanlock's status expect its helper and listener, although we have no such
-      // connections.
+      // Parsers of sanlock's status expect its helper and listener,
+      // although we have no such connections.
       states.add(WireState.of(WireState.CLIENT, NOBODY, 0, Name.of("helper"), "ci=0" + IDLE));
       states.add(WireState.of(WireState.CLIENT, NOBODY, 0, Name.of("listener"), "ci=1" + IDLE));
       context.clients().all().forEach(client -> states.add(client(client, holders)));
@@ -159,7 +159,7 @@ record StatusCommands(ServerContext context) {
             .add("renewal_last_attempt", view.lastAttempt())
             .add("renewal_last_success", view.lastSuccess());
     if (view.missing()) {
-      words.add("file_missing", true); // this key and the next two are not sanlock's
+      words.add("file_missing", true); // This key and the next two are not sanlock's.
     }
     view.goodUntil().ifPresent(seconds -> words.add("good_until", seconds));
     if (view.survivesOutage()) {
@@ -253,7 +253,7 @@ record StatusCommands(ServerContext context) {
             .unsigned("timestamp", host.timestamp())
             .add("io_timeout", host.ioTimeout())
             .add("owner_name", host.ownerName().toString());
-    if (!host.respite().extra().isZero()) { // these two keys are not sanlock's
+    if (!host.respite().extra().isZero()) { // These two keys are not sanlock's.
       words.add("respite", host.respite().extra().toSeconds());
       words.add("promised", host.respite().promised().toSeconds());
     }
