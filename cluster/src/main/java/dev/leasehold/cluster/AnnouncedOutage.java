@@ -11,7 +11,12 @@ import java.time.Instant;
 import java.util.Optional;
 
 /**
- * A planned storage outage that an administrator has announced for one store (docs/guide/outages.md). The announcement is saved as a record in that store. While the announcement is in effect, no host names a witness, so every host keeps its leases even if the network is down too. The wall clock decides only when hosts name their witnesses again, and safety does not depend on that.
+ * A planned storage outage that an administrator has announced for one store
+ * (docs/guide/outages.md). The announcement is saved as a record in that store. While the
+ * announcement is in effect, no host names a witness, so every host keeps its leases even if the
+ * network is down too. The wall clock decides only when hosts name their witnesses again, and
+ * safety does not depend on that.
+ *
  * @param until when the announcement ends
  * @param length how long the outage may last
  */

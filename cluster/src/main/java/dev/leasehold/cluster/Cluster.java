@@ -34,7 +34,8 @@ public final class Cluster implements AutoCloseable {
   private final LeaseLocator locator;
 
   /**
-   * A callback that decides whether a free lease may move to another store. A move loses the lease's record of its last holder.
+   * A callback that decides whether a free lease may move to another store. A move loses the
+   * lease's record of its last holder.
    */
   @FunctionalInterface
   public interface Consent {
@@ -51,6 +52,7 @@ public final class Cluster implements AutoCloseable {
 
   /**
    * Creates the cluster, which joins nothing before {@link #start}.
+   *
    * @param tasks the same task runner that the engine uses
    * @param facts what this host publishes; asked every few seconds
    */
@@ -187,7 +189,8 @@ public final class Cluster implements AutoCloseable {
   }
 
   /**
-   * The obstacle that keeps this host from starting any guest that needs the primary store; empty if there is none.
+   * The obstacle that keeps this host from starting any guest that needs the primary store; empty
+   * if there is none.
    */
   public Optional<Obstacle> obstacle() {
     Optional<String> disagreement =

@@ -32,9 +32,12 @@ import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 
 /**
- * The part of {@code leasehold check} that is about the cluster: each store, its lockspace, and this host's membership in it. It joins nothing, and blocks on storage.
+ * The part of {@code leasehold check} that is about the cluster: each store, its lockspace, and
+ * this host's membership in it. It joins nothing, and blocks on storage.
+ *
  * @param hostName the name of this host
- * @param ownHostId returns the host id that this host's daemon has in the primary store now, or 0 if it has none
+ * @param ownHostId returns the host id that this host's daemon has in the primary store now, or 0
+ *     if it has none
  */
 public record ClusterCheck(
     HostSystem host, LeaseholdConfig config, String hostName, LongSupplier ownHostId) {

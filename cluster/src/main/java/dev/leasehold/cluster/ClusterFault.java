@@ -6,7 +6,8 @@ import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Obstacle;
 
 /**
- * A fault of the cluster as this host sees it. A failure to join the primary store is not among these faults; {@link Cluster#obstacle} reports it.
+ * A fault of the cluster as this host sees it. A failure to join the primary store is not among
+ * these faults; {@link Cluster#obstacle} reports it.
  */
 public sealed interface ClusterFault {
 

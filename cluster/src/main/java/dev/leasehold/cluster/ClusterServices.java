@@ -66,7 +66,8 @@ record ClusterServices(
   }
 
   /**
-   * Returns the {@link StoreChange} with which the daemon repairs an interrupted {@code leasehold stores} command.
+   * Returns the {@link StoreChange} with which the daemon repairs an interrupted {@code leasehold
+   * stores} command.
    */
   StoreChange storeChange() {
     return new StoreChange(host, config, () -> new DaemonsClaim(manager, host), tasks::sleep);

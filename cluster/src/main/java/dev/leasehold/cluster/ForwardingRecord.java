@@ -16,9 +16,14 @@ import dev.leasehold.storage.StorageException;
 import java.time.Duration;
 
 /**
- * What the primary store has under the name of a lease. That file decides for all hosts which store has the lease: the file is either the lease itself, or a forwarding record that names an additional store (docs/decisions/0073-a-forwarding-record-says-where-a-lease-lies.md).
+ * What the primary store has under the name of a lease. That file decides for all hosts which store
+ * has the lease: the file is either the lease itself, or a forwarding record that names an
+ * additional store (docs/decisions/0073-a-forwarding-record-says-where-a-lease-lies.md).
  *
- * <p>A forwarding record is a lease that was never taken, and that names the other store's lockspace. So a host that knows only the primary store is refused the disk, and cannot remove the record. The record stays for as long as its store does, and a lease is created in an additional store only after its forwarding record.
+ * <p>A forwarding record is a lease that was never taken, and that names the other store's
+ * lockspace. So a host that knows only the primary store is refused the disk, and cannot remove the
+ * record. The record stays for as long as its store does, and a lease is created in an additional
+ * store only after its forwarding record.
  */
 public sealed interface ForwardingRecord {
   /** The primary store has nothing under the lease's name. */

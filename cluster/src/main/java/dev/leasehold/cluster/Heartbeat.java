@@ -10,12 +10,16 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * What has been seen of the renewals of one host. {@link #liveness} is the one rule, outside the engine, that says whether a host is alive. It never finds a host dead earlier than the engine does (docs/spec/algorithms.md 1.3).
+ * What has been seen of the renewals of one host. {@link #liveness} is the one rule, outside the
+ * engine, that says whether a host is alive. It never finds a host dead earlier than the engine
+ * does (docs/spec/algorithms.md 1.3).
+ *
  * @param mark the state that the host's delta lease records
  * @param silence a lower bound for the time since the delta lease last changed
  * @param wasSeen whether the delta lease was ever seen to change
  * @param timing the timeouts that the watched host obeys
- * @param respite how much longer than 8 io timeouts its leases may be good, because of its outage terms or of a promise; negative for a fast failover
+ * @param respite how much longer than 8 io timeouts its leases may be good, because of its outage
+ *     terms or of a promise; negative for a fast failover
  */
 public record Heartbeat(
     Mark mark, Duration silence, boolean wasSeen, Timing timing, Duration respite) {

@@ -28,7 +28,9 @@ final class HeartbeatMonitor {
 
   /**
    * A host that has not left the store.
-   * @param renewed when its delta lease was first read with its current content, in boot-time nanoseconds
+   *
+   * @param renewed when its delta lease was first read with its current content, in boot-time
+   *     nanoseconds
    */
   record Sighting(LeaderRecord record, Heartbeat heartbeat, long renewed) {
     Liveness liveness() {

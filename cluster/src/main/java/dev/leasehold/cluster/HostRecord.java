@@ -16,10 +16,13 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * What a host publishes about itself in each store that it has joined. The record outlives the host's membership, so its {@code member} says whether it belongs to the present delta lease.
+ * What a host publishes about itself in each store that it has joined. The record outlives the
+ * host's membership, so its {@code member} says whether it belongs to the present delta lease.
+ *
  * @param member the host id and the generation with which the host has joined this store
  * @param name the display name of the host
- * @param fireTimeout the watchdog fire timeout in seconds: the current one, or the one that the next daemon will use if that is longer. Other hosts use it to decide when this host is dead
+ * @param fireTimeout the watchdog fire timeout in seconds: the current one, or the one that the
+ *     next daemon will use if that is longer. Other hosts use it to decide when this host is dead
  * @param settings the values with which its daemon was started
  * @param dead the hosts that it has found dead, in a store with Leasehold's format
  */

@@ -33,7 +33,10 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * The {@link HostRecord}s of one store. The registry publishes this host's record, reads the records of the other hosts, and tells the engine their watchdog fire timeouts (docs/decisions/0082-hosts-publish-their-times.md), and which hosts they have found dead. Thread-safe.
+ * The {@link HostRecord}s of one store. The registry publishes this host's record, reads the
+ * records of the other hosts, and tells the engine their watchdog fire timeouts
+ * (docs/decisions/0082-hosts-publish-their-times.md), and which hosts they have found dead.
+ * Thread-safe.
  */
 final class HostRegistry implements HostPublications {
   /** The least time between two publications in which only the free memory has changed. */
@@ -256,8 +259,11 @@ final class HostRegistry implements HostPublications {
   // ---- this host ----
 
   /**
-   * Publishes this host's fire timeout if necessary, so that other hosts wait long enough for this host. Call this before a lease is granted.
-   * @throws LeaseFailure if the storage hangs; or if the record cannot be written, and the fire timeout exceeds both the default and the value in the record that is already stored
+   * Publishes this host's fire timeout if necessary, so that other hosts wait long enough for this
+   * host. Call this before a lease is granted.
+   *
+   * @throws LeaseFailure if the storage hangs; or if the record cannot be written, and the fire
+   *     timeout exceeds both the default and the value in the record that is already stored
    */
   void requirePublished(LockspaceView member) throws LeaseFailure {
     try {

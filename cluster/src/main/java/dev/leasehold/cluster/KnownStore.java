@@ -29,20 +29,26 @@ import java.util.UUID;
 import java.util.stream.Stream;
 
 /**
- * What this host remembers of a store that it has joined. It recognizes the store by the identity of its lockspace: if a share was not mounted at boot, the directory below the mount point still exists, and no other host would see leases in it. It also recognizes its own delta lease after a power cut, by its host id and its signature (the owner name in the delta lease).
+ * What this host remembers of a store that it has joined. It recognizes the store by the identity
+ * of its lockspace: if a share was not mounted at boot, the directory below the mount point still
+ * exists, and no other host would see leases in it. It also recognizes its own delta lease after a
+ * power cut, by its host id and its signature (the owner name in the delta lease).
  *
- * <p>This memory is a record on the host's local disk. If the record is lost, the store counts as new. Thread-safe; the checks block while the store's storage hangs.
+ * <p>This memory is a record on the host's local disk. If the record is lost, the store counts as
+ * new. Thread-safe; the checks block while the store's storage hangs.
  */
 public final class KnownStore {
   private static final RecordKind KIND = new RecordKind("known-store", 1);
 
   /**
-   * The topic of the records for this host's present and former primary stores. Each record is named after a digest of the store's path.
+   * The topic of the records for this host's present and former primary stores. Each record is
+   * named after a digest of the store's path.
    */
   private static final String PRIMARY_TOPIC = "lease-directories";
 
   /**
-   * The topic of the records for additional stores. Each record is named after the store's lockspace.
+   * The topic of the records for additional stores. Each record is named after the store's
+   * lockspace.
    */
   private static final String ADDITIONAL_TOPIC = "additional-stores";
 

@@ -39,7 +39,8 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
   private static final Duration POLL = Duration.ofSeconds(1);
 
   /**
-   * The most renewals that are waited for. The slowest change, the conversion back to sanlock's format, takes five renewals on each host.
+   * The most renewals that are waited for. The slowest change, the conversion back to sanlock's
+   * format, takes five renewals on each host.
    */
   private static final int MOST_RENEWALS = 8;
 

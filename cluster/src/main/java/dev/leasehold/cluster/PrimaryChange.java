@@ -25,9 +25,13 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * Moves this host to another primary store, after {@code disk_lease_dir} was edited. Hosts with different primary stores could start the same guest twice, even if one store is a copy of the other. So a host switches only when no other live host is left in the old store. It leaves a record there that names the new store, for hosts that were powered off meanwhile.
+ * Moves this host to another primary store, after {@code disk_lease_dir} was edited. Hosts with
+ * different primary stores could start the same guest twice, even if one store is a copy of the
+ * other. So a host switches only when no other live host is left in the old store. It leaves a
+ * record there that names the new store, for hosts that were powered off meanwhile.
  *
  * <p>All methods block on storage.
+ *
  * @param next the store that this host is to use
  * @param timing the timeouts of this host
  * @param sleep waits, and returns false if the wait is cancelled
@@ -62,7 +66,9 @@ public record PrimaryChange(
   }
 
   /**
-   * Checks that no other host is left in the primary store that this host has joined last. Blocks until a host is seen to renew there, which fails the check, or until all other hosts there count as dead.
+   * Checks that no other host is left in the primary store that this host has joined last. Blocks
+   * until a host is seen to renew there, which fails the check, or until all other hosts there
+   * count as dead.
    */
   public void requireFormerDeserted() throws LeaseFailure {
     requireShared();
@@ -93,6 +99,7 @@ public record PrimaryChange(
 
   /**
    * Watches a store until another host is seen to be alive there, or no host is left to wait for.
+   *
    * @param isWaitedFor whether a host that has not renewed yet is still waited for
    * @return a host that renews, or whose leases do not expire by time; empty if there is none
    */
@@ -205,7 +212,9 @@ public record PrimaryChange(
   }
 
   /**
-   * Checks that the hosts have not left the next store for another store while this host was powered off. A host that is switching back from that other store may pass, because it has checked that no host is left there. The record of the move is then removed.
+   * Checks that the hosts have not left the next store for another store while this host was
+   * powered off. A host that is switching back from that other store may pass, because it has
+   * checked that no host is left there. The record of the move is then removed.
    */
   void requireNotLeft() throws LeaseFailure {
     Records records = next.store().records();

@@ -9,9 +9,13 @@ import java.io.IOException;
 import java.util.Optional;
 
 /**
- * Marks hosts that were retired permanently. A delta lease keeps the name of its last host. That name is not erased, because the write could land late and show the next owner of the host id as gone. Instead, a mark replaces the {@link HostRecord} until the next owner publishes its own record.
+ * Marks hosts that were retired permanently. A delta lease keeps the name of its last host. That
+ * name is not erased, because the write could land late and show the next owner of the host id as
+ * gone. Instead, a mark replaces the {@link HostRecord} until the next owner publishes its own
+ * record.
  *
- * <p>A mark only hides a name in reports. Callers apply it only to a host that has left or is fenced, so a forged mark hides no live host.
+ * <p>A mark only hides a name in reports. Callers apply it only to a host that has left or is
+ * fenced, so a forged mark hides no live host.
  */
 public final class RetiredHosts {
   private static final RecordKind KIND = new RecordKind("retired-host", 1);

@@ -19,7 +19,11 @@ import java.util.OptionalInt;
 import java.util.stream.IntStream;
 
 /**
- * Follows the {@link ClusterSettings} for one daemon. New settings take effect when the daemon is restarted, from this host's copy. The copy is replaced only when every store in which the host is a member has a host record with the new fire timeout. So this host's watchdog never takes longer to fire than the other hosts wait (docs/decisions/0082-hosts-publish-their-times.md). Thread-safe.
+ * Follows the {@link ClusterSettings} for one daemon. New settings take effect when the daemon is
+ * restarted, from this host's copy. The copy is replaced only when every store in which the host is
+ * a member has a host record with the new fire timeout. So this host's watchdog never takes longer
+ * to fire than the other hosts wait (docs/decisions/0082-hosts-publish-their-times.md).
+ * Thread-safe.
  */
 final class SettingsFollower {
   private final ClusterServices services;
@@ -43,7 +47,8 @@ final class SettingsFollower {
   }
 
   /**
-   * The cluster's {@code watchdog_fire_timeout} in seconds, or the value in this host's copy of the settings if that is longer; empty if neither is set.
+   * The cluster's {@code watchdog_fire_timeout} in seconds, or the value in this host's copy of the
+   * settings if that is longer; empty if neither is set.
    */
   OptionalInt fireTimeout() {
     Following now = following;

@@ -51,7 +51,8 @@ public record StoreChange(
   private static final Duration POLL = Duration.ofSeconds(1);
 
   /**
-   * How many times the lock is tried. A daemon holds it briefly to check whether a command has ended.
+   * How many times the lock is tried. A daemon holds it briefly to check whether a command has
+   * ended.
    */
   private static final int LOCK_TRIES = 8;
 
@@ -68,7 +69,9 @@ public record StoreChange(
     /** Waits until every host has left the store or is dead. */
     DRAIN,
     /**
-     * Closes the store permanently. This is recorded in the store itself and not only in the list, because a late write to the list could otherwise mark a store as removed that is in use again.
+     * Closes the store permanently. This is recorded in the store itself and not only in the list,
+     * because a late write to the list could otherwise mark a store as removed that is in use
+     * again.
      */
     SEAL,
     /** Lists the store as removed. */
@@ -621,7 +624,8 @@ public record StoreChange(
     }
 
     /**
-     * The stores in use: those in the list, and those that this host remembers but that are missing from the list.
+     * The stores in use: those in the list, and those that this host remembers but that are missing
+     * from the list.
      */
     List<StoreAddress> known() {
       Stream<StoreAddress> lost =

@@ -79,7 +79,8 @@ final class StoreMembership implements AutoCloseable {
      */
     BLOCKED,
     /**
-     * The last attempt has failed in the join itself, for example because the host id is in use. The next attempt will probably fail too.
+     * The last attempt has failed in the join itself, for example because the host id is in use.
+     * The next attempt will probably fail too.
      */
     REFUSED,
     /** The store is being removed from the cluster, so the host leaves it and stays out. */
@@ -338,7 +339,9 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /**
-   * This machine's previous membership. Only a reboot proves that its holders are gone. In a virtual machine, not even a reboot proves that: the machine may have been started a second time, while the first copy has lost the storage and prolongs its leases.
+   * This machine's previous membership. Only a reboot proves that its holders are gone. In a
+   * virtual machine, not even a reboot proves that: the machine may have been started a second
+   * time, while the first copy has lost the storage and prolongs its leases.
    */
   private Optional<Predecessor> predecessor() {
     String bootId = services.manager().state().bootId();
@@ -433,7 +436,8 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /**
-   * Saves the store's identity on this host's own disk. The identity is certain to be that of the joined lockspace, because it was read together with this host's delta lease.
+   * Saves the store's identity on this host's own disk. The identity is certain to be that of the
+   * joined lockspace, because it was read together with this host's delta lease.
    */
   private void remember(LockspaceView view, LockspaceIdentity identity)
       throws LeaseException, LeaseFailure {
@@ -550,7 +554,9 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /**
-   * The longest time that a join legitimately takes, including the wait until the last user of the host id counts as dead. Outage terms are not included.
+   * The longest time that a join legitimately takes, including the wait until the last user of the
+   * host id counts as dead. Outage terms are not included.
+   *
    * @param before the io timeout of that user in seconds; 0 for this host's own
    */
   private Duration longestJoin(int before) {
@@ -563,7 +569,9 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /**
-   * Checks that the store is there, and is not being removed. The command that removes a store closes it first, and then waits for all members. So if this member finds the store open, that command will wait until this member has left.
+   * Checks that the store is there, and is not being removed. The command that removes a store
+   * closes it first, and then waits for all members. So if this member finds the store open, that
+   * command will wait until this member has left.
    */
   void requireOpen() throws LeaseFailure {
     String path = ShellWord.of(store.path());
@@ -672,7 +680,8 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /**
-   * Whether guests of this host may be running through an outage of the store. A restarted daemon does not know its guests' leases before it has read the store.
+   * Whether guests of this host may be running through an outage of the store. A restarted daemon
+   * does not know its guests' leases before it has read the store.
    */
   boolean keepsGuests() {
     return inEngine()
@@ -776,7 +785,8 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /**
-   * Leaves the lockspace unless it is in use, and waits until it is left. Returns the error if that is refused.
+   * Leaves the lockspace unless it is in use, and waits until it is left. Returns the error if that
+   * is refused.
    */
   private Optional<LeaseException> leave() {
     Optional<LockspaceView> view = inEngine();

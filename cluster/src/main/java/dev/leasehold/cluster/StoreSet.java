@@ -98,7 +98,10 @@ final class StoreSet implements AutoCloseable {
   }
 
   /**
-   * The preferred host id in a new store: the id in the primary store, unless leases may lack room for it. All hosts join a new store within seconds of each other. If they all competed for the first free id, a late write of a loser could overwrite the winner's record, and so stop the winner's guests.
+   * The preferred host id in a new store: the id in the primary store, unless leases may lack room
+   * for it. All hosts join a new store within seconds of each other. If they all competed for the
+   * first free id, a late write of a loser could overwrite the winner's record, and so stop the
+   * winner's guests.
    */
   private OptionalLong hostIdForNewStore() {
     return primary.known().hostId().stream()
@@ -388,7 +391,8 @@ final class StoreSet implements AutoCloseable {
   }
 
   /**
-   * Closes the stores that were removed with {@code --gone} and are reachable again. Otherwise a host that was powered off, and cannot reach the primary store, would use the old leases there.
+   * Closes the stores that were removed with {@code --gone} and are reachable again. Otherwise a
+   * host that was powered off, and cannot reach the primary store, would use the old leases there.
    */
   void closeReturned() {
     List<StoreAddress> removed = listed(Stage.REMOVED);

@@ -84,7 +84,10 @@ public final class Cleaner {
   }
 
   /**
-   * Like {@link #survey()}, but keeps the leases that a failover needs. A failover recognizes a guest of a failed host by its leases, so a guest whose leases were removed would not be restarted.
+   * Like {@link #survey()}, but keeps the leases that a failover needs. A failover recognizes a
+   * guest of a failed host by its leases, so a guest whose leases were removed would not be
+   * restarted.
+   *
    * @param forFailover gives the names of those leases; it is asked once the store has been listed
    */
   public int survey(Supplier<Set<String>> forFailover) throws StorageException {

@@ -32,7 +32,8 @@ public record Item(
     /** The file was written too recently to be removed. */
     RECENT,
     /**
-     * The lease is unused, but it is a named lease, a failover needs it, or only leases of deleted disks were to be removed.
+     * The lease is unused, but it is a named lease, a failover needs it, or only leases of deleted
+     * disks were to be removed.
      */
     KEPT,
     /** The removal failed. The file is still there, and may be marked as cleared. */

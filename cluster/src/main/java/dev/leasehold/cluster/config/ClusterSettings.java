@@ -90,7 +90,8 @@ public record ClusterSettings(Map<Key, String> values) {
   }
 
   /**
-   * Reads this host's copy of the settings; {@link #NONE} if the copy is missing, is damaged, or belongs to a cluster with another primary store.
+   * Reads this host's copy of the settings; {@link #NONE} if the copy is missing, is damaged, or
+   * belongs to a cluster with another primary store.
    */
   public static ClusterSettings remembered(Records memory, String primary) {
     try {
@@ -102,9 +103,7 @@ public record ClusterSettings(Map<Key, String> values) {
     }
   }
 
-  /**
-   * Saves these settings as this host's copy, from which its next daemon starts.
-   */
+  /** Saves these settings as this host's copy, from which its next daemon starts. */
   public void remember(Records memory, String primary) throws IOException {
     if (!equals(remembered(memory, primary))) {
       memory.replace(RECORD, KIND.encode(fields().put(PRIMARY, primary)));

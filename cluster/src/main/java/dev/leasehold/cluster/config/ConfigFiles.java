@@ -47,7 +47,8 @@ public final class ConfigFiles {
   private final LeaseholdConfig config;
 
   /**
-   * The same files without the cluster's settings; empty if this object does not include such settings.
+   * The same files without the cluster's settings; empty if this object does not include such
+   * settings.
    */
   private final Optional<ConfigFiles> alone;
 
@@ -107,15 +108,14 @@ public final class ConfigFiles {
     return read(LEASEHOLD, QEMU_SANLOCK);
   }
 
-  /**
-   * Merges files that were already parsed.
-   */
+  /** Merges files that were already parsed. */
   public static ConfigFiles of(ConfFile ours, ConfFile original) throws ConfException {
     return new ConfigFiles(ours, original);
   }
 
   /**
    * Returns these files, overridden by this host's copy of the cluster's settings.
+   *
    * @param state this host's local state directory
    */
   public ConfigFiles withClusterSettings(Path state) {
@@ -159,7 +159,9 @@ public final class ConfigFiles {
   }
 
   /**
-   * Adds the settings of one file. Mistakes in Leasehold's file are errors. In libvirt's file, what libvirt tolerates is only remarked on: libvirt uses the first of several assignments, and a later version may know keys that we do not.
+   * Adds the settings of one file. Mistakes in Leasehold's file are errors. In libvirt's file, what
+   * libvirt tolerates is only remarked on: libvirt uses the first of several assignments, and a
+   * later version may know keys that we do not.
    */
   private void take(ConfFile file, boolean original) throws ConfException {
     Map<String, Integer> lines = new HashMap<>();

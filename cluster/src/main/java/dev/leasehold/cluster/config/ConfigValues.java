@@ -31,7 +31,8 @@ final class ConfigValues {
   private record Form(int longest, String pattern, String expected) {}
 
   /**
-   * The forms by key. A socket's path has at most 107 bytes. The path of a lease or lockspace has at most 1023 bytes, including the file name that is appended to the directory.
+   * The forms by key. A socket's path has at most 107 bytes. The path of a lease or lockspace has
+   * at most 1023 bytes, including the file name that is appended to the directory.
    */
   private static final Map<Key, Form> FORMS =
       Map.of(
@@ -254,7 +255,8 @@ final class ConfigValues {
   }
 
   /**
-   * The value of a numeric key for which 0 selects the default; empty if the value is 0 or the key is not set.
+   * The value of a numeric key for which 0 selects the default; empty if the value is 0 or the key
+   * is not set.
    */
   private OptionalInt set(Key key) {
     return number(key).orElse(0) == 0 ? OptionalInt.empty() : number(key);
@@ -268,9 +270,7 @@ final class ConfigValues {
     return value(key, ConfValue.Text.class).map(ConfValue.Text::value).findFirst();
   }
 
-  /**
-   * The key's value, or else {@code usual}, in upper case: the name of an enum constant.
-   */
+  /** The key's value, or else {@code usual}, in upper case: the name of an enum constant. */
   private String word(Key key, String usual) {
     return text(key).orElse(usual).toUpperCase(Locale.ROOT);
   }

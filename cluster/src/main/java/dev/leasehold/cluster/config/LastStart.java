@@ -12,7 +12,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Copies of the configuration files with which this host's daemon was last started. If the real files are invalid while running guests need the daemon, the daemon starts from these copies.
+ * Copies of the configuration files with which this host's daemon was last started. If the real
+ * files are invalid while running guests need the daemon, the daemon starts from these copies.
  */
 public final class LastStart {
   private LastStart() {}
@@ -32,7 +33,9 @@ public final class LastStart {
   }
 
   /**
-   * Returns the rule by which this host's daemon names the leases of local disks. The copy of {@code leasehold.conf} takes precedence over the file, because an edit takes effect only when the daemon is restarted. If neither can be read, no disk is local.
+   * Returns the rule by which this host's daemon names the leases of local disks. The copy of
+   * {@code leasehold.conf} takes precedence over the file, because an edit takes effect only when
+   * the daemon is restarted. If neither can be read, no disk is local.
    */
   public static LocalDisks localDisks() {
     return readUsual()

@@ -17,18 +17,22 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * What {@code leasehold.conf} and {@code qemu-sanlock.conf} say, checked and with every default filled in. docs/reference/configuration.md explains each setting.
+ * What {@code leasehold.conf} and {@code qemu-sanlock.conf} say, checked and with every default
+ * filled in. docs/reference/configuration.md explains each setting.
+ *
  * @param autoDiskLeases whether every disk gets a lease automatically
  * @param diskLeaseDir absolute path of the lease directory, the first if several are named
  * @param hostId 1 to 2000; empty to choose one automatically
- * @param requireLeaseForDisks whether to refuse guests that write to disks exclusively and have no lease
+ * @param requireLeaseForDisks whether to refuse guests that write to disks exclusively and have no
+ *     lease
  * @param ioTimeout seconds, 1 to 255
  * @param uid owner of new files, if set
  * @param gid group of new files, if set
  * @param leaseIdentity the rule that decides when two paths are the same disk
  * @param protectBackingFiles whether backing files get shared leases
  * @param lostLeaseAction how a guest is ended when its leases are lost
- * @param gracePeriod seconds from the loss of the leases to SIGKILL, at most {@code watchdogFireTimeout}
+ * @param gracePeriod seconds from the loss of the leases to SIGKILL, at most {@code
+ *     watchdogFireTimeout}
  * @param watchdog which watchdog
  * @param watchdogDevice path of its device
  * @param watchdogFireTimeout seconds
@@ -119,7 +123,10 @@ public record LeaseholdConfig(
   }
 
   /**
-   * Says which of these hosts {@code fence_command} may not fence, and what to do; empty if it may fence all. Anyone with access to the store can write a name into a record, so the configuration must name the host too.
+   * Says which of these hosts {@code fence_command} may not fence, and what to do; empty if it may
+   * fence all. Anyone with access to the store can write a name into a record, so the configuration
+   * must name the host too.
+   *
    * @param signed the owner names in the hosts' delta leases
    * @param here the name of this host
    */

@@ -9,6 +9,7 @@ import java.util.stream.IntStream;
 
 /**
  * Which guests of a failed host are restarted by failover (docs/guide/high-availability.md).
+ *
  * @param first names of the guests that are started before others; * stands for any text
  * @param reserve the free memory, in MiB, that is not given to guests of other hosts
  */
@@ -34,7 +35,9 @@ public record RestartPolicy(Which guests, List<String> first, int reserve) {
   }
 
   /**
-   * Returns this policy with the cluster's current value of {@code restart_guests}. A running daemon follows changes of that value, except changes from or to "none", which need a restart.
+   * Returns this policy with the cluster's current value of {@code restart_guests}. A running
+   * daemon follows changes of that value, except changes from or to "none", which need a restart.
+   *
    * @param memory the records on this host's own disk that have its copy of the cluster's settings
    * @param primary the path of the primary store
    */

@@ -84,9 +84,7 @@ public record StoreAddress(String path, String lockspace) {
     return path + "/" + leaseName;
   }
 
-  /**
-   * The location of the lease that has this name, in the form that the engine needs.
-   */
+  /** The location of the lease that has this name, in the form that the engine needs. */
   public ResourceLocation lease(String name) {
     return ResourceLocation.of(ResourceId.of(lockspace, name), DiskLocation.of(leasePath(name)));
   }

@@ -4,7 +4,8 @@ package dev.leasehold.cluster.host;
 import dev.leasehold.cluster.fault.LeaseFailure;
 
 /**
- * Runs calls that may hang in a file system, and waits for each only up to a time limit. Thread-safe.
+ * Runs calls that may hang in a file system, and waits for each only up to a time limit.
+ * Thread-safe.
  */
 public interface BoundedCalls {
 

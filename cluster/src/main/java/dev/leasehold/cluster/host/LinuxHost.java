@@ -35,8 +35,10 @@ import java.util.stream.Stream;
 
 /**
  * The {@link HostSystem} of a real Linux host. Thread-safe.
+ *
  * @param state this host's local state directory
- * @param root the directory that contains {@code /etc}, {@code /proc} and {@code /sys}: {@code /} outside of tests
+ * @param root the directory that contains {@code /etc}, {@code /proc} and {@code /sys}: {@code /}
+ *     outside of tests
  */
 public record LinuxHost(Storage storage, Clock clock, Path state, Path root) implements HostSystem {
   /** The name prefix of the temporary files that test what a file system can do. */

@@ -13,7 +13,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * Makes file calls on platform threads, and waits for each only up to a time limit. The JDK's file calls block the carrier thread of a virtual thread, and there are only as many carriers as processors. So the starts of a few guests on storage that hangs would otherwise stop the renewal of every lease. Thread-safe.
+ * Makes file calls on platform threads, and waits for each only up to a time limit. The JDK's file
+ * calls block the carrier thread of a virtual thread, and there are only as many carriers as
+ * processors. So the starts of a few guests on storage that hangs would otherwise stop the renewal
+ * of every lease. Thread-safe.
  */
 public final class TimedCalls implements BoundedCalls {
   /** The most concurrent calls. Each occupies a thread for as long as its storage hangs. */

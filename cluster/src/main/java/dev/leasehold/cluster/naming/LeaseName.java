@@ -12,7 +12,8 @@ public final class LeaseName {
   private static final int LENGTH = 32;
 
   /**
-   * The greatest length of a named lease's name. With its prefix, the name still fits into the 48 bytes of a leader record.
+   * The greatest length of a named lease's name. With its prefix, the name still fits into the 48
+   * bytes of a leader record.
    */
   private static final int LONGEST_NAME = 40;
 

@@ -78,7 +78,10 @@ public record LocalDisks(String host, List<String> directories, DiskFacts facts)
   }
 
   /**
-   * Whether a file is on a local file system, or on the file system of a named directory. The type of a file system such as CIFS or FUSE does not tell whether it is shared. By naming a directory the administrator vouches for that directory's file system, but not for other file systems that are mounted below it.
+   * Whether a file is on a local file system, or on the file system of a named directory. The type
+   * of a file system such as CIFS or FUSE does not tell whether it is shared. By naming a directory
+   * the administrator vouches for that directory's file system, but not for other file systems that
+   * are mounted below it.
    */
   private static boolean isOnOwnFileSystem(Path file, List<Path> named, Mounts mounts) {
     Optional<Mounts.Mount> mount = mounts.above(file.toString());

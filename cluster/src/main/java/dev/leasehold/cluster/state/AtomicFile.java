@@ -15,9 +15,12 @@ import java.util.Objects;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Replaces a file as a whole: the content is written under a temporary name in the same directory, and then renamed. A reader sees the old content or the new one. A writer that is killed may leave a temporary file, whose name begins with {@code .new-}.
+ * Replaces a file as a whole: the content is written under a temporary name in the same directory,
+ * and then renamed. A reader sees the old content or the new one. A writer that is killed may leave
+ * a temporary file, whose name begins with {@code .new-}.
  *
- * <p>State belongs in {@link Records}, which add a version and a checksum. Use this class directly only for a file whose format is fixed elsewhere, such as a log or a configuration file.
+ * <p>State belongs in {@link Records}, which add a version and a checksum. Use this class directly
+ * only for a file whose format is fixed elsewhere, such as a log or a configuration file.
  */
 public final class AtomicFile {
   private static final String TEMPORARY = ".new-";

@@ -63,7 +63,9 @@ public final class RecordDirectory implements Records {
   }
 
   /**
-   * Returns the records in an existing local directory. Only their owner may read them. A power cut may damage them.
+   * Returns the records in an existing local directory. Only their owner may read them. A power cut
+   * may damage them.
+   *
    * @param mostBytes a longer file counts as damaged, and is not read
    */
   public static RecordDirectory runtime(Path directory, int mostBytes) {
@@ -76,7 +78,9 @@ public final class RecordDirectory implements Records {
   }
 
   /**
-   * Returns the records in a subdirectory of a lease directory. Every user who may enter it can read them.
+   * Returns the records in a subdirectory of a lease directory. Every user who may enter it can
+   * read them.
+   *
    * @param mostBytes a longer file counts as damaged, and is not read
    */
   public static RecordDirectory onStorage(Path directory, int mostBytes) {

@@ -238,7 +238,9 @@ final class CatalogedRecords implements Records {
     }
 
     /**
-     * Replaces a record in its extent. The catalog is read before each transfer, so a slow writer damages at most one copy of another record that has been given these pages meanwhile.
+     * Replaces a record in its extent. The catalog is read before each transfer, so a slow writer
+     * damages at most one copy of another record that has been given these pages meanwhile.
+     *
      * @return false if the record has lost that extent meanwhile
      */
     boolean overwrite(String name, Extent extent, byte[] content)

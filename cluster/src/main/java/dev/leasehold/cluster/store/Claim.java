@@ -28,7 +28,9 @@ public interface Claim extends AutoCloseable {
 
   /**
    * Takes a lease, without waiting for a holder that may be dead.
-   * @throws LeaseException with a code for which {@code isInUse()} is true if the lease is held, with ENOENT if it does not exist, or with another error
+   *
+   * @throws LeaseException with a code for which {@code isInUse()} is true if the lease is held,
+   *     with ENOENT if it does not exist, or with another error
    */
   void take(ResourceLocation lease) throws LeaseException;
 
@@ -40,7 +42,8 @@ public interface Claim extends AutoCloseable {
   void ensureValid() throws LeaseException;
 
   /**
-   * Releases the leases of this claim. A lease that was cleared stays cleared, so no host can acquire it.
+   * Releases the leases of this claim. A lease that was cleared stays cleared, so no host can
+   * acquire it.
    */
   void drop();
 

@@ -49,7 +49,8 @@ final class DeviceStore extends LeaseStore {
   static final String TYPE = "a block device";
 
   /**
-   * The number of bytes at the start of a device that are checked before the user is asked to confirm. A device that holds data usually has some of it there.
+   * The number of bytes at the start of a device that are checked before the user is asked to
+   * confirm. A device that holds data usually has some of it there.
    */
   private static final long FIRST_BYTES = 64L << 20;
 

@@ -434,7 +434,8 @@ final class DirectoryStore extends LeaseStore {
   }
 
   /**
-   * Warns of a lockspace on NFS without the set-group-ID bit. A daemon sets that bit when it opens the lockspace, if it has the permission.
+   * Warns of a lockspace on NFS without the set-group-ID bit. A daemon sets that bit when it opens
+   * the lockspace, if it has the permission.
    */
   @Override
   public Optional<Finding> lockspaceFinding() {

@@ -274,9 +274,7 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
     return storage.list(path(), TIMEOUT.multipliedBy(6));
   }
 
-  /**
-   * The names of all leases, including named leases and forwarding records, sorted.
-   */
+  /** The names of all leases, including named leases and forwarding records, sorted. */
   public final List<String> leases() throws StorageException {
     return names().stream().filter(LeaseName::is).sorted().toList();
   }

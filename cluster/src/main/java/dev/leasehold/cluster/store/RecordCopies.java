@@ -22,13 +22,20 @@ import java.util.stream.IntStream;
 import java.util.zip.CRC32C;
 
 /**
- * The three copies of one record on a lease device. A device has no rename, so each copy has a sequence number and a checksum, and the sound copy with the highest number is the record. A writer replaces one copy at a time, and the current copy last. So the current content survives a torn write, and also up to two old writes that land late.
+ * The three copies of one record on a lease device. A device has no rename, so each copy has a
+ * sequence number and a checksum, and the sound copy with the highest number is the record. A
+ * writer replaces one copy at a time, and the current copy last. So the current content survives a
+ * torn write, and also up to two old writes that land late.
  *
- * <p>Records are addressed in pages, from the end of the last slot. The space there is divided into stripes of three areas, one for each copy. So if a record's pages are given to another record, a late write to one copy can damage only the same copy of that other record.
+ * <p>Records are addressed in pages, from the end of the last slot. The space there is divided into
+ * stripes of three areas, one for each copy. So if a record's pages are given to another record, a
+ * late write to one copy can damage only the same copy of that other record.
+ *
  * @param start the offset of the first stripe on the device
  * @param firstPage where the record begins
  * @param pages how much room the record has
- * @param salt is part of the checksum unless it is 0, so that the copies of an earlier record in these pages are not sound
+ * @param salt is part of the checksum unless it is 0, so that the copies of an earlier record in
+ *     these pages are not sound
  */
 record RecordCopies(BlockStore device, long start, long firstPage, int pages, long salt) {
   static final int PAGE = 4096;

@@ -29,9 +29,7 @@ public record StoreEntry(
     UNFINISHED,
     /** A file that was being made under a temporary name. */
     TEMPORARY,
-    /**
-     * Something that is not a lease.
-     */
+    /** Something that is not a lease. */
     OTHER
   }
 }

@@ -12,13 +12,22 @@ import java.util.Optional;
 
 /**
  * The settings of an engine. Immutable.
- * @param hostName the owner name that this engine writes into its host leases; no other host may use this name
- * @param nodeName the display name of this host, for holders' notes and messages; empty to derive it from {@code hostName}
- * @param uniqueToMachine whether the caller declares that no other machine can ever use {@code hostName}. Then a record of ours from before a reboot is taken over after a short watch (the boot-time clock proves it old); otherwise it is waited for like any other host's. The declaration is false for a cloned machine, or one with a copied configuration, and then two machines may hold one lease
+ *
+ * @param hostName the owner name that this engine writes into its host leases; no other host may
+ *     use this name
+ * @param nodeName the display name of this host, for holders' notes and messages; empty to derive
+ *     it from {@code hostName}
+ * @param uniqueToMachine whether the caller declares that no other machine can ever use {@code
+ *     hostName}. Then a record of ours from before a reboot is taken over after a short watch (the
+ *     boot-time clock proves it old); otherwise it is waited for like any other host's. The
+ *     declaration is false for a cloned machine, or one with a copied configuration, and then two
+ *     machines may hold one lease
  * @param settings the numeric settings that differ from their defaults
  * @param zone for times of day in messages
- * @param holderNotes whether holders' notes are written beside the leases, for the messages that other hosts give
- * @param format the format in which clients' lockspaces and leases are initialised; it does not affect existing ones, or leases that are created automatically
+ * @param holderNotes whether holders' notes are written beside the leases, for the messages that
+ *     other hosts give
+ * @param format the format in which clients' lockspaces and leases are initialised; it does not
+ *     affect existing ones, or leases that are created automatically
  */
 public record EngineConfig(
     Name hostName,
@@ -34,7 +43,8 @@ public record EngineConfig(
     /** N, the io timeout, for a join that gives none. */
     IO_TIMEOUT(10, 1, 255),
     /**
-     * W, the watchdog fire timeout of this host. Other hosts wait by their own value, unless this host publishes a longer one. Hosts with sanlock use 60.
+     * W, the watchdog fire timeout of this host. Other hosts wait by their own value, unless this
+     * host publishes a longer one. Hosts with sanlock use 60.
      */
     WATCHDOG_FIRE_TIMEOUT(60, 1, 3600),
     /**
@@ -43,13 +53,15 @@ public record EngineConfig(
      */
     UNPUBLISHED_FIRE_TIMEOUT(0, 0, 3600),
     /**
-     * The grace period (g): how long holders have to stop before SIGKILL. After the loss of a host lease, at most half of W is granted.
+     * The grace period (g): how long holders have to stop before SIGKILL. After the loss of a host
+     * lease, at most half of W is granted.
      */
     GRACE_PERIOD(40, 0, 3600),
     /** How long a host's notification bit stays set; 0 means 6 io timeouts. */
     SET_BITMAP(0, 0, 86_400),
     /**
-     * How long a renewal waits for the late read of the previous renewal; -1 means one io timeout, and 0 means half a second.
+     * How long a renewal waits for the late read of the previous renewal; -1 means one io timeout,
+     * and 0 means half a second.
      */
     RENEWAL_READ_EXTEND(-1, -1, 86_400),
     /** How many renewals are kept in the history of a lockspace. */

@@ -8,7 +8,8 @@ import dev.leasehold.ondisk.LeaseException;
 import java.util.Set;
 
 /**
- * Records leases and their holders before the leases are acquired, so that the next process can resume them if this one is killed ({@link Resumption}).
+ * Records leases and their holders before the leases are acquired, so that the next process can
+ * resume them if this one is killed ({@link Resumption}).
  */
 @FunctionalInterface
 public interface LeaseJournal {

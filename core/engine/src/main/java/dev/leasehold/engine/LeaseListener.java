@@ -80,7 +80,9 @@ public interface LeaseListener {
   default void outOfRisk(Name lockspace) {}
 
   /**
-   * The leases of this lockspace are permanently lost, and their holders are being stopped. After an expiry, other hosts may take the leases once the watchdog fire timeout has passed as well. If our record was overwritten or the file was replaced, they may have them already.
+   * The leases of this lockspace are permanently lost, and their holders are being stopped. After
+   * an expiry, other hosts may take the leases once the watchdog fire timeout has passed as well.
+   * If our record was overwritten or the file was replaced, they may have them already.
    */
   default void lost(Name lockspace, LossReason reason, String words) {}
 
@@ -101,9 +103,13 @@ public interface LeaseListener {
   default void holderStuck(Name lockspace, int pid) {}
 
   /**
-   * The leases of this lockspace are lost and a holder was stopped, but its writes may still reach a disk, perhaps when another host has the lease already. The watchdog stays armed until it is proven that no write can land; a {@link #note} then reports that.
+   * The leases of this lockspace are lost and a holder was stopped, but its writes may still reach
+   * a disk, perhaps when another host has the lease already. The watchdog stays armed until it is
+   * proven that no write can land; a {@link #note} then reports that.
+   *
    * @param writer the process, and where its writes may land
-   * @param untilReset the time until the watchdog resets this host, unless the writes settle first; empty if there is no watchdog
+   * @param untilReset the time until the watchdog resets this host, unless the writes settle first;
+   *     empty if there is no watchdog
    */
   default void writesMayLand(Name lockspace, LateWriter writer, Optional<Duration> untilReset) {}
 

@@ -10,9 +10,12 @@ import java.util.Optional;
 /**
  * The entry point of the engine, for the command line, the sockets and programs that embed it.
  *
- * <p>A call blocks the calling task until its work is done, unless it says otherwise; no call is delayed by another one that waits or by storage that hangs, except where both concern the same lease. Every method may be called from any task at any time.
+ * <p>A call blocks the calling task until its work is done, unless it says otherwise; no call is
+ * delayed by another one that waits or by storage that hangs, except where both concern the same
+ * lease. Every method may be called from any task at any time.
  *
- * <p>Errors are {@link LeaseException}s with the code that sanlock gives in the same situation (docs/spec/algorithms.md appendix A) and a human-readable message.
+ * <p>Errors are {@link LeaseException}s with the code that sanlock gives in the same situation
+ * (docs/spec/algorithms.md appendix A) and a human-readable message.
  */
 public interface LeaseManager extends AutoCloseable {
 

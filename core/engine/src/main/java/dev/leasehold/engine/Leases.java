@@ -30,9 +30,13 @@ import java.util.function.Predicate;
 /**
  * Registers holders, and runs all commands on leases and their resources.
  *
- * <p>Every method may be called from any task, without locks held. Some methods block on storage, and say so; each such wait is bounded by the io timeout of the lockspace concerned. A {@link LeaseException} carries the code that clients of the sanlock socket see (docs/spec/algorithms.md A.3) and a human-readable message.
+ * <p>Every method may be called from any task, without locks held. Some methods block on storage,
+ * and say so; each such wait is bounded by the io timeout of the lockspace concerned. A {@link
+ * LeaseException} carries the code that clients of the sanlock socket see (docs/spec/algorithms.md
+ * A.3) and a human-readable message.
  *
- * <p>Commands of one holder run one at a time: a second one is refused with EBUSY, one for a holder that is not registered with ESRCH, one for a holder that has ended with ESTALE.
+ * <p>Commands of one holder run one at a time: a second one is refused with EBUSY, one for a holder
+ * that is not registered with ESRCH, one for a holder that has ended with ESTALE.
  */
 public interface Leases {
 
@@ -95,7 +99,9 @@ public interface Leases {
   // ---- leases of a holder ----
 
   /**
-   * Acquires all leases of the request or none (docs/spec/algorithms.md 3.7, 5.4). Blocks until the result is known. Waiting for a dead owner takes 8 io timeouts plus the watchdog fire timeout, or longer if the owner states outage terms. The options of the request can limit the wait.
+   * Acquires all leases of the request or none (docs/spec/algorithms.md 3.7, 5.4). Blocks until the
+   * result is known. Waiting for a dead owner takes 8 io timeouts plus the watchdog fire timeout,
+   * or longer if the owner states outage terms. The options of the request can limit the wait.
    */
   AcquireResult acquire(HolderId holder, AcquireRequest request);
 
@@ -111,7 +117,10 @@ public interface Leases {
   void release(HolderId holder, List<ResourceId> resources) throws LeaseException;
 
   /**
-   * Takes these leases from the holder without writing anything: on the storage this host still owns them, and other hosts cannot acquire them until this host has left the lockspace. This host can acquire them again.
+   * Takes these leases from the holder without writing anything: on the storage this host still
+   * owns them, and other hosts cannot acquire them until this host has left the lockspace. This
+   * host can acquire them again.
+   *
    * @throws LeaseException EPERM if one of the leases was not held (the others are taken anyway)
    */
   void forget(HolderId holder, List<ResourceId> resources) throws LeaseException;

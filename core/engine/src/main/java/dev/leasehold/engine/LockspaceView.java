@@ -10,13 +10,16 @@ import java.util.OptionalLong;
 
 /**
  * A lockspace at one moment.
+ *
  * @param spec its name, location and our host id
  * @param state whether it is joined, being removed or being added
  * @param generation of our host lease; 0 while it is being added
- * @param ioTimeout the io timeout in seconds. During the join it is that of the host id's previous owner if that is longer, because the join waits by it
+ * @param ioTimeout the io timeout in seconds. During the join it is that of the host id's previous
+ *     owner if that is longer, because the join waits by it
  * @param geometry sizes, once they have been read
  * @param dead whether it is failing or being removed: no new lease is granted in it
- * @param missing whether its name led to no file at the last check: other hosts cannot see it, and no new lease is granted in it
+ * @param missing whether its name led to no file at the last check: other hosts cannot see it, and
+ *     no new lease is granted in it
  * @param killing whether its holders are being killed
  * @param used whether it was declared used
  * @param usedByOrphans whether orphans count as use
@@ -28,8 +31,10 @@ import java.util.OptionalLong;
  * @param renewedBootNanos the time of the last successful renewal by the boot-time clock; 0 if none
  * @param remaining how long our host lease is still good without another renewal; zero if it is not
  * @param neverExpires see {@link LockspaceFormat}; false until the area has been read
- * @param identity the identity by which hosts recognise it; empty if it has none, or was not read yet
- * @param goodUntil CLOCK_MONOTONIC seconds at which our host lease runs out; empty if the lease has no outage terms, and so is valid for 8 io timeouts after {@code lastSuccess}
+ * @param identity the identity by which hosts recognise it; empty if it has none, or was not read
+ *     yet
+ * @param goodUntil CLOCK_MONOTONIC seconds at which our host lease runs out; empty if the lease has
+ *     no outage terms, and so is valid for 8 io timeouts after {@code lastSuccess}
  * @param survivesOutage whether a renewal is overdue, and promises keep our host lease good
  */
 public record LockspaceView(

@@ -18,8 +18,16 @@ import java.util.function.Predicate;
 public interface Lockspaces {
 
   /**
-   * Joins a lockspace and returns when it is joined. That takes at least two io timeouts. If an earlier owner has not released the host id, the join first waits until that owner counts as dead: usually 8 io timeouts plus the watchdog fire timeout.
-   * @throws LeaseException EINVAL (-22) for bad arguments, or if another lockspace uses the name or location; EEXIST (-17) if it is joined already; EINPROGRESS (-115) if it is being added; EAGAIN (-11) if it is being removed; ENODEV (-19) if it cannot be opened; -223 to -231 if the records on the disk are invalid; WD_ERROR (-203) if the watchdog fails; HOSTID_BUSY (-262) if the host id is in use; ERROR (-201) or EPERM (-1) if it was removed meanwhile; or an I/O error
+   * Joins a lockspace and returns when it is joined. That takes at least two io timeouts. If an
+   * earlier owner has not released the host id, the join first waits until that owner counts as
+   * dead: usually 8 io timeouts plus the watchdog fire timeout.
+   *
+   * @throws LeaseException EINVAL (-22) for bad arguments, or if another lockspace uses the name or
+   *     location; EEXIST (-17) if it is joined already; EINPROGRESS (-115) if it is being added;
+   *     EAGAIN (-11) if it is being removed; ENODEV (-19) if it cannot be opened; -223 to -231 if
+   *     the records on the disk are invalid; WD_ERROR (-203) if the watchdog fails; HOSTID_BUSY
+   *     (-262) if the host id is in use; ERROR (-201) or EPERM (-1) if it was removed meanwhile; or
+   *     an I/O error
    */
   LockspaceView addLockspace(LockspaceSpec spec, JoinOptions options) throws LeaseException;
 
@@ -32,7 +40,10 @@ public interface Lockspaces {
   void startAddLockspace(LockspaceSpec spec, JoinOptions options) throws LeaseException;
 
   /**
-   * Joins with an automatically chosen host id. The order of preference is this host's former id, the preferred id, a free id that was used before, and any other free id. The delta lease decides, so two hosts that race end with different ids.
+   * Joins with an automatically chosen host id. The order of preference is this host's former id,
+   * the preferred id, a free id that was used before, and any other free id. The delta lease
+   * decides, so two hosts that race end with different ids.
+   *
    * @return the joined lockspace with the id that was found
    * @throws LeaseException as {@link #addLockspace}; HOSTID_BUSY (-262) if every id is in use
    */
@@ -107,7 +118,9 @@ public interface Lockspaces {
 
   /**
    * Writes an empty lockspace area over whatever is there. No host may have joined it.
-   * @throws LeaseException ENODEV (-19) if the path cannot be opened; EINVAL (-22) if the offset is not aligned; EBUSY (-16) if this engine uses a lockspace at that location; or an I/O error
+   *
+   * @throws LeaseException ENODEV (-19) if the path cannot be opened; EINVAL (-22) if the offset is
+   *     not aligned; EBUSY (-16) if this engine uses a lockspace at that location; or an I/O error
    */
   default void formatLockspace(LockspaceFormat format) throws LeaseException {
     formatLockspace(format, AreaCheck.NONE);
@@ -158,9 +171,14 @@ public interface Lockspaces {
       throws LeaseException;
 
   /**
-   * Declares another host dead; the caller must have made sure that the host is fenced (docs/spec/sanlock-5.md 3).
+   * Declares another host dead; the caller must have made sure that the host is fenced
+   * (docs/spec/sanlock-5.md 3).
+   *
    * @param generation the generation of that host
-   * @throws LeaseException ENOENT (-2) if the lockspace is not joined; EINVAL (-22) if there is no such host id, or it is our own; VERSION_INCOMPAT (-204) if the lockspace's format does not support this; WRONG_GENERATION (-280) if the host has joined again since; ENOSPC (-28) if the lockspace is failing; or an I/O error
+   * @throws LeaseException ENOENT (-2) if the lockspace is not joined; EINVAL (-22) if there is no
+   *     such host id, or it is our own; VERSION_INCOMPAT (-204) if the lockspace's format does not
+   *     support this; WRONG_GENERATION (-280) if the host has joined again since; ENOSPC (-28) if
+   *     the lockspace is failing; or an I/O error
    */
   void declareDead(Name lockspace, long hostId, long generation) throws LeaseException;
 

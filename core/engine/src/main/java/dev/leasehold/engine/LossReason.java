@@ -4,7 +4,8 @@ package dev.leasehold.engine;
 /** Why a lockspace, and every lease in it, was given up. */
 public enum LossReason {
   /**
-   * The host lease was not renewed in time: within 8 io timeouts, or within what its outage terms allow.
+   * The host lease was not renewed in time: within 8 io timeouts, or within what its outage terms
+   * allow.
    */
   EXPIRED,
   /** Our record on disk was overwritten. */

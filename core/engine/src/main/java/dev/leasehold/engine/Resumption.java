@@ -14,9 +14,13 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * The lockspaces, leases and holders of the previous process, according to its journal. This is the input of {@link LeaseManager#resume}. That process ran in this boot of the host, and used the same host name as this engine.
+ * The lockspaces, leases and holders of the previous process, according to its journal. This is the
+ * input of {@link LeaseManager#resume}. That process ran in this boot of the host, and used the
+ * same host name as this engine.
+ *
  * @param program that process, which has exited
- * @param resources its holders, alive or not, and the leases that they had, were acquiring or were releasing; {@link dev.leasehold.engine.resource.LeaseSnapshot#hold} is not needed
+ * @param resources its holders, alive or not, and the leases that they had, were acquiring or were
+ *     releasing; {@link dev.leasehold.engine.resource.LeaseSnapshot#hold} is not needed
  */
 public record Resumption(ProcessId program, List<Joined> lockspaces, ResourceSnapshot resources) {
 

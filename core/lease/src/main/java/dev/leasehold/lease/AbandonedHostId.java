@@ -51,13 +51,19 @@ public final class AbandonedHostId {
   }
 
   /**
-   * Reads the host id's record again, and frees it if it still bears the name {@code owner}. Blocks for a read and a write, each at most the member's io timeout.
+   * Reads the host id's record again, and frees it if it still bears the name {@code owner}. Blocks
+   * for a read and a write, each at most the member's io timeout.
    *
-   * <p>The write may land as late as its deadline. So it is not begun when another host could have taken the host id by then: that host's record must not be overwritten.
-   * @param unseenSeconds the seconds to add to the age of the last renewal, because CLOCK_MONOTONIC does not count the time in which the host was suspended; empty if no other host can take the host id, so that its age does not matter
+   * <p>The write may land as late as its deadline. So it is not begun when another host could have
+   * taken the host id by then: that host's record must not be overwritten.
+   *
+   * @param unseenSeconds the seconds to add to the age of the last renewal, because CLOCK_MONOTONIC
+   *     does not count the time in which the host was suspended; empty if no other host can take
+   *     the host id, so that its age does not matter
    * @param watchdogFire the watchdog fire timeout (W) in seconds
    * @return true if this call freed the record; false if it no longer belonged to that member
-   * @throws LeaseException ESTALE if too much time has passed; the LEADER_ code of a check that the record fails; or an I/O error, after which it is not known what was written
+   * @throws LeaseException ESTALE if too much time has passed; the LEADER_ code of a check that the
+   *     record fails; or an I/O error, after which it is not known what was written
    */
   public static boolean giveBack(
       LeaseArea area,

@@ -30,7 +30,8 @@ public final class AcquireException extends LeaseException {
   }
 
   /**
-   * The leader record that caused the refusal, if there is one. With ACQUIRE_IDLIVE, _OWNED, _OTHER, _OWNED_RETRY and _SHRETRY it names the owner of the lease.
+   * The leader record that caused the refusal, if there is one. With ACQUIRE_IDLIVE, _OWNED,
+   * _OTHER, _OWNED_RETRY and _SHRETRY it names the owner of the lease.
    */
   public Optional<LeaderRecord> leader() {
     return leader;

@@ -18,7 +18,10 @@ public record AcquireTerms(HoldMode mode, Map<Term, Long> set) {
     /** Refuse with ACQUIRE_LVER unless the lease has this version. */
     WANTED_LVER,
     /**
-     * The num_hosts to set with the acquisition. It must be between our own host id and the lease's max_hosts (else EINVAL). It must not be below the id of a live host that shares the lease (else EINVAL, or EAGAIN for an exclusive acquisition). Changing it is safe only while no other host competes for the lease.
+     * The num_hosts to set with the acquisition. It must be between our own host id and the lease's
+     * max_hosts (else EINVAL). It must not be below the id of a live host that shares the lease
+     * (else EINVAL, or EAGAIN for an exclusive acquisition). Changing it is safe only while no
+     * other host competes for the lease.
      */
     NEW_NUM_HOSTS,
     /**
@@ -32,7 +35,8 @@ public record AcquireTerms(HoldMode mode, Map<Term, Long> set) {
      */
     LVB,
     /**
-     * How many times a shared acquire is repeated while other hosts hold the lease for a moment (sh_retries).
+     * How many times a shared acquire is repeated while other hosts hold the lease for a moment
+     * (sh_retries).
      */
     SHARED_RETRIES,
     /**
@@ -41,7 +45,8 @@ public record AcquireTerms(HoldMode mode, Map<Term, Long> set) {
      */
     EXPECTED_NUM_HOSTS,
     /**
-     * Ballots scan only the sectors of hosts that exist, see {@link HostViews#census}. This affects only speed, and pays off when many leases are taken at once.
+     * Ballots scan only the sectors of hosts that exist, see {@link HostViews#census}. This affects
+     * only speed, and pays off when many leases are taken at once.
      */
     CENSUS
   }

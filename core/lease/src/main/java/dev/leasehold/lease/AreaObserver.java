@@ -14,10 +14,13 @@ public interface AreaObserver {
   AreaObserver NONE = (area, started, ended) -> {};
 
   /**
-   * Called when a whole lockspace area was read. Also called when the checks of our own record are about to fail.
+   * Called when a whole lockspace area was read. Also called when the checks of our own record are
+   * about to fail.
+   *
    * @param area all bytes of the area, read-only; valid only during the call
    * @param startedBootNanos {@link Clock#bootNanos()} before the read began
-   * @param endedBootNanos {@link Clock#bootNanos()} after the read ended. The bytes were on the disk at some moment between the two times
+   * @param endedBootNanos {@link Clock#bootNanos()} after the read ended. The bytes were on the
+   *     disk at some moment between the two times
    */
   void observed(MemorySegment area, long startedBootNanos, long endedBootNanos);
 }

@@ -17,7 +17,8 @@ final class BackOff {
   private long bound;
 
   /**
-   * Creates a back-off whose first wait is at most {@code first}, or 1 ms if that is longer. A slow try raises this limit.
+   * Creates a back-off whose first wait is at most {@code first}, or 1 ms if that is longer. A slow
+   * try raises this limit.
    */
   BackOff(RandomGenerator random, Duration first) {
     this.random = random;

@@ -11,10 +11,15 @@ import dev.leasehold.storage.Block;
 import java.util.Optional;
 
 /**
- * One ballot of Disk Paxos for one lease version (docs/spec/algorithms.md 3.3). Two phases; each writes our dblock to the disks and then reads the dblocks of all hosts, on the disks that took the write.
+ * One ballot of Disk Paxos for one lease version (docs/spec/algorithms.md 3.3). Two phases; each
+ * writes our dblock to the disks and then reads the dblocks of all hosts, on the disks that took
+ * the write.
  *
- * <p>The version's value, an owner, is chosen when phase 2 has read a majority of disks and found no higher ballot. From then on every later ballot for the same version ends with the same value.
- * @param ownMode the mode block to write beside our dblock: NONE, or our shared mode during a conversion
+ * <p>The version's value, an owner, is chosen when phase 2 has read a majority of disks and found
+ * no higher ballot. From then on every later ballot for the same version ends with the same value.
+ *
+ * @param ownMode the mode block to write beside our dblock: NONE, or our shared mode during a
+ *     conversion
  * @param footprint records each dblock that the ballot writes
  * @param lver the version that is decided
  * @param range the hosts whose dblocks count

@@ -15,7 +15,11 @@ import java.util.Optional;
 import java.util.SortedMap;
 
 /**
- * A lease that is held by its creator from the moment its file appears (docs/internals/design.md, "A disk's first lease needs no ballot"). The file has the content that the acquisition of a fresh lease would have left. No ballot is needed, because no other host can open the file before it is linked under its name.
+ * A lease that is held by its creator from the moment its file appears (docs/internals/design.md,
+ * "A disk's first lease needs no ballot"). The file has the content that the acquisition of a fresh
+ * lease would have left. No ballot is needed, because no other host can open the file before it is
+ * linked under its name.
+ *
  * @param pieces content by byte offset from the start of the area; everything else is zero
  * @param hold what is held once the file has its name
  */

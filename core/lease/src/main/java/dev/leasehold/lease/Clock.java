@@ -6,7 +6,8 @@ import java.time.Instant;
 /**
  * The clocks of this host (safety rule 4 of docs/internals/design.md). Thread-safe.
  *
- * <p>Durations that decide safety are taken from {@link #bootNanos()}; times that other programs read, on the disk or in wdmd, are taken from {@link #monotonicSeconds()}.
+ * <p>Durations that decide safety are taken from {@link #bootNanos()}; times that other programs
+ * read, on the disk or in wdmd, are taken from {@link #monotonicSeconds()}.
  */
 public interface Clock {
 
@@ -20,7 +21,9 @@ public interface Clock {
   long bootNanos();
 
   /**
-   * Whether this machine may be stopped for a time that none of its clocks counts. That is true of a virtual machine, which its hypervisor can pause, save, or restore twice. Returns true if that is not known.
+   * Whether this machine may be stopped for a time that none of its clocks counts. That is true of
+   * a virtual machine, which its hypervisor can pause, save, or restore twice. Returns true if that
+   * is not known.
    */
   default boolean mayStandStill() {
     return true;

@@ -205,7 +205,9 @@ final class DeltaAcquire {
   }
 
   /**
-   * Takes the host id by compare-and-write. No rival can have written as well, so there is no read-back delay. The owner must still be gone first, although sanlock 5 takes the host id even from a live owner (docs/spec/sanlock-5.md 4).
+   * Takes the host id by compare-and-write. No rival can have written as well, so there is no
+   * read-back delay. The owner must still be gone first, although sanlock 5 takes the host id even
+   * from a live owner (docs/spec/sanlock-5.md 4).
    */
   private Written swap(Found found) throws LeaseException {
     try {
@@ -226,7 +228,8 @@ final class DeltaAcquire {
   }
 
   /**
-   * Writes our record. Its times are taken before the write, so that no other host can see the record earlier than the time from which we count its validity (docs/spec/algorithms.md 1.3).
+   * Writes our record. Its times are taken before the write, so that no other host can see the
+   * record earlier than the time from which we count its validity (docs/spec/algorithms.md 1.3).
    */
   private Written write(Found found, LeaderRecord mine) throws LeaseException {
     long bootNanos = clock.bootNanos();

@@ -6,9 +6,12 @@ import java.util.Optional;
 
 /**
  * A delta lease as it was last written with success: by the join or by a renewal.
+ *
  * @param member host id and generation
- * @param timestamp the timestamp on the disk, which is also passed to the watchdog: CLOCK_MONOTONIC seconds, taken before the write was started
- * @param bootNanos {@link Clock#bootNanos()} at the same moment: our leases are good until 8 io timeouts later, or for the short time of the outage terms
+ * @param timestamp the timestamp on the disk, which is also passed to the watchdog: CLOCK_MONOTONIC
+ *     seconds, taken before the write was started
+ * @param bootNanos {@link Clock#bootNanos()} at the same moment: our leases are good until 8 io
+ *     timeouts later, or for the short time of the outage terms
  * @param terms the outage terms that the record states, if it is known to state any
  */
 public record DeltaHold(

@@ -74,12 +74,21 @@ public final class DeltaLease {
   }
 
   /**
-   * Takes the host id (docs/spec/algorithms.md 2.2). Blocks for at least two io timeouts. If the record names another host, it also waits for 8 of that host's io timeouts plus the watchdog fire timeout, or longer if the record states outage terms. During that wait the record is polled, so that a live owner is detected early.
+   * Takes the host id (docs/spec/algorithms.md 2.2). Blocks for at least two io timeouts. If the
+   * record names another host, it also waits for 8 of that host's io timeouts plus the watchdog
+   * fire timeout, or longer if the record states outage terms. During that wait the record is
+   * polled, so that a live owner is detected early.
+   *
    * @param policy how to treat a record that bears our own name
-   * @param predecessor a former instance on this host: its record is watched for one renewal only, or not at all if it is known to be the last that it wrote
-   * @param observer receives the area when the join begins and during its waits, so that the other hosts' renewals are known when the join ends
-   * @param left receives the record on the disk once no other host can have the host id; that record stays there if the join does not finish
-   * @throws LeaseException HOSTID_BUSY if another host uses the id; ERROR (-201) if {@code pause} was cancelled, and a record that was written by then stays; the LEADER_ code of a check that the record fails; or an I/O error
+   * @param predecessor a former instance on this host: its record is watched for one renewal only,
+   *     or not at all if it is known to be the last that it wrote
+   * @param observer receives the area when the join begins and during its waits, so that the other
+   *     hosts' renewals are known when the join ends
+   * @param left receives the record on the disk once no other host can have the host id; that
+   *     record stays there if the join does not finish
+   * @throws LeaseException HOSTID_BUSY if another host uses the id; ERROR (-201) if {@code pause}
+   *     was cancelled, and a record that was written by then stays; the LEADER_ code of a check
+   *     that the record fails; or an I/O error
    */
   public DeltaHold acquire(
       ReacquirePolicy policy,
@@ -139,9 +148,14 @@ public final class DeltaLease {
   }
 
   /**
-   * Renews the lease (docs/spec/algorithms.md 2.3) with one read of the whole area, a check of our own record, and one write. The caller decides when to renew: two io timeouts after a success, soon after a failure.
+   * Renews the lease (docs/spec/algorithms.md 2.3) with one read of the whole area, a check of our
+   * own record, and one write. The caller decides when to renew: two io timeouts after a success,
+   * soon after a failure.
    *
-   * <p>Like sanlock, the renewal reads the whole area at once, even where our own sector alone would prove the ownership sooner (docs/spec/algorithms.md 8, item 21). That is simpler, and keeps the status of the hosts as fresh as the renewal.
+   * <p>Like sanlock, the renewal reads the whole area at once, even where our own sector alone
+   * would prove the ownership sooner (docs/spec/algorithms.md 8, item 21). That is simpler, and
+   * keeps the status of the hosts as fresh as the renewal.
+   *
    * @param event the host event to send to the hosts in {@code bitmap}
    * @param bitmap the hosts to notify of the event, or of a request for one of their leases
    * @param observer receives the area before the self-check
@@ -285,7 +299,9 @@ public final class DeltaLease {
   }
 
   /**
-   * Whether the join has replaced the record of an unfinished join (a claim) that this machine's previous daemon provably wrote in time. No other machine has then been a member in the generation before ours.
+   * Whether the join has replaced the record of an unfinished join (a claim) that this machine's
+   * previous daemon provably wrote in time. No other machine has then been a member in the
+   * generation before ours.
    */
   public boolean followsOwnClaim() {
     return followsOwnClaim;

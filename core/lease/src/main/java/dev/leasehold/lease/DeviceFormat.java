@@ -21,7 +21,11 @@ import java.util.function.LongConsumer;
 /**
  * Formats an all-zero device as a lease device (docs/decisions/0080-leases-on-a-device.md).
  *
- * <p>Several hosts may format it at once, and one may finish what another began: all write the same bytes, except for identity and io timeout. The first sector is written last, and each write closely follows a read that found that sector missing. So a write lands before a joining host reads its record back. Two hosts that compete for a host id rely on the same timing.
+ * <p>Several hosts may format it at once, and one may finish what another began: all write the same
+ * bytes, except for identity and io timeout. The first sector is written last, and each write
+ * closely follows a read that found that sector missing. So a write lands before a joining host
+ * reads its record back. Two hosts that compete for a host id rely on the same timing.
+ *
  * @param store the whole device; not closed by this object
  * @param bytes the size of the device
  * @param timing the timeouts of the hosts that will use the device

@@ -25,9 +25,14 @@ import java.util.OptionalInt;
 import java.util.function.Supplier;
 
 /**
- * Storage in which a {@link LeaseDevice} can be read like a lease directory: {@code DEVICE/NAME} is the area of that name, as if it were a file. So the code that opens, lists and checks leases works on a device unchanged. A path is tried as a device only after the underlying storage has failed with ENOTDIR. A call then makes several transfers, and its timeout applies to each of them.
+ * Storage in which a {@link LeaseDevice} can be read like a lease directory: {@code DEVICE/NAME} is
+ * the area of that name, as if it were a file. So the code that opens, lists and checks leases
+ * works on a device unchanged. A path is tried as a device only after the underlying storage has
+ * failed with ENOTDIR. A call then makes several transfers, and its timeout applies to each of
+ * them.
  *
- * <p>Leases on a device cannot be created or removed through this port (ENOTDIR), because that needs the guard lease: see {@link LeaseDevice#add} and {@link LeaseDevice#remove}. Thread-safe.
+ * <p>Leases on a device cannot be created or removed through this port (ENOTDIR), because that
+ * needs the guard lease: see {@link LeaseDevice#add} and {@link LeaseDevice#remove}. Thread-safe.
  */
 public final class DeviceStorage implements Storage {
 
@@ -44,7 +49,8 @@ public final class DeviceStorage implements Storage {
   private final Storage files;
 
   /**
-   * The areas of each slot that are open for writing, or are closed but still have writes in flight.
+   * The areas of each slot that are open for writing, or are closed but still have writes in
+   * flight.
    */
   private final Map<Slot, List<Area>> writers = new HashMap<>();
 
@@ -156,7 +162,9 @@ public final class DeviceStorage implements Storage {
   }
 
   /**
-   * Registers a writer of a slot, and refuses it with EBUSY while this host uses the slot under another name. A host has only one sector in a slot for its ballots and its shared mark, so users of the old and the new name must not write there at the same time.
+   * Registers a writer of a slot, and refuses it with EBUSY while this host uses the slot under
+   * another name. A host has only one sector in a slot for its ballots and its shared mark, so
+   * users of the old and the new name must not write there at the same time.
    */
   private Area enter(Area area) throws StorageException {
     if (area.slot == NO_SLOT) {

@@ -142,8 +142,12 @@ final class DiskSet {
   }
 
   /**
-   * Runs steps that belong together as a {@link dev.leasehold.storage.BlockStore#series}, if there is only one disk. If a transfer in a series misses its deadline, the steps are abandoned and see no exception. So they must not rely on catching a timeout.
-   * @throws LeaseException what the steps throw; for a transfer that missed its deadline, AIO_TIMEOUT or the code that was set with {@link #ifItHangs}
+   * Runs steps that belong together as a {@link dev.leasehold.storage.BlockStore#series}, if there
+   * is only one disk. If a transfer in a series misses its deadline, the steps are abandoned and
+   * see no exception. So they must not rely on catching a timeout.
+   *
+   * @throws LeaseException what the steps throw; for a transfer that missed its deadline,
+   *     AIO_TIMEOUT or the code that was set with {@link #ifItHangs}
    */
   <T> T series(Steps<T> steps) throws LeaseException {
     if (disks.size() > 1) {
@@ -230,7 +234,10 @@ final class DiskSet {
   }
 
   /**
-   * Returns the leader record that a majority of disks agree on. Copies agree if they differ at most in timestamp and writer. Among those, a copy that is identical on a majority of the disks is chosen. If there is none, an owned copy is preferred, so that in doubt the lease counts as taken.
+   * Returns the leader record that a majority of disks agree on. Copies agree if they differ at
+   * most in timestamp and writer. Among those, a copy that is identical on a majority of the disks
+   * is chosen. If there is none, an owned copy is preferred, so that in doubt the lease counts as
+   * taken.
    */
   LeaderRecord agreed(List<LeaderRecord> copies) throws LeaseException {
     for (LeaderRecord copy : copies) {

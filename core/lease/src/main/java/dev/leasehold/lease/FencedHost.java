@@ -68,11 +68,17 @@ public record FencedHost(
   }
 
   /**
-   * Marks the host's records, frees them, and watches for late writes. Blocks for up to three times {@link #interval}; the leases are already free during the last interval. Each late write restarts that last interval.
-   * @param shown the host's records as they were shown to whoever confirmed the fencing; the host may have several host ids, and none of the records is free
+   * Marks the host's records, frees them, and watches for late writes. Blocks for up to three times
+   * {@link #interval}; the leases are already free during the last interval. Each late write
+   * restarts that last interval.
+   *
+   * @param shown the host's records as they were shown to whoever confirmed the fencing; the host
+   *     may have several host ids, and none of the records is free
    * @param watched for how long the records are already known to be unchanged
    * @param told receives each step
-   * @throws LeaseException HOSTID_BUSY if the host is alive (nothing is freed before {@link Step#FREE}); EPERM if a record is the claim of an unfinished join; ERROR if the pause was cancelled; a failed check of a record; an I/O error
+   * @throws LeaseException HOSTID_BUSY if the host is alive (nothing is freed before {@link
+   *     Step#FREE}); EPERM if a record is the claim of an unfinished join; ERROR if the pause was
+   *     cancelled; a failed check of a record; an I/O error
    */
   public void run(List<LeaderRecord> shown, Duration watched, Consumer<Step> told)
       throws LeaseException {
@@ -80,7 +86,9 @@ public record FencedHost(
   }
 
   /**
-   * Like {@link #run}, for a host whose power is known to be off. Before it frees the records, it waits only for writes that the host has already sent, not for a renewal. It still watches for late writes afterwards.
+   * Like {@link #run}, for a host whose power is known to be off. Before it frees the records, it
+   * waits only for writes that the host has already sent, not for a renewal. It still watches for
+   * late writes afterwards.
    */
   public void runOff(List<LeaderRecord> shown, Consumer<Step> told) throws LeaseException {
     run(shown, Duration.ofDays(1), Optional.of(UNDER_WAY), told);
@@ -209,7 +217,8 @@ public record FencedHost(
   }
 
   /**
-   * The deadline for a write that follows a read: at most one io timeout of that host, because a joining host reads its record back after two io timeouts.
+   * The deadline for a write that follows a read: at most one io timeout of that host, because a
+   * joining host reads its record back after two io timeouts.
    */
   private ValidityDeadline fresh(LeaderRecord of) {
     Duration least = Duration.ofSeconds(Math.max(1, of.ioTimeout()));

@@ -24,8 +24,10 @@ public final class FormatConversion {
 
   /**
    * Converts the delta leases that no host uses now, and leaves the others alone.
+   *
    * @param timeout the deadline of each transfer
-   * @throws LeaseException what {@link DeltaRecords#read} throws; an I/O error While a host states outage terms, nothing is converted back to sanlock's format.
+   * @throws LeaseException what {@link DeltaRecords#read} throws; an I/O error While a host states
+   *     outage terms, nothing is converted back to sanlock's format.
    */
   public static void convertUnused(
       LeaseArea area, Name lockspace, boolean toLeasehold, Duration timeout, Clock clock)

@@ -4,7 +4,10 @@ package dev.leasehold.lease;
 import dev.leasehold.ondisk.LeaderRecord;
 
 /**
- * What other hosts have published for one lockspace, beside their delta leases: the fire timeouts W of their watchdogs, and which hosts they have found dead. A host sets its watchdog to a longer W only after it has published that value, so other hosts wait for it at least as long as that host's watchdog takes (docs/decisions/0082-hosts-publish-their-times.md).
+ * What other hosts have published for one lockspace, beside their delta leases: the fire timeouts W
+ * of their watchdogs, and which hosts they have found dead. A host sets its watchdog to a longer W
+ * only after it has published that value, so other hosts wait for it at least as long as that
+ * host's watchdog takes (docs/decisions/0082-hosts-publish-their-times.md).
  *
  * <p>Thread-safe; the methods answer from memory.
  */

@@ -26,7 +26,8 @@ public record HostSighting(
   }
 
   /**
-   * Whether the last read found the record changed, which is taken to mean that the host is alive. The first read of a used record also counts as a change.
+   * Whether the last read found the record changed, which is taken to mean that the host is alive.
+   * The first read of a used record also counts as a change.
    */
   public boolean changedAtLastLook() {
     return lastLive.isPresent() && lastLive.getAsLong() == lastCheck;

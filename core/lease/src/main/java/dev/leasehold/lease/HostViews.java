@@ -6,7 +6,9 @@ import dev.leasehold.ondisk.LeaseException;
 import java.util.Optional;
 
 /**
- * Gives access to the delta leases of the other hosts in a joined lockspace. A Paxos lease uses them to judge whether an owner is alive. Implemented by the code that renews the delta lease. Thread-safe.
+ * Gives access to the delta leases of the other hosts in a joined lockspace. A Paxos lease uses
+ * them to judge whether an owner is alive. Implemented by the code that renews the delta lease.
+ * Thread-safe.
  */
 public interface HostViews {
 

@@ -13,11 +13,18 @@ import java.time.Duration;
 import java.util.function.Consumer;
 
 /**
- * A lockspace or resource area on a store: reads of sectors and prefixes, writes of single sectors. All offsets are bytes from the start of the area.
+ * A lockspace or resource area on a store: reads of sectors and prefixes, writes of single sectors.
+ * All offsets are bytes from the start of the area.
  *
- * <p>A transfer that missed its deadline becomes AIO_TIMEOUT, one that failed becomes its errno (EIO if that has no code); the detail names path, offset and cause. After AIO_TIMEOUT of a write nothing may be assumed of the sector.
+ * <p>A transfer that missed its deadline becomes AIO_TIMEOUT, one that failed becomes its errno
+ * (EIO if that has no code); the detail names path, offset and cause. After AIO_TIMEOUT of a write
+ * nothing may be assumed of the sector.
  *
- * <p>At most one write per store is in flight: a write first waits until every earlier write that missed its deadline has settled, that is, has completed or failed (docs/spec/algorithms.md 8, item 27). This class is thread-safe if its store is, but the writes to one lease must come from one task at a time.
+ * <p>At most one write per store is in flight: a write first waits until every earlier write that
+ * missed its deadline has settled, that is, has completed or failed (docs/spec/algorithms.md 8,
+ * item 27). This class is thread-safe if its store is, but the writes to one lease must come from
+ * one task at a time.
+ *
  * @param store the file or device of the area; not closed by this object
  * @param offset where the area starts, in bytes
  */

@@ -42,9 +42,7 @@ import java.util.function.Consumer;
  */
 public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeout) {
 
-  /**
-   * A transfer size in bytes that is a multiple of every supported sector size.
-   */
+  /** A transfer size in bytes that is a multiple of every supported sector size. */
   private static final int PAGE = 4096;
 
   /** The search for a lease without an index entry stops after this many cleared slots. */
@@ -139,7 +137,8 @@ public record LeaseDevice(BlockStore store, DeviceLayout layout, Duration timeou
   }
 
   /**
-   * The names in at most {@code most} slots, starting at slot {@code from}. The list ends early at the end of the index that contains that slot.
+   * The names in at most {@code most} slots, starting at slot {@code from}. The list ends early at
+   * the end of the index that contains that slot.
    */
   private List<Name> names(int from, int most) throws LeaseException {
     int inIndex = DeviceLayout.PER_INDEX - from % DeviceLayout.PER_INDEX;

@@ -12,11 +12,14 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * The state of a lease as the first read of an acquisition found it (docs/spec/algorithms.md 3.1, "read of the lease").
+ * The state of a lease as the first read of an acquisition found it (docs/spec/algorithms.md 3.1,
+ * "read of the lease").
+ *
  * @param leader the verified leader record
  * @param maxMbal the largest mbal of all dblocks, 0 if none
  * @param own our own dblock; {@link Dblock#EMPTY} if it was never used or was not read
- * @param highestSeen the highest host whose sector holds anything, 0 if none; empty if not all were read
+ * @param highestSeen the highest host whose sector holds anything, 0 if none; empty if not all were
+ *     read
  */
 record LeaseStart(LeaderRecord leader, long maxMbal, Dblock own, OptionalLong highestSeen) {
   // Enough for the leader record, the request record and the first hosts; few leases need more

@@ -47,7 +47,8 @@ record OwnRecord(
   }
 
   /**
-   * A check that passes for 8 io timeouts after we wrote a record. In that time no other host can take our host id.
+   * A check that passes for 8 io timeouts after we wrote a record. In that time no other host can
+   * take our host id.
    */
   ValidityDeadline validity(Written written) {
     return new ValidityDeadline(clock, written.bootNanos() + timing.renewalFail().toNanos());

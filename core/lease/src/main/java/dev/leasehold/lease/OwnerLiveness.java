@@ -116,7 +116,11 @@ record OwnerLiveness(
   }
 
   /**
-   * Whether the owner has left its lockspace or joined it anew. Unlike in sanlock, a record with a different owner id is no proof of that, and neither is a record that an older generation freed. In both cases another writer has overwritten what the owner had written, and the owner may not have noticed yet (docs/internals/bugs-found.md 7). Such an owner is waited for like an unresponsive owner.
+   * Whether the owner has left its lockspace or joined it anew. Unlike in sanlock, a record with a
+   * different owner id is no proof of that, and neither is a record that an older generation freed.
+   * In both cases another writer has overwritten what the owner had written, and the owner may not
+   * have noticed yet (docs/internals/bugs-found.md 7). Such an owner is waited for like an
+   * unresponsive owner.
    */
   private static boolean hasLeft(LeaderRecord delta, long owner, long generation) {
     int age = Long.compareUnsigned(delta.ownerGeneration(), generation);

@@ -5,8 +5,11 @@ import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.Name;
 
 /**
- * Describes an acquisition that is waiting because the lease's owner does not renew but is not provably dead.
- * @param leader the leader record, which has the owner's host id and generation, and the time of its acquisition by its own clock
+ * Describes an acquisition that is waiting because the lease's owner does not renew but is not
+ * provably dead.
+ *
+ * @param leader the leader record, which has the owner's host id and generation, and the time of
+ *     its acquisition by its own clock
  * @param delta the delta lease of the owner's host id
  * @param sinceBootNanos {@link Clock#bootNanos()} of the last renewal seen, or of our first read
  * @param untilBootNanos when the owner is expected to count as dead, unless it renews again

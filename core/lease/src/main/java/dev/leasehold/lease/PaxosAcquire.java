@@ -15,7 +15,10 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * The core of an acquisition (docs/spec/algorithms.md 3.2): reads who owns the lease, checks that the owner is gone, and then holds ballots for the next version. This is also the first half of a shared acquisition and of a conversion to exclusive.
+ * The core of an acquisition (docs/spec/algorithms.md 3.2): reads who owns the lease, checks that
+ * the owner is gone, and then holds ballots for the next version. This is also the first half of a
+ * shared acquisition and of a conversion to exclusive.
+ *
  * @param ownMode the mode block to write beside our dblock
  * @param footprint records what is left on the disk, also if {@link #run} throws
  */

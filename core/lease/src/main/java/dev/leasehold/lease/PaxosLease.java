@@ -140,7 +140,9 @@ public final class PaxosLease {
   }
 
   /**
-   * Begins to retract what a previous process may have left on the disk: a proposal that other hosts could still commit, or an unfinished release.
+   * Begins to retract what a previous process may have left on the disk: a proposal that other
+   * hosts could still commit, or an unfinished release.
+   *
    * @return the retraction, to be attempted until it is settled; empty if nothing was left
    * @throws LeaseException DBLOCK_READ or an I/O error
    * @throws IllegalStateException if the lease is held
@@ -158,11 +160,17 @@ public final class PaxosLease {
   }
 
   /**
-   * Acquires the lease (docs/spec/algorithms.md 3.2, 3.7). May wait until an unresponsive owner is provably dead, which takes 8 of the owner's io timeouts plus the watchdog fire timeout, or longer if the owner states outage terms.
-   * @param pause ends every wait early when cancelled; the result is then EPERM (-1), as for a shutdown (docs/spec/algorithms.md 3.2)
+   * Acquires the lease (docs/spec/algorithms.md 3.2, 3.7). May wait until an unresponsive owner is
+   * provably dead, which takes 8 of the owner's io timeouts plus the watchdog fire timeout, or
+   * longer if the owner states outage terms.
+   *
+   * @param pause ends every wait early when cancelled; the result is then EPERM (-1), as for a
+   *     shutdown (docs/spec/algorithms.md 3.2)
    * @param listener is told which owner the acquisition waits for
    * @return what is held now; the caller checks the lockspace's validity before it relies on it
-   * @throws AcquireException in every case that is not a success: ACQUIRE_*, EAGAIN (live shared holders, or an earlier release or retract of this object is not settled), EINVAL (terms), EPERM (cancelled), LEADER_*, DBLOCK_*, I/O, or what {@link ValidityCheck} threw
+   * @throws AcquireException in every case that is not a success: ACQUIRE_*, EAGAIN (live shared
+   *     holders, or an earlier release or retract of this object is not settled), EINVAL (terms),
+   *     EPERM (cancelled), LEADER_*, DBLOCK_*, I/O, or what {@link ValidityCheck} threw
    * @throws IllegalStateException if the lease is already held
    */
   public PaxosHold acquire(AcquireTerms terms, Pause pause, OwnerWait.Listener listener)
@@ -228,10 +236,15 @@ public final class PaxosLease {
   }
 
   /**
-   * Makes a shared lease exclusive (docs/spec/algorithms.md 3.8). The caller has checked that no other local holder shares it.
+   * Makes a shared lease exclusive (docs/spec/algorithms.md 3.8). The caller has checked that no
+   * other local holder shares it.
+   *
    * @param ownerNoWait as {@link Term#OWNER_NO_WAIT}
    * @return what is held now
-   * @throws AcquireException EALREADY if exclusive, EINVAL if not held, EAGAIN if other hosts share it and are alive, or any error of {@link #acquire}. The lease is still held shared. A pending {@link AcquireException#retract} also leaves it shared; a {@link #release} supersedes that retraction
+   * @throws AcquireException EALREADY if exclusive, EINVAL if not held, EAGAIN if other hosts share
+   *     it and are alive, or any error of {@link #acquire}. The lease is still held shared. A
+   *     pending {@link AcquireException#retract} also leaves it shared; a {@link #release}
+   *     supersedes that retraction
    */
   public PaxosHold convertToExclusive(boolean ownerNoWait, Pause pause, OwnerWait.Listener listener)
       throws AcquireException {
@@ -256,9 +269,12 @@ public final class PaxosLease {
 
   /**
    * Makes an exclusive lease shared (docs/spec/algorithms.md 3.8).
+   *
    * @param lvb a new lock value block to write before the conversion
    * @return what is held now
-   * @throws AcquireException EALREADY if shared, EINVAL if not held, RELEASE_LVER, RELEASE_OWNER, LEADER_*, I/O. What is on disk is then between the two modes: the caller keeps the lease, must assume that it has at most shared mode, and its release erases everything
+   * @throws AcquireException EALREADY if shared, EINVAL if not held, RELEASE_LVER, RELEASE_OWNER,
+   *     LEADER_*, I/O. What is on disk is then between the two modes: the caller keeps the lease,
+   *     must assume that it has at most shared mode, and its release erases everything
    */
   public PaxosHold convertToShared(Optional<byte[]> lvb, Pause pause) throws AcquireException {
     PaxosHold held = requireMode(HoldMode.EXCLUSIVE);

@@ -140,8 +140,12 @@ final class PaxosRelease {
   }
 
   /**
-   * Checks that no other host has taken the lease, which a host that was paused may not know yet. Once our sector has the shared mark, a later owner in the leader record may just be another shared holder. So, unlike in sanlock, a conversion to shared checks before it writes.
-   * @throws LeaseException RELEASE_LVER if the lease was taken; a failed check of the leader record; an I/O error
+   * Checks that no other host has taken the lease, which a host that was paused may not know yet.
+   * Once our sector has the shared mark, a later owner in the leader record may just be another
+   * shared holder. So, unlike in sanlock, a conversion to shared checks before it writes.
+   *
+   * @throws LeaseException RELEASE_LVER if the lease was taken; a failed check of the leader
+   *     record; an I/O error
    */
   void requireNoSuccessor(LeaderRecord held) throws LeaseException {
     LeaderRecord now = disks.readLeader();

@@ -5,7 +5,9 @@ import dev.leasehold.ondisk.LeaseException;
 import java.util.Optional;
 
 /**
- * A release or retraction that may take several attempts (docs/spec/algorithms.md 3.5, 3.6). The storage may hang for long; while the release is pending, this host must not acquire the lease again, and other hosts must take us for its possible owner.
+ * A release or retraction that may take several attempts (docs/spec/algorithms.md 3.5, 3.6). The
+ * storage may hang for long; while the release is pending, this host must not acquire the lease
+ * again, and other hosts must take us for its possible owner.
  *
  * <p>Not thread-safe: one call at a time, and no other call on the same lease meanwhile.
  */
@@ -18,8 +20,11 @@ public final class PendingRelease {
     record Done() implements Attempt {}
 
     /**
-     * An I/O timed out or failed. The caller should try again after one io timeout, and then every two io timeouts.
-     * @param cause AIO_TIMEOUT or another I/O error; after the first attempt it is reported to the client
+     * An I/O timed out or failed. The caller should try again after one io timeout, and then every
+     * two io timeouts.
+     *
+     * @param cause AIO_TIMEOUT or another I/O error; after the first attempt it is reported to the
+     *     client
      */
     record StillPending(LeaseException cause) implements Attempt {}
 

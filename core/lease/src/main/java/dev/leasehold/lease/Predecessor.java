@@ -6,11 +6,16 @@ import dev.leasehold.ondisk.Name;
 import java.util.OptionalLong;
 
 /**
- * A former membership of this machine, of which no holder and no pending write is left (but see {@code isProven}). Either the journal shows that the machine was rebooted since, or this process had that host lease and has stopped its holders. This is never concluded from the disk.
+ * A former membership of this machine, of which no holder and no pending write is left (but see
+ * {@code isProven}). Either the journal shows that the machine was rebooted since, or this process
+ * had that host lease and has stopped its holders. This is never concluded from the disk.
+ *
  * @param owner the owner name in the member's delta lease
  * @param generation the member's generation, which no other owner of the host id has
  * @param renewed the timestamp that it wrote last; empty if that is not known
- * @param isProven false if only its daemon is known to be gone. Such a member is waited for like any other host, but without the extra time of outage terms, because a daemon that is gone prolongs no lease
+ * @param isProven false if only its daemon is known to be gone. Such a member is waited for like
+ *     any other host, but without the extra time of outage terms, because a daemon that is gone
+ *     prolongs no lease
  */
 public record Predecessor(Name owner, long generation, OptionalLong renewed, boolean isProven) {
 

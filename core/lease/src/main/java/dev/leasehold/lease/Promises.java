@@ -42,6 +42,7 @@ public interface Promises {
 
   /**
    * Whether an unresponsive host may be surviving a storage outage, so that it must not be fenced.
+   *
    * @param usualEnd 8 io timeouts after its last renewal was seen, in boot-time nanoseconds
    */
   boolean spares(long hostId, LeaderRecord record, long usualEnd);

@@ -2,7 +2,9 @@
 package dev.leasehold.lease;
 
 /**
- * What a join may conclude from a delta record that is not free but bears our own host name (docs/spec/algorithms.md 2.2 and 8, item 0). Other hosts treat all leases of the old generation as void the moment the new one appears, so the old instance and its holders must be gone by then.
+ * What a join may conclude from a delta record that is not free but bears our own host name
+ * (docs/spec/algorithms.md 2.2 and 8, item 0). Other hosts treat all leases of the old generation
+ * as void the moment the new one appears, so the old instance and its holders must be gone by then.
  *
  * <p>All policies except {@link #WAIT} require that no other machine can have our host name.
  */

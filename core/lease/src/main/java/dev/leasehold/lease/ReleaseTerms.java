@@ -6,7 +6,9 @@ import java.util.Optional;
 
 /**
  * How a Paxos lease is to be released.
- * @param lvb a new lock value block of at most one sector, to write before the release. It is ignored for a shared lease, as in sanlock. A failure to write it is only logged
+ *
+ * @param lvb a new lock value block of at most one sector, to write before the release. It is
+ *     ignored for a shared lease, as in sanlock. A failure to write it is only logged
  * @param rename a new resource name to leave in the freed leader record
  */
 public record ReleaseTerms(Optional<byte[]> lvb, Optional<Name> rename) {

@@ -9,10 +9,14 @@ public sealed interface RenewalResult {
 
   /**
    * The new timestamp is on the disk.
+   *
    * @param hold the new state
-   * @param read how long this renewal spent reading, including its wait for a late read of the previous renewal
+   * @param read how long this renewal spent reading, including its wait for a late read of the
+   *     previous renewal
    * @param write how long the write took; both in whole milliseconds
-   * @param late whether our lease had already run out when this renewal read the disk. The record was still our own, and renewing it keeps other hosts from taking our leases while holders are being stopped, but the lockspace is lost anyway
+   * @param late whether our lease had already run out when this renewal read the disk. The record
+   *     was still our own, and renewing it keeps other hosts from taking our leases while holders
+   *     are being stopped, but the lockspace is lost anyway
    */
   record Renewed(DeltaHold hold, Duration read, Duration write, boolean late)
       implements RenewalResult {}
@@ -26,8 +30,11 @@ public sealed interface RenewalResult {
   record Failed(LeaseException cause) implements RenewalResult {}
 
   /**
-   * Our record was overwritten: the lockspace is lost at once, without waiting for 8 io timeouts. Nothing was written.
-   * @param cause RENEW_OWNER, RENEW_DIFF, RENEW_DEAD_EXT (this host was declared dead), or LEADER_MAGIC, _VERSION, _SECTORSIZE, _LOCKSPACE, _CHECKSUM
+   * Our record was overwritten: the lockspace is lost at once, without waiting for 8 io timeouts.
+   * Nothing was written.
+   *
+   * @param cause RENEW_OWNER, RENEW_DIFF, RENEW_DEAD_EXT (this host was declared dead), or
+   *     LEADER_MAGIC, _VERSION, _SECTORSIZE, _LOCKSPACE, _CHECKSUM
    */
   record Corrupt(LeaseException cause) implements RenewalResult {}
 

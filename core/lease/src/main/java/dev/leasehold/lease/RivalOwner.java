@@ -7,9 +7,13 @@ import dev.leasehold.ondisk.LeaseException;
 import java.time.Duration;
 
 /**
- * Finds out, after a restart, whether another host owns a lease exclusively in spite of our shared mark. A host that is only trying to acquire the lease gives up as soon as it sees the mark of a live host, so the leader record is polled for one io timeout.
+ * Finds out, after a restart, whether another host owns a lease exclusively in spite of our shared
+ * mark. A host that is only trying to acquire the lease gives up as soon as it sees the mark of a
+ * live host, so the leader record is polled for one io timeout.
  *
- * <p>A host that states outage terms may have lost its storage before it could give up, and may survive that outage. So the wait for such a host begins only when it is seen to renew, and is long enough for it to retry its release.
+ * <p>A host that states outage terms may have lost its storage before it could give up, and may
+ * survive that outage. So the wait for such a host begins only when it is seen to renew, and is
+ * long enough for it to retry its release.
  */
 record RivalOwner(DiskSet disks, LeaseEnvironment env, Pause pause) {
   private static final Duration LOOK_EVERY = Duration.ofSeconds(1);
@@ -19,6 +23,7 @@ record RivalOwner(DiskSet disks, LeaseEnvironment env, Pause pause) {
 
   /**
    * Waits until the rival has given up or is gone, or until the wait described above has ended.
+   *
    * @return the leader record, which names another host only if that host keeps the lease
    */
   LeaderRecord settle(LeaderRecord first) throws LeaseException {

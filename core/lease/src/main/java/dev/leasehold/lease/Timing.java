@@ -48,10 +48,15 @@ public record Timing(
   }
 
   /**
-   * Returns the moment from which the usual wait of 8No + W for another host is counted. In sanlock's format that is the moment at which the record was first seen. {@link OutageTerms} and promises shift the moment, so that it always lies 8No before the host's leases expire (docs/internals/outage-design.md).
+   * Returns the moment from which the usual wait of 8No + W for another host is counted. In
+   * sanlock's format that is the moment at which the record was first seen. {@link OutageTerms} and
+   * promises shift the moment, so that it always lies 8No before the host's leases expire
+   * (docs/internals/outage-design.md).
+   *
    * @param generation the generation of the member that is waited for
    * @param record the delta lease of its host id, as it was read last
-   * @param seenBootNanos our clock just after the first read that found the record with its current content
+   * @param seenBootNanos our clock just after the first read that found the record with its current
+   *     content
    * @return boot-time nanoseconds, for {@link #provenOf}, {@link #isDead} and {@link #deadFrom}
    */
   public long silentSince(long hostId, long generation, LeaderRecord record, long seenBootNanos) {
@@ -64,7 +69,8 @@ public record Timing(
   }
 
   /**
-   * For how long after this record was written a member's leases may be valid, not counting promises.
+   * For how long after this record was written a member's leases may be valid, not counting
+   * promises.
    */
   private Duration goodFor(long hostId, long generation, LeaderRecord record, Duration usual) {
     if (!record.hasLeaseholdFormat()) {
@@ -109,7 +115,11 @@ public record Timing(
   }
 
   /**
-   * Returns these times with a W that is safe for deciding that another host is dead. A host can publish a longer W until its lease expires, so its publications must have been read after that moment. Until they have, the W of the result is a year, so that the host does not count as dead.
+   * Returns these times with a W that is safe for deciding that another host is dead. A host can
+   * publish a longer W until its lease expires, so its publications must have been read after that
+   * moment. Until they have, the W of the result is a year, so that the host does not count as
+   * dead.
+   *
    * @param sinceBootNanos our clock when the host's last renewal had just been read
    * @param ownerIoTimeout No of that host; 0 stands for our own N
    */
@@ -156,7 +166,9 @@ public record Timing(
   }
 
   /**
-   * 4No + 5 s: a host that has not renewed for longer counts as unresponsive. On slow storage it may renew that seldom, when a transfer times out and is repeated.
+   * 4No + 5 s: a host that has not renewed for longer counts as unresponsive. On slow storage it
+   * may renew that seldom, when a transfer times out and is repeated.
+   *
    * @param ioTimeout No of that host in seconds
    */
   public static Duration longestPause(int ioTimeout) {

@@ -5,7 +5,10 @@ import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 
 /**
- * Refuses a write after a deadline. A write relies on an earlier read or renewal. If too much time has passed since, for example because this process was paused, the disk may have changed (safety rule 4 of docs/internals/design.md).
+ * Refuses a write after a deadline. A write relies on an earlier read or renewal. If too much time
+ * has passed since, for example because this process was paused, the disk may have changed (safety
+ * rule 4 of docs/internals/design.md).
+ *
  * @param latest the boot-time nanoseconds from which nothing may be written any more
  */
 record ValidityDeadline(Clock clock, long latest) implements ValidityCheck {

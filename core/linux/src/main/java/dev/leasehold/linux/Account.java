@@ -28,7 +28,8 @@ public record Account(String user, int uid, int gid) {
   }
 
   /**
-   * The real user id, which is that of the user who started this process. If that is root, the process can act as any user, whatever its effective id is now.
+   * The real user id, which is that of the user who started this process. If that is root, the
+   * process can act as any user, whatever its effective id is now.
    */
   public static int starter() {
     return AccountCalls.realUser();

@@ -81,7 +81,10 @@ public record FileRights(int uid, int gid, List<Integer> groups) {
 
   /**
    * Makes one system call with the rights of the current work.
-   * @param call must neither start nor wake a thread: a new thread inherits the rights of the thread that starts it, and the JVM may start a carrier thread for a virtual thread that is woken
+   *
+   * @param call must neither start nor wake a thread: a new thread inherits the rights of the
+   *     thread that starts it, and the JVM may start a carrier thread for a virtual thread that is
+   *     woken
    * @param refused the result if this process may not act as that user: nothing is called then
    */
   public static <T> T reach(Supplier<T> call, T refused) {

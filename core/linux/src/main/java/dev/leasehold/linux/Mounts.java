@@ -31,9 +31,7 @@ public record Mounts(Map<Integer, Mount> byId) {
   /** The maximum size of a field, in bytes. It fits a path in which each byte is escaped. */
   private static final int MOST_FIELD = 4 * 4096;
 
-  /**
-   * The maximum length of a field of a FUSE mount that a user other than root has made.
-   */
+  /** The maximum length of a field of a FUSE mount that a user other than root has made. */
   private static final int MOST_FIELD_OF_USER = 255;
 
   /**

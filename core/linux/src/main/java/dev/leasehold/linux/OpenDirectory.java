@@ -368,8 +368,11 @@ public final class OpenDirectory implements Closeable {
   }
 
   /**
-   * Like {@link #read}, but a file that belongs to a given user is opened with the rights of that user. The name is still looked up with the rights of this directory.
-   * @param uid the user who may own the file. Root's id has no effect, because otherwise the directory's owner could rename one of root's files and so have it read
+   * Like {@link #read}, but a file that belongs to a given user is opened with the rights of that
+   * user. The name is still looked up with the rights of this directory.
+   *
+   * @param uid the user who may own the file. Root's id has no effect, because otherwise the
+   *     directory's owner could rename one of root's files and so have it read
    */
   public FileChannel readAlsoAs(String name, int uid) throws IOException {
     int opened = openName(name, OpenFlags.PATH | OpenFlags.NO_FOLLOW, 0);
@@ -412,9 +415,7 @@ public final class OpenDirectory implements Closeable {
     boolean holdsFor(String path, DirectoryEntry file) throws StorageException;
   }
 
-  /**
-   * Whether a name is a regular file that passes a test.
-   */
+  /** Whether a name is a regular file that passes a test. */
   public boolean isFileThat(String name, FileQuestion question)
       throws IOException, StorageException {
     int opened = openName(name, OpenFlags.PATH | OpenFlags.NO_FOLLOW, 0);

@@ -10,7 +10,10 @@ import java.util.function.IntConsumer;
 /**
  * Receives SIGHUP, SIGINT and SIGTERM, and keeps them from terminating the JVM.
  *
- * <p>The JDK has no supported way to handle a signal, except that these three start the JVM's shutdown, which waits for its hooks. So this is a hook that stays until the process ends by {@link Runtime#halt}. The name of the thread that the JVM starts for a signal tells which signal it was, also for later signals. SIGQUIT cannot be handled: the JVM prints its threads then.
+ * <p>The JDK has no supported way to handle a signal, except that these three start the JVM's
+ * shutdown, which waits for its hooks. So this is a hook that stays until the process ends by
+ * {@link Runtime#halt}. The name of the thread that the JVM starts for a signal tells which signal
+ * it was, also for later signals. SIGQUIT cannot be handled: the JVM prints its threads then.
  */
 public final class Signals {
   private static final int SIGHUP = 1;

@@ -16,9 +16,12 @@ import java.util.function.UnaryOperator;
 /**
  * Tasks as virtual threads. Thread-safe.
  *
- * <p>Waits are measured by {@link Clock#bootNanos}, so time in which the host is suspended counts ({@link Alarms}).
+ * <p>Waits are measured by {@link Clock#bootNanos}, so time in which the host is suspended counts
+ * ({@link Alarms}).
+ *
  * @param clock measures waits
- * @param failures is told of every exception and error that a task did not catch, with the task's name, on the task that it terminates
+ * @param failures is told of every exception and error that a task did not catch, with the task's
+ *     name, on the task that it terminates
  * @param prepared wraps the body of each task before it is started
  */
 public record VirtualTasks(

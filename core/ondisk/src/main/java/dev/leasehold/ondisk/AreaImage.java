@@ -6,8 +6,11 @@ import java.util.SortedMap;
 import java.util.function.Consumer;
 
 /**
- * The content of a whole area, represented by the few sectors that are not zero. A caller may write the whole area, or allocate its space and write only the pieces.
- * @param pieces bytes by offset from the start of the area, without overlap; the map and its arrays are not copied
+ * The content of a whole area, represented by the few sectors that are not zero. A caller may write
+ * the whole area, or allocate its space and write only the pieces.
+ *
+ * @param pieces bytes by offset from the start of the area, without overlap; the map and its arrays
+ *     are not copied
  */
 public record AreaImage(Geometry geometry, SortedMap<Long, byte[]> pieces) {
 

@@ -5,7 +5,10 @@ import java.lang.foreign.MemorySegment;
 import java.util.stream.LongStream;
 
 /**
- * A view of the sectors that a ballot reads: the start of a resource area, up to and including the host sector of the last host (docs/spec/ondisk.md 6.9). Sectors of hosts that never used the lease cost a few memory reads each and allocate no object, so that scanning 2000 of them stays cheap.
+ * A view of the sectors that a ballot reads: the start of a resource area, up to and including the
+ * host sector of the last host (docs/spec/ondisk.md 6.9). Sectors of hosts that never used the
+ * lease cost a few memory reads each and allocate no object, so that scanning 2000 of them stays
+ * cheap.
  *
  * <p>The view changes when the segment does, and is as thread-safe as the segment.
  */
@@ -51,7 +54,9 @@ public final class BallotArea {
   }
 
   /**
-   * Returns the lowest host id, starting at {@code hostId}, whose sector is not all zero; a number above numHosts if there is none. The bytes are compared in bulk, because a loop over 2000 sectors would cost more than reading them.
+   * Returns the lowest host id, starting at {@code hostId}, whose sector is not all zero; a number
+   * above numHosts if there is none. The bytes are compared in bulk, because a loop over 2000
+   * sectors would cost more than reading them.
    */
   private long touched(long hostId) {
     long first = geometry.hostSectorOffset(1);
@@ -91,7 +96,8 @@ public final class BallotArea {
   }
 
   /**
-   * Whether the leader record was written by a third host on the owner's behalf, and the owner's dblock proves that the owner has given the lease up (docs/spec/algorithms.md 3.2, 3.5).
+   * Whether the leader record was written by a third host on the owner's behalf, and the owner's
+   * dblock proves that the owner has given the lease up (docs/spec/algorithms.md 3.2, 3.5).
    */
   public boolean isGivenBack() {
     LeaderRecord leader = leader();

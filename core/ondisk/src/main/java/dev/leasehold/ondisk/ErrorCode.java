@@ -8,7 +8,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Everything that can go wrong with a lease, as the number that clients of the {@code sanlock} socket see (docs/spec/algorithms.md appendix A), with a human-readable description and a remedy.
+ * Everything that can go wrong with a lease, as the number that clients of the {@code sanlock}
+ * socket see (docs/spec/algorithms.md appendix A), with a human-readable description and a remedy.
  *
  * <p>The names are sanlock's without {@code SANLK_}, and the names of errno values.
  */

@@ -57,8 +57,12 @@ public record Geometry(int sectorSize, int alignSize) {
   }
 
   /**
-   * The sizes that a leader record states. The lowest align flag that is set gives the align size. Records of old versions have no such flag; their align size is 1 MiB with 512-byte sectors, and 8 MiB with 4096-byte sectors (docs/spec/ondisk.md section 2).
-   * @throws LeaseException LEADER_SECTORSIZE if the sector size is neither 512 nor 4096, ADDLS_SIZES if the pair does not exist
+   * The sizes that a leader record states. The lowest align flag that is set gives the align size.
+   * Records of old versions have no such flag; their align size is 1 MiB with 512-byte sectors, and
+   * 8 MiB with 4096-byte sectors (docs/spec/ondisk.md section 2).
+   *
+   * @throws LeaseException LEADER_SECTORSIZE if the sector size is neither 512 nor 4096,
+   *     ADDLS_SIZES if the pair does not exist
    */
   public static Geometry ofLeader(int flags, int sectorSize) throws LeaseException {
     if (sectorSize != 512 && sectorSize != 4096) {
@@ -198,7 +202,9 @@ public record Geometry(int sectorSize, int alignSize) {
   }
 
   /**
-   * Where a shared holder's {@link HolderNote} is. Host ids are spread over the slots, so two hosts may share a slot, which then has the note that was written last.
+   * Where a shared holder's {@link HolderNote} is. Host ids are spread over the slots, so two hosts
+   * may share a slot, which then has the note that was written last.
+   *
    * @throws IllegalArgumentException if not {@link #isHostId}
    */
   public long sharedNoteOffset(long hostId) {

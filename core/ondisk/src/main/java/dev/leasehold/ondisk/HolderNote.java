@@ -17,9 +17,14 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * A human-readable description of a lease's holder. It is Leasehold's own record, in a sector of the resource area that sanlock neither reads nor writes ({@link Geometry#noteOffset}). Its bytes are described in {@code docs/internals/holder-note.md}.
+ * A human-readable description of a lease's holder. It is Leasehold's own record, in a sector of
+ * the resource area that sanlock neither reads nor writes ({@link Geometry#noteOffset}). Its bytes
+ * are described in {@code docs/internals/holder-note.md}.
  *
- * <p>Safety never depends on a note, and a note is shown only if it matches the current state of the lease ({@link #describes}). Texts that are too long for 512 bytes are cut when the record is made, so what was encoded is what is decoded; control characters become U+FFFD.
+ * <p>Safety never depends on a note, and a note is shown only if it matches the current state of
+ * the lease ({@link #describes}). Texts that are too long for 512 bytes are cut when the record is
+ * made, so what was encoded is what is decoded; control characters become U+FFFD.
+ *
  * @param shared whether the lease is held shared
  * @param guest whether {@code holderName} is the name of a guest, else it is that of a command
  * @param hostId the holder's host
@@ -27,7 +32,8 @@ import java.util.UUID;
  * @param lver the lease version of the ballot that won the lease, as in the holder's dblock
  * @param acquiredAt wall-clock time of acquisition in seconds since 1970, up to the year 9999
  * @param pid the holder's process on its host, 0 if unknown
- * @param pidStart when that process started, in clock ticks since boot as /proc has it; 0 if unknown
+ * @param pidStart when that process started, in clock ticks since boot as /proc has it; 0 if
+ *     unknown
  * @param guestUuid the guest's UUID, if there is one
  * @param hostName the display name of the holder's host
  * @param diskPath the disk that the lease is for, empty if unknown

@@ -4,7 +4,8 @@ package dev.leasehold.ondisk;
 import java.lang.foreign.MemorySegment;
 
 /**
- * A host's sector in a resource area. The sector is always written whole, so every write sets both the dblock and the mode block (docs/spec/ondisk.md 6.6).
+ * A host's sector in a resource area. The sector is always written whole, so every write sets both
+ * the dblock and the mode block (docs/spec/ondisk.md 6.6).
  */
 public record HostSector(Dblock dblock, ModeBlock mode) {
   /** Where in the sector the mode block is. */

@@ -15,14 +15,20 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * The guest that ran on a disk most recently. This record of Leasehold's own lies in a spare sector of the disk's lease ({@link Geometry#lastWriterOffset}); {@code docs/internals/holder-note.md} describes its layout.
+ * The guest that ran on a disk most recently. This record of Leasehold's own lies in a spare sector
+ * of the disk's lease ({@link Geometry#lastWriterOffset}); {@code docs/internals/holder-note.md}
+ * describes its layout.
  *
- * <p>A {@link HolderNote} names every holder of the lease, even a guest that failed to start. This record changes only when a guest can have changed the data. It has no influence on who gets the lease.
+ * <p>A {@link HolderNote} names every holder of the lease, even a guest that failed to start. This
+ * record changes only when a guest can have changed the data. It has no influence on who gets the
+ * lease.
+ *
  * @param guest the guest's UUID
  * @param pid its QEMU process
  * @param pidStart when that process started, in clock ticks since the boot of its host
  * @param since when that process began to run on the disk, in whole milliseconds
- * @param overlay the image that the guest writes to instead, if the disk has become its backing file; else empty. A path that is too long for the record is left out
+ * @param overlay the image that the guest writes to instead, if the disk has become its backing
+ *     file; else empty. A path that is too long for the record is left out
  */
 public record LastWriter(
     UUID guest,
@@ -47,6 +53,7 @@ public record LastWriter(
 
   /**
    * Truncates the guest name and the host name to 64 bytes each.
+   *
    * @throws IllegalArgumentException if the time is before 1970 or after 9999
    */
   public LastWriter {

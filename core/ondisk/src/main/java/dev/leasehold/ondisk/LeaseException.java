@@ -4,7 +4,8 @@ package dev.leasehold.ondisk;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The typed fault of the lease layers: a code that clients of the {@code sanlock} socket see as a number, and a human-readable detail that names what was found and what was expected.
+ * The typed fault of the lease layers: a code that clients of the {@code sanlock} socket see as a
+ * number, and a human-readable detail that names what was found and what was expected.
  */
 public class LeaseException extends Exception {
   private static final long serialVersionUID = 1L;

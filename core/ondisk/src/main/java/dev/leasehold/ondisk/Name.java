@@ -10,9 +10,12 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
 /**
- * A name field: 48 raw bytes (docs/spec/ondisk.md section 1). A name of 48 bytes has no terminator; bytes after the first NUL are residue of an earlier, longer name.
+ * A name field: 48 raw bytes (docs/spec/ondisk.md section 1). A name of 48 bytes has no terminator;
+ * bytes after the first NUL are residue of an earlier, longer name.
  *
- * <p>{@link #equals} compares all 48 bytes, residue included, as the renewal self-check (docs/spec/ondisk.md 5.4) and every test for an unchanged record require. {@link #sameName} compares up to the first NUL; use it to check for an expected name. Immutable.
+ * <p>{@link #equals} compares all 48 bytes, residue included, as the renewal self-check
+ * (docs/spec/ondisk.md 5.4) and every test for an unchanged record require. {@link #sameName}
+ * compares up to the first NUL; use it to check for an expected name. Immutable.
  */
 public final class Name {
   /** The size of the field in bytes. */

@@ -7,8 +7,12 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * The terms under which a host may keep its leases without a renewal, as stated in its delta lease in Leasehold's format (docs/internals/outage-design.md). The witnesses are other hosts, which it asks over the network for promises to wait. Immutable.
- * @param shortTime seconds after which a witness may assume that the leases have run out, unless it has promised to wait
+ * The terms under which a host may keep its leases without a renewal, as stated in its delta lease
+ * in Leasehold's format (docs/internals/outage-design.md). The witnesses are other hosts, which it
+ * asks over the network for promises to wait. Immutable.
+ *
+ * @param shortTime seconds after which a witness may assume that the leases have run out, unless it
+ *     has promised to wait
  * @param longTime seconds after which every host may assume that the leases have run out
  * @param witnesses the host ids of the witnesses, in rising order
  */

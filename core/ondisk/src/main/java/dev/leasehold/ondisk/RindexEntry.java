@@ -5,7 +5,9 @@ import java.lang.foreign.MemorySegment;
 
 /**
  * An entry of the resource index: 64 bytes (docs/spec/ondisk.md 7.3). No checksum.
- * @param resOffset where the resource area is on the device, in bytes; readers compute the offset from the entry's number instead
+ *
+ * @param resOffset where the resource area is on the device, in bytes; readers compute the offset
+ *     from the entry's number instead
  */
 public record RindexEntry(long resOffset, int flags, int unused, Name name) {
   /** The size of the record in bytes. */

@@ -2,7 +2,9 @@
 package dev.leasehold.ondisk;
 
 /**
- * Quotes names for use in shell commands. Administrators copy the commands that our messages suggest, and anyone who can write to the storage can choose the names of hosts and guests in those commands.
+ * Quotes names for use in shell commands. Administrators copy the commands that our messages
+ * suggest, and anyone who can write to the storage can choose the names of hosts and guests in
+ * those commands.
  */
 public final class ShellWord {
   private static final String PLAIN = "[\\w./@:+-]+";

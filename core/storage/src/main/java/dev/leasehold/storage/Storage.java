@@ -28,7 +28,9 @@ public interface Storage {
   BlockStore openReadOnly(String path, Duration timeout) throws StorageException;
 
   /**
-   * Creates a file atomically under {@code path}. The content is written and allocated first, and then the file gets its name, unless that name is taken. If the result is {@link Publication.Created}, both content and name are on stable storage.
+   * Creates a file atomically under {@code path}. The content is written and allocated first, and
+   * then the file gets its name, unless that name is taken. If the result is {@link
+   * Publication.Created}, both content and name are on stable storage.
    */
   Publication publish(String path, NewFile file, Duration timeout);
 

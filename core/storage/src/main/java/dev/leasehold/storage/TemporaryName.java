@@ -4,7 +4,9 @@ package dev.leasehold.storage;
 import java.util.Locale;
 
 /**
- * Temporary names for files that are being created and do not have their final name yet ({@link Storage#publish}). Such a file is left behind if its creator crashes. It is not a lease file, and may be removed once its creator is certainly gone.
+ * Temporary names for files that are being created and do not have their final name yet ({@link
+ * Storage#publish}). Such a file is left behind if its creator crashes. It is not a lease file, and
+ * may be removed once its creator is certainly gone.
  */
 public final class TemporaryName {
 

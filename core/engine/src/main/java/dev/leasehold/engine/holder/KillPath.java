@@ -29,7 +29,10 @@ public record KillPath(String path, String arguments, boolean appendPid, List<St
   }
 
   /**
-   * The command line: the path, then the arguments split at white space, where a backslash escapes a following white space or backslash. Any other escape, and any character that is not printable ASCII, ends the arguments. These are at most 8 entries; the runner is put in front of them.
+   * The command line: the path, then the arguments split at white space, where a backslash escapes
+   * a following white space or backslash. Any other escape, and any character that is not printable
+   * ASCII, ends the arguments. These are at most 8 entries; the runner is put in front of them.
+   *
    * @param pid the holder's pid in recovery; empty for a GRACEFUL request, which never passes it
    */
   public List<String> argv(OptionalInt pid) {

@@ -2,8 +2,11 @@
 package dev.leasehold.engine.holder;
 
 /**
- * The restrictions that a holder has requested for its connection and for the signals that it gets (docs/spec/algorithms.md 5.1, 4.6).
- * @param all the holder's connection accepts no further request. The server enforces that; it is kept here for status reports
+ * The restrictions that a holder has requested for its connection and for the signals that it gets
+ * (docs/spec/algorithms.md 5.1, 4.6).
+ *
+ * @param all the holder's connection accepts no further request. The server enforces that; it is
+ *     kept here for status reports
  * @param sigkill SIGTERM is sent where SIGKILL would be
  * @param sigterm SIGKILL is sent where SIGTERM would be
  */

@@ -15,7 +15,9 @@ import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * Reads a lockspace on demand to find its highest used host id. A result is reused for a second. The reads of the renewals are too far apart for this purpose (see {@link HostCensus}). Thread-safe; no caller waits for another caller's read.
+ * Reads a lockspace on demand to find its highest used host id. A result is reused for a second.
+ * The reads of the renewals are too far apart for this purpose (see {@link HostCensus}).
+ * Thread-safe; no caller waits for another caller's read.
  */
 final class CensusTaker {
   private static final long LOOK_AGAIN_NANOS = 1_000_000_000L;

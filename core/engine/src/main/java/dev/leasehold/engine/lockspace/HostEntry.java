@@ -18,7 +18,9 @@ import java.util.OptionalLong;
 /**
  * The entry of one host in a {@link HostStatusTable}. It is used only under the lock of that table.
  *
- * <p>Only a record that passes the checks is trusted. But any change of its owner, generation or timestamp counts as a renewal (docs/spec/algorithms.md 8, item 22), because a sector torn by the storage was being written by some host.
+ * <p>Only a record that passes the checks is trusted. But any change of its owner, generation or
+ * timestamp counts as a renewal (docs/spec/algorithms.md 8, item 22), because a sector torn by the
+ * storage was being written by some host.
  */
 final class HostEntry {
   private static final LeaderRecord NEVER_USED = LeaderRecord.ofHost(0, 0, Name.EMPTY);
@@ -54,7 +56,8 @@ final class HostEntry {
   }
 
   /**
-   * Updates the entry with the host's record from a new read. Returns true if owner, generation or timestamp changed.
+   * Updates the entry with the host's record from a new read. Returns true if owner, generation or
+   * timestamp changed.
    */
   boolean seen(LeaderRecord record, Name lockspace, long now) {
     boolean changed =
@@ -145,7 +148,9 @@ final class HostEntry {
   }
 
   /**
-   * Whether the host's record passed the checks at the last read. If not, a lack of renewals proves nothing: the record may have a flag of a newer sanlock that lets hosts keep their leases without renewing.
+   * Whether the host's record passed the checks at the last read. If not, a lack of renewals proves
+   * nothing: the record may have a flag of a newer sanlock that lets hosts keep their leases
+   * without renewing.
    */
   boolean trusted() {
     return lastWasGood;

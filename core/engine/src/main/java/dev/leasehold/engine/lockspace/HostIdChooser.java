@@ -25,9 +25,7 @@ import java.util.random.RandomGenerator;
  * Not thread-safe.
  */
 final class HostIdChooser {
-  /**
-   * The delta record of one host id, and whether this host can use that id.
-   */
+  /** The delta record of one host id, and whether this host can use that id. */
   record Slot(long hostId, Use use, LeaderRecord record) {
     boolean wasUsed() {
       return record.ownerId() != 0;
@@ -59,6 +57,7 @@ final class HostIdChooser {
 
   /**
    * Decodes the records of all host ids that may be chosen.
+   *
    * @param predecessor this host's former membership, if it is known
    */
   List<Slot> slots(
@@ -89,7 +88,9 @@ final class HostIdChooser {
   }
 
   /**
-   * The id to try next that can be taken without waiting for an owner to count as dead; empty if there is none.
+   * The id to try next that can be taken without waiting for an owner to count as dead; empty if
+   * there is none.
+   *
    * @param claimed the ids that other processes of this machine use
    */
   OptionalLong next(List<Slot> slots, Set<Long> claimed) {
@@ -120,7 +121,8 @@ final class HostIdChooser {
   }
 
   /**
-   * Whether existing leases may have no sector for this host id. New leases get room for 2^k - 2 hosts, so this compares the id with the smallest such size that fits all ids used so far.
+   * Whether existing leases may have no sector for this host id. New leases get room for 2^k - 2
+   * hosts, so this compares the id with the smallest such size that fits all ids used so far.
    */
   boolean outgrowsLeases(List<Slot> slots, long hostId) {
     long highest = slots.stream().filter(Slot::wasUsed).mapToLong(Slot::hostId).max().orElse(0);
@@ -129,7 +131,8 @@ final class HostIdChooser {
   }
 
   /**
-   * An id whose record did not change between two reads. The join takes it over after waiting until its owner counts as dead. The preferred id comes first, then the lowest.
+   * An id whose record did not change between two reads. The join takes it over after waiting until
+   * its owner counts as dead. The preferred id comes first, then the lowest.
    */
   OptionalLong nextStale(List<Slot> before, List<Slot> after, Set<Long> claimed) {
     List<Long> stale = new ArrayList<>();
@@ -157,7 +160,8 @@ final class HostIdChooser {
   }
 
   /**
-   * The longest io timeout in seconds among the held records, and at least {@code own}. A live owner normally renews within twice that time plus 2 s.
+   * The longest io timeout in seconds among the held records, and at least {@code own}. A live
+   * owner normally renews within twice that time plus 2 s.
    */
   static int longestIoTimeout(List<Slot> slots, int own) {
     return slots.stream()

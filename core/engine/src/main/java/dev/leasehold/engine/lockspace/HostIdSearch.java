@@ -20,7 +20,10 @@ import java.util.OptionalLong;
 import java.util.Set;
 
 /**
- * Joins a lockspace with a host id that is chosen automatically. A held id is considered only if the existing leases have room for none of the free ids. The area is then watched for one renewal interval, and an id whose record did not change is taken over by an ordinary join, which waits until the owner counts as dead (docs/decisions/0032-which-host-id-is-taken.md).
+ * Joins a lockspace with a host id that is chosen automatically. A held id is considered only if
+ * the existing leases have room for none of the free ids. The area is then watched for one renewal
+ * interval, and an id whose record did not change is taken over by an ordinary join, which waits
+ * until the owner counts as dead (docs/decisions/0032-which-host-id-is-taken.md).
  */
 final class HostIdSearch {
 

@@ -13,9 +13,14 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Decides whether our host lease in one lockspace is still valid. Every grant depends on this decision.
+ * Decides whether our host lease in one lockspace is still valid. Every grant depends on this
+ * decision.
  *
- * <p>The lease is valid until its {@link LeaseTerm} ends, which is usually 8 io timeouts (8N) after the last successful renewal. That is judged by the boot-time clock, which counts suspended time (safety rule 4 of docs/internals/design.md). The watchdog expires by the whole seconds of CLOCK_MONOTONIC, so the lease also expires if that clock reaches the end first. A lease that is lost stays lost, even if a later renewal succeeds. Thread-safe.
+ * <p>The lease is valid until its {@link LeaseTerm} ends, which is usually 8 io timeouts (8N) after
+ * the last successful renewal. That is judged by the boot-time clock, which counts suspended time
+ * (safety rule 4 of docs/internals/design.md). The watchdog expires by the whole seconds of
+ * CLOCK_MONOTONIC, so the lease also expires if that clock reaches the end first. A lease that is
+ * lost stays lost, even if a later renewal succeeds. Thread-safe.
  */
 final class HostLease {
 
@@ -116,9 +121,7 @@ final class HostLease {
     }
   }
 
-  /**
-   * Marks the lease as permanently lost; only the first reason counts.
-   */
+  /** Marks the lease as permanently lost; only the first reason counts. */
   void lose(LossReason reason, String words) {
     boolean taken =
         reason == LossReason.REPLACED
@@ -201,15 +204,14 @@ final class HostLease {
   }
 
   /**
-   * Whether other hosts may have taken the leases in spite of the last renewal, because it reached the disk too late or they no longer see our record. The watchdog is not fed any more then.
+   * Whether other hosts may have taken the leases in spite of the last renewal, because it reached
+   * the disk too late or they no longer see our record. The watchdog is not fed any more then.
    */
   synchronized boolean tooLateForWatchdog() {
     return renewedTooLate || loss.map(Loss::leasesMayBeTaken).orElse(false);
   }
 
-  /**
-   * Records that the watchdog has been told the current expiry time of the lease.
-   */
+  /** Records that the watchdog has been told the current expiry time of the lease. */
   synchronized void watchdogFed() {
     fedUntil = term.runsOut();
   }
@@ -224,7 +226,9 @@ final class HostLease {
   }
 
   /**
-   * Whether other hosts may take our leases soon, or may have taken them already: our record has not been renewed in time, or is no longer ours. This can be false for a lost lease, as long as its record is still being renewed.
+   * Whether other hosts may take our leases soon, or may have taken them already: our record has
+   * not been renewed in time, or is no longer ours. This can be false for a lost lease, as long as
+   * its record is still being renewed.
    */
   boolean isRunOut() {
     long boot = clock.bootNanos();
@@ -249,7 +253,12 @@ final class HostLease {
   }
 
   /**
-   * The time until which holders may stop cleanly: 8N plus the graceful period after the last successful renewal. A renewal that succeeds after the loss postpones this time (docs/spec/algorithms.md 1.2), but only if other hosts had not been free to take the leases before that renewal. The time is never later than 8N plus the graceful period after the loss, because a holder that does not stop would otherwise keep the lockspace from being joined again.
+   * The time until which holders may stop cleanly: 8N plus the graceful period after the last
+   * successful renewal. A renewal that succeeds after the loss postpones this time
+   * (docs/spec/algorithms.md 1.2), but only if other hosts had not been free to take the leases
+   * before that renewal. The time is never later than 8N plus the graceful period after the loss,
+   * because a holder that does not stop would otherwise keep the lockspace from being joined again.
+   *
    * @param gracePeriod the graceful period in seconds
    * @return boot-time nanoseconds; already past if there is no time left
    */

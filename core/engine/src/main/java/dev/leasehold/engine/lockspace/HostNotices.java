@@ -13,7 +13,9 @@ import java.util.TreeMap;
 import java.util.stream.LongStream;
 
 /**
- * The notifications that this host sends with its renewals (docs/spec/algorithms.md 4.5): one host event, and a bit for each host that is addressed. Each bit is cleared after a fixed time. Times are boot-time nanoseconds. Thread-safe.
+ * The notifications that this host sends with its renewals (docs/spec/algorithms.md 4.5): one host
+ * event, and a bit for each host that is addressed. Each bit is cleared after a fixed time. Times
+ * are boot-time nanoseconds. Thread-safe.
  */
 final class HostNotices {
 

@@ -123,7 +123,8 @@ final class HostStatusTable {
   }
 
   /**
-   * Returns the next host id whose record must be decoded. After a sector that was never used, it skips all following sectors with the same bytes, but no host that has an entry.
+   * Returns the next host id whose record must be decoded. After a sector that was never used, it
+   * skips all following sectors with the same bytes, but no host that has an entry.
    */
   private long nextToDecode(MemorySegment area, long host) {
     if (hosts.containsKey(host)) {

@@ -10,7 +10,9 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Tells the listeners of one lost lockspace when a stopped holder still has writes that may reach a disk. The report says when the watchdog will reset this host because of them. Usually the writes land within milliseconds, and nothing is reported. Not thread-safe.
+ * Tells the listeners of one lost lockspace when a stopped holder still has writes that may reach a
+ * disk. The report says when the watchdog will reset this host because of them. Usually the writes
+ * land within milliseconds, and nothing is reported. Not thread-safe.
  */
 final class LateWriteAlarm {
   private static final long PATIENCE = Duration.ofSeconds(1).toNanos();
@@ -45,7 +47,8 @@ final class LateWriteAlarm {
   }
 
   /**
-   * The message for the case that our record is still being renewed, so that no other host takes the leases and the watchdog does not reset this host.
+   * The message for the case that our record is still being renewed, so that no other host takes
+   * the leases and the watchdog does not reset this host.
    */
   private String words(LateWriter writer) {
     return ("%s is lost, and cannot be joined again yet: %s was stopped, but what it wrote may"

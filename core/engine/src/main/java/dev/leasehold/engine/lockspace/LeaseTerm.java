@@ -19,9 +19,14 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /**
- * Tracks when this host's delta lease in one lockspace expires (docs/internals/outage-design.md). In sanlock's format that is 8 io timeouts (8N) after the last renewal. A delta lease that states {@link OutageTerms} is good for their short time, and can be prolonged up to their long time for as long as every witness promises to wait.
+ * Tracks when this host's delta lease in one lockspace expires (docs/internals/outage-design.md).
+ * In sanlock's format that is 8 io timeouts (8N) after the last renewal. A delta lease that states
+ * {@link OutageTerms} is good for their short time, and can be prolonged up to their long time for
+ * as long as every witness promises to wait.
  *
- * <p>The expiry time (the "end") never moves to an earlier time, and is never more than the short time ahead. So an end that the watchdog, the guard process or the journal was told stays safe, however late they learn of a change.
+ * <p>The expiry time (the "end") never moves to an earlier time, and is never more than the short
+ * time ahead. So an end that the watchdog, the guard process or the journal was told stays safe,
+ * however late they learn of a change.
  *
  * <p>Times are boot-time nanoseconds. Thread-safe.
  */
@@ -29,7 +34,8 @@ final class LeaseTerm implements RenewalTerms {
   private static final long SECOND = 1_000_000_000L;
 
   /**
-   * The credit of a witness that has sent its farewell. It does not expire, but the next renewal revokes it.
+   * The credit of a witness that has sent its farewell. It does not expire, but the next renewal
+   * revokes it.
    */
   private static final long FOR_GOOD = Long.MAX_VALUE;
 
@@ -43,16 +49,15 @@ final class LeaseTerm implements RenewalTerms {
    */
   record Offer(boolean hasLeaseholdFormat, Optional<OutageTerms> terms) {}
 
-  /**
-   * One round of questions: the same question, sent to all witnesses.
-   */
+  /** One round of questions: the same question, sent to all witnesses. */
   private record Round(long nonce, long sentAt, Duration length) {}
 
   private final Timing timing;
   private final Clock clock;
 
   /**
-   * The credit of each witness that counts: the time until which that witness is certain to treat our lease as valid.
+   * The credit of each witness that counts: the time until which that witness is certain to treat
+   * our lease as valid.
    */
   private final Map<Long, Long> credits = new TreeMap<>();
 
@@ -182,7 +187,9 @@ final class LeaseTerm implements RenewalTerms {
 
   /**
    * Records that a round of questions is being sent to all witnesses.
-   * @return the length of the promise to ask for. It is the current short time, because a restarted witness assumes that it has given no promise longer than that
+   *
+   * @return the length of the promise to ask for. It is the current short time, because a restarted
+   *     witness assumes that it has given no promise longer than that
    */
   synchronized Duration asking(long nonce) {
     rounds.addLast(new Round(nonce, clock.bootNanos(), shortTime()));
@@ -216,6 +223,7 @@ final class LeaseTerm implements RenewalTerms {
 
   /**
    * Postpones the end as far as the witnesses and the long time allow, if a renewal is overdue.
+   *
    * @return whether the end has moved
    */
   synchronized boolean prolong() {
@@ -273,9 +281,7 @@ final class LeaseTerm implements RenewalTerms {
     return clock.bootNanos() - renewed > shortTime().toNanos() * 3 / 8;
   }
 
-  /**
-   * The end of the lease for the watchdog, in whole seconds of CLOCK_MONOTONIC.
-   */
+  /** The end of the lease for the watchdog, in whole seconds of CLOCK_MONOTONIC. */
   synchronized long expirySeconds() {
     return expirySeconds;
   }

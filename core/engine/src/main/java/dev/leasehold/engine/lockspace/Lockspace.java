@@ -20,7 +20,9 @@ import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
- * One lockspace of this host, from the request to join until it has been left (docs/spec/algorithms.md 4.2). Its state changes only through {@link LockspaceTable}, so that the list and the states agree. Thread-safe.
+ * One lockspace of this host, from the request to join until it has been left
+ * (docs/spec/algorithms.md 4.2). Its state changes only through {@link LockspaceTable}, so that the
+ * list and the states agree. Thread-safe.
  */
 final class Lockspace {
 
@@ -79,7 +81,8 @@ final class Lockspace {
   }
 
   /**
-   * Tracks when the delta lease expires. After a restart of the daemon, the journal supplies that time before the lease is resumed.
+   * Tracks when the delta lease expires. After a restart of the daemon, the journal supplies that
+   * time before the lease is resumed.
    */
   LeaseTerm term() {
     return term;
@@ -140,7 +143,8 @@ final class Lockspace {
   }
 
   /**
-   * Records the io timeout in seconds that the record of our host id had before the join. The length of the join's waits depends on it.
+   * Records the io timeout in seconds that the record of our host id had before the join. The
+   * length of the join's waits depends on it.
    */
   synchronized void setFormerIoTimeout(int ioTimeout) {
     formerIoTimeout = Math.max(formerIoTimeout, ioTimeout);
@@ -203,6 +207,7 @@ final class Lockspace {
 
   /**
    * Sets or clears a use flag.
+   *
    * @throws LeaseException ENOSPC if a flag is to be set while the lockspace is not usable
    */
   void setUse(LockspaceUse use) throws LeaseException {

@@ -44,7 +44,8 @@ final class LockspaceLife {
   private final Optional<JoinOptions.Former> former;
 
   /**
-   * The boot-time nanoseconds until which resuming is tried in any case. The record on the disk may be newer than the journal says, so it is read even if the lease seems to have run out.
+   * The boot-time nanoseconds until which resuming is tried in any case. The record on the disk may
+   * be newer than the journal says, so it is read even if the lease seems to have run out.
    */
   private final long firstTryEnds;
 

@@ -85,9 +85,7 @@ public final class LockspaceManager implements Lockspaces {
     this.table = table;
   }
 
-  /**
-   * Returns the interface that keeps the leases of these lockspaces through a storage outage.
-   */
+  /** Returns the interface that keeps the leases of these lockspaces through a storage outage. */
   public Outages outages() {
     return new OutageManager(services, table);
   }

@@ -17,7 +17,8 @@ import java.util.Optional;
 final class LockspaceMonitor {
 
   /**
-   * The longest time between two checks. This is only a safeguard against bugs, because every relevant event wakes this task.
+   * The longest time between two checks. This is only a safeguard against bugs, because every
+   * relevant event wakes this task.
    */
   private static final Duration TICK = Duration.ofSeconds(10);
 
@@ -80,7 +81,12 @@ final class LockspaceMonitor {
   }
 
   /**
-   * Warns the listeners that the leases are at risk: when no renewal has succeeded for more than 4 io timeouts, and then every io timeout. By then two renewals in a row are missing, which does not happen on healthy storage, and half of the time is left. For a fast failover these times are shorter, but a stall of the storage that the witnesses' promises cover is still not reported before 4 io timeouts.
+   * Warns the listeners that the leases are at risk: when no renewal has succeeded for more than 4
+   * io timeouts, and then every io timeout. By then two renewals in a row are missing, which does
+   * not happen on healthy storage, and half of the time is left. For a fast failover these times
+   * are shorter, but a stall of the storage that the witnesses' promises cover is still not
+   * reported before 4 io timeouts.
+   *
    * @return when to check again, boot-time nanoseconds
    */
   private long warn(long now) {
@@ -155,7 +161,10 @@ final class LockspaceMonitor {
   }
 
   /**
-   * Cuts the holders off from their storage when that is due, so that their pending writes cannot land. As long as our record is renewed, nobody takes the leases, so the writes have time to land. But a caller that wants to leave or rejoin is not kept waiting for ever by a server that does not come back.
+   * Cuts the holders off from their storage when that is due, so that their pending writes cannot
+   * land. As long as our record is renewed, nobody takes the leases, so the writes have time to
+   * land. But a caller that wants to leave or rejoin is not kept waiting for ever by a server that
+   * does not come back.
    */
   private void cutOff(Loss loss) {
     Duration patience =

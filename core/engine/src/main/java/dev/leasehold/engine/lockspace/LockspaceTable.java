@@ -120,7 +120,9 @@ public final class LockspaceTable implements LockspaceDirectory {
   }
 
   /**
-   * If this host has left a delta record in the lockspace, returns the options with that record as their predecessor, so that the join need not wait for the record to expire. Otherwise returns them unchanged.
+   * If this host has left a delta record in the lockspace, returns the options with that record as
+   * their predecessor, so that the join need not wait for the record to expire. Otherwise returns
+   * them unchanged.
    */
   synchronized JoinOptions knowing(LockspaceSpec spec, JoinOptions options) {
     Resumption.Joined last = left.get(spec.withHostId(0));
@@ -291,6 +293,7 @@ public final class LockspaceTable implements LockspaceDirectory {
 
   /**
    * Stops accepting lockspaces if the table is empty and no lockspace is about to be resumed.
+   *
    * @return whether the table is closed now
    */
   synchronized boolean closeIfEmpty() {

@@ -18,9 +18,14 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * Checks that the lockspace's path still leads to the file that this host has open. Renewals cannot detect a change, because they continue in a file that was removed or replaced. A host that opens the path then finds no trace of this host, and gets the leases of its running guests at once.
+ * Checks that the lockspace's path still leads to the file that this host has open. Renewals cannot
+ * detect a change, because they continue in a file that was removed or replaced. A host that opens
+ * the path then finds no trace of this host, and gets the leases of its running guests at once.
  *
- * <p>A new member needs twice its io timeout to join, so a check every io timeout detects another file before any host can use it. While the path does not exist, no host can join, running holders keep their leases, and nothing new is granted. The path is then checked every second, and if the storage answers none of those checks for an io timeout, the lockspace is lost. Thread-safe.
+ * <p>A new member needs twice its io timeout to join, so a check every io timeout detects another
+ * file before any host can use it. While the path does not exist, no host can join, running holders
+ * keep their leases, and nothing new is granted. The path is then checked every second, and if the
+ * storage answers none of those checks for an io timeout, the lockspace is lost. Thread-safe.
  */
 final class NamedFile {
   private static final int ENOENT = 2;
@@ -147,9 +152,7 @@ final class NamedFile {
         .formatted(spec.path(), what);
   }
 
-  /**
-   * The message, with advice, that is reported while the file is missing.
-   */
+  /** The message, with advice, that is reported while the file is missing. */
   private String words() {
     return spec.path()
         + " is not there any more: it was removed, or its directory was unmounted. This host gives"

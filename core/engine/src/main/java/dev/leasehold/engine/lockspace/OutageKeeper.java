@@ -36,21 +36,26 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Carries one lockspace through an outage of its storage (docs/internals/outage-design.md). During an outage, the other hosts act as witnesses: they promise to wait before they take this host's leases. A witness that leaves sends a farewell, after which its promise is no longer needed.
+ * Carries one lockspace through an outage of its storage (docs/internals/outage-design.md). During
+ * an outage, the other hosts act as witnesses: they promise to wait before they take this host's
+ * leases. A witness that leaves sends a farewell, after which its promise is no longer needed.
  *
- * <p>This class connects this host's {@link LeaseTerm} and its {@link Witness} to the {@link OutagePort}, by two tasks that never touch the shared storage. One task asks the witnesses and prolongs the lease. The other task chooses the terms of the next renewals, and saves the {@link WitnessNotes} on the local disk before any renewal states those terms.
+ * <p>This class connects this host's {@link LeaseTerm} and its {@link Witness} to the {@link
+ * OutagePort}, by two tasks that never touch the shared storage. One task asks the witnesses and
+ * prolongs the lease. The other task chooses the terms of the next renewals, and saves the {@link
+ * WitnessNotes} on the local disk before any renewal states those terms.
  *
- * <p>The tasks start when the lockspace is first seen in Leasehold's format or that format is requested, and when a restarted daemon finds outage terms. Thread-safe.
+ * <p>The tasks start when the lockspace is first seen in Leasehold's format or that format is
+ * requested, and when a restarted daemon finds outage terms. Thread-safe.
  */
 final class OutageKeeper {
   /**
-   * With fast_failover, the short time: how long a renewal keeps the lease valid without any promise, unless 8 io timeouts are less.
+   * With fast_failover, the short time: how long a renewal keeps the lease valid without any
+   * promise, unless 8 io timeouts are less.
    */
   private static final Duration FAST_SHORT_TIME = Duration.ofSeconds(16);
 
-  /**
-   * With fast_failover, the longest pause between two renewals.
-   */
+  /** With fast_failover, the longest pause between two renewals. */
   private static final Duration FAST_RENEWAL = FAST_SHORT_TIME.dividedBy(4);
 
   /**
@@ -100,7 +105,8 @@ final class OutageKeeper {
   private volatile boolean hasLooked;
 
   /**
-   * The boot-time nanoseconds after which another machine may have this host id, so that this host must not answer questions any more.
+   * The boot-time nanoseconds after which another machine may have this host id, so that this host
+   * must not answer questions any more.
    */
   private volatile long answersUntil = Long.MAX_VALUE;
 
@@ -120,7 +126,8 @@ final class OutageKeeper {
   private volatile boolean isGoing;
 
   /**
-   * How many generations older than the current one the saved witness notes may be, and still prove that no other machine has had the host id in between.
+   * How many generations older than the current one the saved witness notes may be, and still prove
+   * that no other machine has had the host id in between.
    */
   private volatile int notesBehind = 1;
 
@@ -193,7 +200,8 @@ final class OutageKeeper {
   }
 
   /**
-   * Reads the lockspace's format from the delta lease with the highest host id, which a conversion in either direction rewrites first.
+   * Reads the lockspace's format from the delta lease with the highest host id, which a conversion
+   * in either direction rewrites first.
    */
   private void readFormat(MemorySegment area, Geometry geometry) {
     LeaderRecord last = LeaderRecord.decode(area, geometry.deltaOffset(geometry.maxHosts()));
@@ -217,7 +225,9 @@ final class OutageKeeper {
   }
 
   /**
-   * Triggers an update of the witness notes after a renewal. Until the renewal has succeeded, the notes must keep the earlier terms, which a restarted daemon needs in order to prolong the lease.
+   * Triggers an update of the witness notes after a renewal. Until the renewal has succeeded, the
+   * notes must keep the earlier terms, which a restarted daemon needs in order to prolong the
+   * lease.
    */
   void renewed() {
     notesDue.raise();
@@ -237,7 +247,8 @@ final class OutageKeeper {
   }
 
   /**
-   * Called just before the host id is released. This host may answer questions for two more io timeouts, because the next owner of the id needs that long to join.
+   * Called just before the host id is released. This host may answer questions for two more io
+   * timeouts, because the next owner of the id needs that long to join.
    */
   void releasing() {
     isGoing = true;
@@ -245,7 +256,11 @@ final class OutageKeeper {
   }
 
   /**
-   * Waits until the other hosts have asked, and so have received their farewells. They need the farewells even if the host id is released, because an outage may begin before they have read the released record. During an outage this host stays long enough for two questions of each host. A host that has renewed later than this one is not overdue yet, and still asks at the slower pace of {@link #calmRound}.
+   * Waits until the other hosts have asked, and so have received their farewells. They need the
+   * farewells even if the host id is released, because an outage may begin before they have read
+   * the released record. During an outage this host stays long enough for two questions of each
+   * host. A host that has renewed later than this one is not overdue yet, and still asks at the
+   * slower pace of {@link #calmRound}.
    */
   void sayFarewell(boolean isReleased) {
     isGoing = true;
@@ -503,7 +518,11 @@ final class OutageKeeper {
   }
 
   /**
-   * Finds out which hosts may rely on a farewell that was given under this host id, and so must be doubted (see {@link Witness}). The saved witness notes list them, provided that no other machine has had the host id since. Without such notes, all hosts that have not left are doubted.
+   * Finds out which hosts may rely on a farewell that was given under this host id, and so must be
+   * doubted (see {@link Witness}). The saved witness notes list them, provided that no other
+   * machine has had the host id since. Without such notes, all hosts that have not left are
+   * doubted.
+   *
    * @return false if the area must be read first
    */
   private boolean recall(OutagePort port, Member own) {
@@ -586,7 +605,10 @@ final class OutageKeeper {
   }
 
   /**
-   * The hosts to name as witnesses: all live hosts that can answer. A host is left out if its record has long been unchanged, or was never seen to change, because a dead host would never give its promise. A {@code leasehold run} with its own engine is left out too: it answers no question, and always waits for the long time.
+   * The hosts to name as witnesses: all live hosts that can answer. A host is left out if its
+   * record has long been unchanged, or was never seen to change, because a dead host would never
+   * give its promise. A {@code leasehold run} with its own engine is left out too: it answers no
+   * question, and always waits for the long time.
    */
   private Set<Long> candidates() {
     Set<Long> named = term.counted().map(OutageTerms::witnesses).orElse(Set.of());
@@ -631,7 +653,8 @@ final class OutageKeeper {
   }
 
   /**
-   * Whether a renewal is overdue, every witness is promising, and the long time is more than 4 io timeouts away.
+   * Whether a renewal is overdue, every witness is promising, and the long time is more than 4 io
+   * timeouts away.
    */
   boolean isSurviving() {
     Duration untilLimit = Duration.ofNanos(term.limit() - services.clock().bootNanos());

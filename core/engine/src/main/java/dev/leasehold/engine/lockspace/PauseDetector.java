@@ -6,9 +6,14 @@ import dev.leasehold.ondisk.Name;
 import java.util.OptionalLong;
 
 /**
- * Detects from another host's timestamps that our own clocks have missed time, because this machine is a virtual machine that its hypervisor paused or saved.
+ * Detects from another host's timestamps that our own clocks have missed time, because this machine
+ * is a virtual machine that its hypervisor paused or saved.
  *
- * <p>The timestamps are seconds of that host's CLOCK_MONOTONIC. Each is taken after the host's previous write has ended; a member's first one is taken after it has read the record of the previous member. So the difference between two timestamps is a duration. Of three successive timestamps A, B and C, B was taken after the start of our last read that did not show A yet. If C - B is more than our clock has counted since that read, this machine was paused. Not thread-safe.
+ * <p>The timestamps are seconds of that host's CLOCK_MONOTONIC. Each is taken after the host's
+ * previous write has ended; a member's first one is taken after it has read the record of the
+ * previous member. So the difference between two timestamps is a duration. Of three successive
+ * timestamps A, B and C, B was taken after the start of our last read that did not show A yet. If C
+ * - B is more than our clock has counted since that read, this machine was paused. Not thread-safe.
  */
 final class PauseDetector {
   private static final long SECOND = 1_000_000_000L;
@@ -34,9 +39,11 @@ final class PauseDetector {
 
   /**
    * Evaluates a record that was read and passed its checks.
+   *
    * @param previousLook when the previous read began; empty if this is the first
    * @param now the time after this read
-   * @return about how long this machine was paused since the previous timestamp was first seen, in nanoseconds; 0 if no pause is proven. It may be off by one renewal interval
+   * @return about how long this machine was paused since the previous timestamp was first seen, in
+   *     nanoseconds; 0 if no pause is proven. It may be off by one renewal interval
    */
   long look(LeaderRecord record, OptionalLong previousLook, long now) {
     boolean same = generation == record.ownerGeneration() && owner.equals(record.resourceName());

@@ -28,7 +28,8 @@ final class PublicationSources {
   }
 
   /**
-   * The publications of one lockspace. Each call on the result uses the source that is set at that moment.
+   * The publications of one lockspace. Each call on the result uses the source that is set at that
+   * moment.
    */
   HostPublications of(LockspaceSpec spec) {
     Where where = new Where(spec.name().toString(), spec.path());

@@ -8,9 +8,7 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 
-/**
- * A ring buffer of the last renewals of a lockspace (docs/spec/algorithms.md 4.7). Thread-safe.
- */
+/** A ring buffer of the last renewals of a lockspace (docs/spec/algorithms.md 4.7). Thread-safe. */
 final class RenewalHistory {
 
   private final int size;

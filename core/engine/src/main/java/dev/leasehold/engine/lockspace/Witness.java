@@ -18,15 +18,21 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * This host as a witness of the other hosts in one lockspace (docs/internals/outage-design.md). It decides which promises are given, remembers them, and says which hosts may be judged by their short time.
+ * This host as a witness of the other hosts in one lockspace (docs/internals/outage-design.md). It
+ * decides which promises are given, remembers them, and says which hosts may be judged by their
+ * short time.
  *
- * <p>Safety depends on only two things here: a promise is recorded before it is sent, and a host that may rely on a farewell is <em>doubted</em>, which means that its short time is not used. The decision when to promise affects only availability.
+ * <p>Safety depends on only two things here: a promise is recorded before it is sent, and a host
+ * that may rely on a farewell is <em>doubted</em>, which means that its short time is not used. The
+ * decision when to promise affects only availability.
  *
- * <p>Times are boot-time nanoseconds. Thread-safe. The {@link HostStatusTable} calls this class under its own lock, so this class is given what that table has seen, and never calls it.
+ * <p>Times are boot-time nanoseconds. Thread-safe. The {@link HostStatusTable} calls this class
+ * under its own lock, so this class is given what that table has seen, and never calls it.
  */
 final class Witness implements Promises {
   /**
-   * After an outage, the clients of a file server reconnect at different times. This is the longest delay that is allowed for.
+   * After an outage, the clients of a file server reconnect at different times. This is the longest
+   * delay that is allowed for.
    */
   private static final Duration RECONNECT = Duration.ofMinutes(3);
 
@@ -41,6 +47,7 @@ final class Witness implements Promises {
 
   /**
    * What this host has last read about the host that sent a question.
+   *
    * @param since when its record was first seen with its current content
    * @param lastRead when its record was last read
    * @param isGone whether it has left, is fenced, or has been found dead
@@ -112,7 +119,8 @@ final class Witness implements Promises {
   /**
    * {@inheritDoc}
    *
-   * <p>The result includes an assumed promise, because the previous owner of this host id may have given promises until this membership began.
+   * <p>The result includes an assumed promise, because the previous owner of this host id may have
+   * given promises until this membership began.
    */
   @Override
   public synchronized long promisedUntil(long hostId, LeaderRecord record) {
@@ -137,9 +145,7 @@ final class Witness implements Promises {
 
   // ---- doubts ----
 
-  /**
-   * Adds doubts about these hosts, and begins to act as a witness of all other hosts.
-   */
+  /** Adds doubts about these hosts, and begins to act as a witness of all other hosts. */
   synchronized void doubt(Set<Long> hostIds) {
     hostIds.forEach(hostId -> doubts.put(hostId, Doubt.NEW));
     knowsDoubts = true;
@@ -157,7 +163,8 @@ final class Witness implements Promises {
   }
 
   /**
-   * Counts the renewals of a doubted host, and ends the doubt after the second. The record must be from a read that began after this host had joined.
+   * Counts the renewals of a doubted host, and ends the doubt after the second. The record must be
+   * from a read that began after this host had joined.
    */
   synchronized void look(long hostId, LeaderRecord record) {
     doubts.computeIfPresent(hostId, (_, doubt) -> doubt.after(record));
@@ -165,7 +172,8 @@ final class Witness implements Promises {
   }
 
   /**
-   * Marks a host as one that is to get a farewell. Returns false if it was already marked, or if this host does not know its doubts yet.
+   * Marks a host as one that is to get a farewell. Returns false if it was already marked, or if
+   * this host does not know its doubts yet.
    */
   synchronized boolean partFrom(long hostId) {
     return knowsDoubts && parting.add(hostId);

@@ -27,7 +27,9 @@ public interface OutagePort {
 
   /**
    * Replaces the notes, and returns when they are durable.
-   * @throws IOException with a message for an administrator; the notes may have been replaced anyway
+   *
+   * @throws IOException with a message for an administrator; the notes may have been replaced
+   *     anyway
    */
   void saveNotes(WitnessNotes notes) throws IOException;
 }

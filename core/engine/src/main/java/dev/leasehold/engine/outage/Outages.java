@@ -17,6 +17,7 @@ public interface Outages {
 
   /**
    * Handles a message from another host. Does no I/O.
+   *
    * @return the answer to send back, if there is one
    */
   Optional<PromiseMessage.Answer> receive(Name lockspace, PromiseMessage message);

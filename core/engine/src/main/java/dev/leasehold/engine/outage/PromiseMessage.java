@@ -9,10 +9,12 @@ import java.time.Duration;
 public sealed interface PromiseMessage {
   /**
    * Asks a witness to promise that it will not count the asker's leases as run out.
+   *
    * @param signature the name in the asker's delta lease
    * @param witness the host id that is asked
    * @param nonce a random number that the answer repeats, so that an older answer is not accepted
-   * @param timestamp the asker's CLOCK_MONOTONIC in seconds, by which a replayed question is detected
+   * @param timestamp the asker's CLOCK_MONOTONIC in seconds, by which a replayed question is
+   *     detected
    * @param length for how long the promise is wanted
    * @param isOverdue whether the asker has missed a renewal
    */

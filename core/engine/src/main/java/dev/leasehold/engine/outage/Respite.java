@@ -4,9 +4,12 @@ package dev.leasehold.engine.outage;
 import java.time.Duration;
 
 /**
- * How much longer than usual this host waits for another host, because of that host's {@link OutageTerms} or of a promise to it.
+ * How much longer than usual this host waits for another host, because of that host's {@link
+ * OutageTerms} or of a promise to it.
+ *
  * @param extra the time that is added to the usual wait; negative for a fast failover
- * @param promised the remaining time of this host's promise to it; zero unless the promise lasts beyond 8 io timeouts after its last renewal
+ * @param promised the remaining time of this host's promise to it; zero unless the promise lasts
+ *     beyond 8 io timeouts after its last renewal
  * @param isSpared whether the host may be surviving a storage outage, so that it must not be fenced
  */
 public record Respite(Duration extra, Duration promised, boolean isSpared) {

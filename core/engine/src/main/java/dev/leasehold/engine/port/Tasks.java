@@ -71,9 +71,7 @@ public interface Tasks {
    * the state, then {@link #await} that version.
    */
   interface Signal {
-    /**
-     * How many times the signal was raised.
-     */
+    /** How many times the signal was raised. */
     long version();
 
     /** Raises the version and wakes every waiter. */

@@ -10,9 +10,7 @@ import java.util.OptionalLong;
  */
 public interface Watchdog {
 
-  /**
-   * Whether {@link Test#live} really arms a reset. If it does not, the administrator is warned.
-   */
+  /** Whether {@link Test#live} really arms a reset. If it does not, the administrator is warned. */
   boolean protects();
 
   /**
@@ -62,11 +60,13 @@ public interface Watchdog {
   }
 
   /**
-   * The watchdog's timer for one lockspace, which wdmd calls a test. If an armed test expires, the host is reset after the fire timeout.
+   * The watchdog's timer for one lockspace, which wdmd calls a test. If an armed test expires, the
+   * host is reset after the fire timeout.
    */
   interface Test extends AutoCloseable {
     /**
      * Arms the test, or sets a new expiry time for it.
+     *
      * @param renewalSeconds the timestamp that was written to the disk, in CLOCK_MONOTONIC seconds
      * @param expireSeconds when the test expires, in CLOCK_MONOTONIC seconds
      * @throws WatchdogException if the watchdog could not be told

@@ -71,7 +71,10 @@ record AcquireCommand(
 
   /**
    * Makes one attempt to acquire all leases.
-   * @param doubtful the index of the lease that was refused in the previous attempt. It is tried first, and the other leases only if it is acquired, so that they are not acquired and released again and again during a long wait
+   *
+   * @param doubtful the index of the lease that was refused in the previous attempt. It is tried
+   *     first, and the other leases only if it is acquired, so that they are not acquired and
+   *     released again and again during a long wait
    */
   private AcquireResult attempt(
       HolderSnapshot holder, AcquireRequest request, long deadline, OptionalInt doubtful) {
@@ -127,9 +130,7 @@ record AcquireCommand(
     private final CommandWaits.Wait wait;
     private final List<Part> parts = new ArrayList<>();
 
-    /**
-     * One lease of the request, and the attempt's progress with it.
-     */
+    /** One lease of the request, and the attempt's progress with it. */
     private static final class Part {
       private final int index;
       private final LeaseRequest lease;

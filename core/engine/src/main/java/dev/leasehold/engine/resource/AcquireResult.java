@@ -16,8 +16,6 @@ public sealed interface AcquireResult {
     }
   }
 
-  /**
-   * The request was refused. The holder has no lease that it did not have before.
-   */
+  /** The request was refused. The holder has no lease that it did not have before. */
   record Refused(Refusal refusal) implements AcquireResult {}
 }

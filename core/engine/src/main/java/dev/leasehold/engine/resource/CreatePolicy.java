@@ -31,7 +31,8 @@ public record CreatePolicy(
     OptionalInt uid,
     OptionalInt gid) {
   /**
-   * Room for 14 host ids. With the leader record and the request record, a ballot then reads 16 sectors.
+   * Room for 14 host ids. With the leader record and the request record, a ballot then reads 16
+   * sectors.
    */
   public static final int SMALL = 14;
 
@@ -42,7 +43,8 @@ public record CreatePolicy(
   public static final int MOST = 2000;
 
   /**
-   * The lockspace's sizes, room for as few host ids as necessary, but at least {@link #SMALL}, and mode 0600.
+   * The lockspace's sizes, room for as few host ids as necessary, but at least {@link #SMALL}, and
+   * mode 0600.
    */
   public static final CreatePolicy DEFAULT =
       new CreatePolicy(
@@ -80,7 +82,8 @@ public record CreatePolicy(
   }
 
   /**
-   * Rounds a number of host ids up, so that the number of sectors that a ballot reads is a power of two.
+   * Rounds a number of host ids up, so that the number of sectors that a ballot reads is a power of
+   * two.
    */
   private static int roundedUp(int wanted) {
     int sectors = Integer.highestOneBit(wanted + LEADER_AND_REQUEST - 1) << 1;

@@ -15,9 +15,13 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Writes the holder note of a lease in the background, after the lease was granted (docs/internals/holder-note.md). The write is delayed a little. Only one write to a lease may be in flight, so a holder that releases its lease at once would otherwise wait for a note that nobody reads.
+ * Writes the holder note of a lease in the background, after the lease was granted
+ * (docs/internals/holder-note.md). The write is delayed a little. Only one write to a lease may be
+ * in flight, so a holder that releases its lease at once would otherwise wait for a note that
+ * nobody reads.
  *
- * <p>A failure to write a note is ignored. Notes need not be erased, because each is bound to a version of the lease, and is not shown for a later version.
+ * <p>A failure to write a note is ignored. Notes need not be erased, because each is bound to a
+ * version of the lease, and is not shown for a later version.
  */
 record HolderNotes(EngineContext context) {
 

@@ -42,7 +42,8 @@ record LeaseAcquirer(
   private static final Duration LONGEST_CREATION = Duration.ofSeconds(5);
 
   /**
-   * An acquisition without a time limit of its own is refused if the owner's outage terms would make it wait this much longer than usual.
+   * An acquisition without a time limit of its own is refused if the owner's outage terms would
+   * make it wait this much longer than usual.
    */
   private static final Duration LONGEST_EXTRA_WAIT = Duration.ofMinutes(2);
 

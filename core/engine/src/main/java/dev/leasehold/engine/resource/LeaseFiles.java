@@ -83,9 +83,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
     return lease(resource, openAll(resource.where(), resource.member().timing().io()));
   }
 
-  /**
-   * Builds a lease on disks that are already open. The disks are closed if that fails.
-   */
+  /** Builds a lease on disks that are already open. The disks are closed if that fails. */
   private static OpenLease lease(Resource resource, List<BlockStore> stores) throws LeaseException {
     List<LeaseDisk> disks = new ArrayList<>();
     for (int i = 0; i < stores.size(); i++) {
@@ -126,7 +124,9 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
   }
 
   /**
-   * A placeholder for a disk of a lease that could not be opened. Every transfer fails, but the disk still counts in the total of which a majority is needed (docs/spec/algorithms.md 3.10).
+   * A placeholder for a disk of a lease that could not be opened. Every transfer fails, but the
+   * disk still counts in the total of which a majority is needed (docs/spec/algorithms.md 3.10).
+   *
    * @param path the disk
    * @param errno why it could not be opened
    * @param present the open disks of the same lease; buffers are borrowed from the first
@@ -313,7 +313,9 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
   }
 
   /**
-   * Waits for a lease file whose creation had an unknown outcome, and opens it. The file is not opened while the kernel still works on the request: until then the name may belong to another host's file, which may be removed and replaced by ours.
+   * Waits for a lease file whose creation had an unknown outcome, and opens it. The file is not
+   * opened while the kernel still works on the request: until then the name may belong to another
+   * host's file, which may be removed and replaced by ours.
    */
   private OpenLease awaitAppearance(
       Resource resource, String path, BooleanSupplier underWay, Pause wait) throws LeaseException {

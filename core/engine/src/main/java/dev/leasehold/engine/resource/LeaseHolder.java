@@ -15,18 +15,22 @@ import java.util.UUID;
 
 /**
  * Who holds a lease.
+ *
  * @param hostId the owner's host id; 0 if it is on this host and needs none
  * @param generation the owner's generation; 0 if it is unknown
- * @param hostName the owner's host name for display, see {@link dev.leasehold.ondisk.HostNames#best}
+ * @param hostName the owner's host name for display, see {@link
+ *     dev.leasehold.ondisk.HostNames#best}
  * @param alive whether that host is alive, as far as this host knows; empty if that is not known
  * @param local whether the holder is a client of this engine
  * @param mode how the lease is held
- * @param pid the holder's process id on that host, if it is known from the holder note or from this engine's table
+ * @param pid the holder's process id on that host, if it is known from the holder note or from this
+ *     engine's table
  * @param who the holder's label, e.g. {@code guest web1} or a command line, if known
  * @param guestUuid the guest's UUID, if the holder is a guest and the UUID is known
  * @param disk the disk that the lease is for, if it is known from the same sources
  * @param since when the lease was acquired, in wall-clock time
- * @param sinceExact whether {@code since} was recorded by the owner; otherwise it is estimated from the owner's clock and may be off by a few renewals
+ * @param sinceExact whether {@code since} was recorded by the owner; otherwise it is estimated from
+ *     the owner's clock and may be off by a few renewals
  */
 public record LeaseHolder(
     long hostId,
@@ -47,7 +51,10 @@ public record LeaseHolder(
       DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss");
 
   /**
-   * Describes the holder in a sentence, for example {@code disk /srv/a.qcow2 is in use by guest web1 (pid 4242) on host kvm3 (host id 3) since 10:21:07}. Text from the disk is made safe for terminals.
+   * Describes the holder in a sentence, for example {@code disk /srv/a.qcow2 is in use by guest
+   * web1 (pid 4242) on host kvm3 (host id 3) since 10:21:07}. Text from the disk is made safe for
+   * terminals.
+   *
    * @param subject what is in use
    * @param now the current time; the date is shown only if the lease was not acquired today
    * @param zone the time zone in which times are shown
@@ -64,7 +71,8 @@ public record LeaseHolder(
   }
 
   /**
-   * Describes the holder's host and the time of the acquisition. The text begins with a space, followed for example by {@code on host kvm3 (host id 3) since 10:21:07}.
+   * Describes the holder's host and the time of the acquisition. The text begins with a space,
+   * followed for example by {@code on host kvm3 (host id 3) since 10:21:07}.
    */
   public String place(Instant now, ZoneId zone) {
     StringBuilder text = new StringBuilder(local ? " on this host" : " on host");

@@ -120,6 +120,7 @@ record LeaseHolders(EngineContext context) {
 
   /**
    * All holders of a lease according to its disk: the exclusive owner, then the sharers.
+   *
    * @param member its lockspace, if it is joined
    */
   List<LeaseHolder> all(

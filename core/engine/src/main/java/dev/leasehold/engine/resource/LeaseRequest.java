@@ -8,11 +8,13 @@ import java.util.OptionalLong;
 
 /**
  * One resource of an acquire command.
+ *
  * @param where the resource and its disks
  * @param mode how to hold it
  * @param wantLver refuse (ACQUIRE_LVER) unless the lease has this version now; 0 is no condition
  * @param numHosts the num_hosts to set with the acquisition, if any
- * @param persistent whether the lease becomes an orphan when its holder ends, instead of being released
+ * @param persistent whether the lease becomes an orphan when its holder ends, instead of being
+ *     released
  * @param create how to make the lease file if it is missing; only for a single disk at offset 0
  * @param diskPath the disk that the lease protects, if any; used for messages and holder notes
  */

@@ -11,6 +11,7 @@ import java.util.Optional;
 
 /**
  * One resource of this engine as it was at one moment, for status and for resuming.
+ *
  * @param member this host's id and generation in its lockspace
  * @param hold what is needed to keep holding the lease; empty before it is acquired
  * @param since when it was acquired or converted; empty before it is

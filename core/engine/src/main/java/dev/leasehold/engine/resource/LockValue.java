@@ -5,6 +5,7 @@ import java.util.HexFormat;
 
 /**
  * The lock value block of a lease as it is in memory.
+ *
  * @param hex one sector of bytes, in hexadecimal
  * @param changed whether it is still to be written to the disk
  */

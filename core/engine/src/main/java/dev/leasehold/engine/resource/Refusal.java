@@ -7,7 +7,9 @@ import java.util.Optional;
 import java.util.OptionalInt;
 
 /**
- * Why an acquire command was refused. It describes the first resource, in request order, that could not be acquired.
+ * Why an acquire command was refused. It describes the first resource, in request order, that could
+ * not be acquired.
+ *
  * @param code what clients of the sanlock socket see
  * @param index position of that resource in the request; empty when the command itself was refused
  * @param lease that resource's request

@@ -17,13 +17,15 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentSkipListMap;
 
 /**
- * Releases leases on the disk (docs/spec/algorithms.md 3.5, 3.6). A resource that is passed in for release must already be RELEASING, without a holder. A release that does not succeed at once continues in the background, one task per lease, until it is done or the lockspace is dead. No resource is forgotten while a write to its lease may still land (docs/spec/algorithms.md 8, item 27).
+ * Releases leases on the disk (docs/spec/algorithms.md 3.5, 3.6). A resource that is passed in for
+ * release must already be RELEASING, without a holder. A release that does not succeed at once
+ * continues in the background, one task per lease, until it is done or the lockspace is dead. No
+ * resource is forgotten while a write to its lease may still land (docs/spec/algorithms.md 8, item
+ * 27).
  */
 record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWrites) {
 
-  /**
-   * How many times in a row a file must be found missing before it counts as never created.
-   */
+  /** How many times in a row a file must be found missing before it counts as never created. */
   private static final int MISSES = 3;
 
   /**

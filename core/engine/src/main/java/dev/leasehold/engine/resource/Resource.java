@@ -89,7 +89,8 @@ final class Resource {
   private boolean beingAdopted;
 
   /**
-   * Whether this orphan is kept only until its holder's successor adopts it. The journal records it as RELEASING, so that a restarted daemon releases it.
+   * Whether this orphan is kept only until its holder's successor adopts it. The journal records it
+   * as RELEASING, so that a restarted daemon releases it.
    */
   private boolean awaitsSuccessor;
 
@@ -519,7 +520,8 @@ final class Resource {
   }
 
   /**
-   * Records that, after a restart, the lease on the disk is no longer ours. Whatever the previous process wrote there must still be retracted.
+   * Records that, after a restart, the lease on the disk is no longer ours. Whatever the previous
+   * process wrote there must still be retracted.
    */
   void lostOnDisk() {
     synchronized (lock) {

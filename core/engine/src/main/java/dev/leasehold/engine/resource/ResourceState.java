@@ -18,7 +18,8 @@ public enum ResourceState {
    */
   RELEASING,
   /**
-   * Still owned on the disk after its holder has ended, because the lease is persistent or is kept for a successor.
+   * Still owned on the disk after its holder has ended, because the lease is persistent or is kept
+   * for a successor.
    */
   ORPHAN
 }

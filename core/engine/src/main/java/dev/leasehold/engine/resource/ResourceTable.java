@@ -106,7 +106,10 @@ final class ResourceTable {
   }
 
   /**
-   * Decides whether the other holders on this host allow the request for one resource (docs/spec/algorithms.md 3.7). If they do, the holder gets a token that is not granted yet, unless it has the lease already.
+   * Decides whether the other holders on this host allow the request for one resource
+   * (docs/spec/algorithms.md 3.7). If they do, the holder gets a token that is not granted yet,
+   * unless it has the lease already.
+   *
    * @param mine resources that this command is acquiring already
    */
   synchronized LocalDecision place(
@@ -398,7 +401,10 @@ final class ResourceTable {
   }
 
   /**
-   * Stores the hint that speeds up the next acquisition of a released lease (docs/internals/design.md, "Later acquisitions read less"). A hint is valid only until we next try to acquire the lease, by whatever path, so hints are kept by name. When there are too many hints, the oldest is dropped.
+   * Stores the hint that speeds up the next acquisition of a released lease
+   * (docs/internals/design.md, "Later acquisitions read less"). A hint is valid only until we next
+   * try to acquire the lease, by whatever path, so hints are kept by name. When there are too many
+   * hints, the oldest is dropped.
    */
   synchronized void remember(ResourceId id, AcquireHint hint) {
     hints.remove(id);

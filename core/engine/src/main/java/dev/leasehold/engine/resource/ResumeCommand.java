@@ -25,7 +25,12 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
 /**
- * Resumes the holders of the previous daemon process and their leases (docs/internals/design.md, "Recovery after a crash"). The journal lists the leases that may be held, and the disk shows which of them really are. A lease whose records still name this member stays with each holder that had it or had asked for it, until that holder ends or releases it. Only leases that were being released are released. Until the disk has been read, a lockspace counts as used, and its journalled leases are granted to no other holder.
+ * Resumes the holders of the previous daemon process and their leases (docs/internals/design.md,
+ * "Recovery after a crash"). The journal lists the leases that may be held, and the disk shows
+ * which of them really are. A lease whose records still name this member stays with each holder
+ * that had it or had asked for it, until that holder ends or releases it. Only leases that were
+ * being released are released. Until the disk has been read, a lockspace counts as used, and its
+ * journalled leases are granted to no other holder.
  */
 record ResumeCommand(
     EngineContext context,
@@ -36,9 +41,7 @@ record ResumeCommand(
     HolderNotes notes,
     Set<Name> underWay) {
 
-  /**
-   * How many times in a row a lease must be found missing before it counts as gone.
-   */
+  /** How many times in a row a lease must be found missing before it counts as gone. */
   private static final int MISSES = 3;
 
   private static final Duration STEP = Duration.ofSeconds(1);
@@ -242,7 +245,8 @@ record ResumeCommand(
   }
 
   /**
-   * Whether the lockspace's file is still there. If the lease directory is gone, a missing lease proves nothing, and no other host can take that lease.
+   * Whether the lockspace's file is still there. If the lease directory is gone, a missing lease
+   * proves nothing, and no other host can take that lease.
    */
   private static boolean isNamed(MemberLockspace member) {
     try {

@@ -8,7 +8,9 @@ import dev.leasehold.engine.holder.Restrictions;
 import java.util.Optional;
 
 /**
- * One holder's part in a lease. The token keeps the kill program and the restrictions that the holder had at the acquisition; they apply when another host requests the lease (docs/spec/wire.md 4.2, 4.3). Guarded by the table's lock.
+ * One holder's part in a lease. The token keeps the kill program and the restrictions that the
+ * holder had at the acquisition; they apply when another host requests the lease (docs/spec/wire.md
+ * 4.2, 4.3). Guarded by the table's lock.
  */
 final class Token {
   static final int NO_SLOT = -1;

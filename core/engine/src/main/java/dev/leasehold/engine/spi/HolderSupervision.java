@@ -19,7 +19,9 @@ public interface HolderSupervision {
   boolean inUse(MemberLockspace lockspace);
 
   /**
-   * Whether a write to a lease of the lockspace has missed its deadline and may still land. Our host id is then not released, so that other hosts wait until this host is provably dead. Otherwise the write could land on a lease that another host has taken.
+   * Whether a write to a lease of the lockspace has missed its deadline and may still land. Our
+   * host id is then not released, so that other hosts wait until this host is provably dead.
+   * Otherwise the write could land on a lease that another host has taken.
    */
   boolean writesInFlight(MemberLockspace lockspace);
 
@@ -32,7 +34,10 @@ public interface HolderSupervision {
   boolean namesUsed(MemberLockspace lockspace);
 
   /**
-   * Runs one step of stopping the live holders that have a lease in the lockspace. It is called every 200 ms, and signals each holder at most once a second, and at most 100 times in each phase (docs/spec/algorithms.md 4.6). It tells the listeners what it does, and tells them once about each holder that is stuck.
+   * Runs one step of stopping the live holders that have a lease in the lockspace. It is called
+   * every 200 ms, and signals each holder at most once a second, and at most 100 times in each
+   * phase (docs/spec/algorithms.md 4.6). It tells the listeners what it does, and tells them once
+   * about each holder that is stuck.
    */
   void killStep(MemberLockspace lockspace, KillPhase phase);
 

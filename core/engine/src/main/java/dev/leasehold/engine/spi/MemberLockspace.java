@@ -12,7 +12,10 @@ import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 
 /**
- * A lockspace that this host has joined, as the code that holds leases in it sees it. One object per join: after a removal and a new join there is a new object, and the old object stays dead. Thread-safe; nothing here does I/O except {@link HostViews#readDelta}, {@link HostViews#census} and {@link #lookAtName}.
+ * A lockspace that this host has joined, as the code that holds leases in it sees it. One object
+ * per join: after a removal and a new join there is a new object, and the old object stays dead.
+ * Thread-safe; nothing here does I/O except {@link HostViews#readDelta}, {@link HostViews#census}
+ * and {@link #lookAtName}.
  */
 public interface MemberLockspace extends ValidityCheck, HostViews {
 
@@ -76,7 +79,10 @@ public interface MemberLockspace extends ValidityCheck, HostViews {
   void ensureNamed() throws LeaseException;
 
   /**
-   * Checks on the storage that the lockspace's path still leads to its file. Call this before creating a lease file (all files may have been removed while the lease is held), and after opening one (the directory may have been unmounted, so that the file is on the local disk).
+   * Checks on the storage that the lockspace's path still leads to its file. Call this before
+   * creating a lease file (all files may have been removed while the lease is held), and after
+   * opening one (the directory may have been unmounted, so that the file is on the local disk).
+   *
    * @throws LeaseException as {@link #ensureNamed}; AIO_TIMEOUT if the storage does not answer
    */
   void lookAtName() throws LeaseException;

@@ -8,7 +8,8 @@ import java.time.Duration;
 import java.util.function.BooleanSupplier;
 
 /**
- * A {@link Pause} that any thread can cancel. The cancellation wakes every current wait and is permanent. Thread-safe.
+ * A {@link Pause} that any thread can cancel. The cancellation wakes every current wait and is
+ * permanent. Thread-safe.
  */
 public final class StopSwitch implements Pause {
 
@@ -24,6 +25,7 @@ public final class StopSwitch implements Pause {
 
   /**
    * Creates a switch that also counts as cancelled while {@code over} is true.
+   *
    * @param signal must be raised by the code that makes {@code over} true, so that the waits end
    */
   public StopSwitch(Clock clock, Tasks.Signal signal, BooleanSupplier over) {

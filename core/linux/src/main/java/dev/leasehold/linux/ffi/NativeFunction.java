@@ -15,11 +15,19 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * The functions of the C library, called by name and with up to six arguments: numbers; strings; and arrays of bytes, ints or longs, and {@link #struct}s, which the function gets a pointer to and may change. Such a pointer is good until the function returns.
+ * The functions of the C library, called by name and with up to six arguments: numbers; strings;
+ * and arrays of bytes, ints or longs, and {@link #struct}s, which the function gets a pointer to
+ * and may change. Such a pointer is good until the function returns.
  *
- * <p>All functions share one shape, six 64-bit registers in and one out, whatever C declares: pointers and integers travel in the same registers on x86_64 and aarch64, a callee that expects an int reads only the lower half of the register, and it ignores registers for which it has no parameter. The reason is that the JVM needs some milliseconds to prepare each new shape, which a short command cannot afford (docs/decisions/0021-native-calls-live-in-linux.md). The callers restore the types.
+ * <p>All functions share one shape, six 64-bit registers in and one out, whatever C declares:
+ * pointers and integers travel in the same registers on x86_64 and aarch64, a callee that expects
+ * an int reads only the lower half of the register, and it ignores registers for which it has no
+ * parameter. The reason is that the JVM needs some milliseconds to prepare each new shape, which a
+ * short command cannot afford (docs/decisions/0021-native-calls-live-in-linux.md). The callers
+ * restore the types.
  *
- * <p>Each function is linked when it is first called. Thread-safe. An error is returned as the negative errno, as the kernel does.
+ * <p>Each function is linked when it is first called. Thread-safe. An error is returned as the
+ * negative errno, as the kernel does.
  */
 final class NativeFunction {
 

@@ -12,12 +12,14 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A pool of page-aligned buffers for direct I/O. Their sizes are powers of two from one page to 8 MiB. Returned buffers are kept for reuse, up to a total of {@code maxIdleBytes}. Thread-safe.
+ * A pool of page-aligned buffers for direct I/O. Their sizes are powers of two from one page to 8
+ * MiB. Returned buffers are kept for reuse, up to a total of {@code maxIdleBytes}. Thread-safe.
  */
 final class BlockPool {
 
   /**
-   * The greatest length of a block in bytes, which is the size of the largest lease area (docs/spec/algorithms.md 0.2).
+   * The greatest length of a block in bytes, which is the size of the largest lease area
+   * (docs/spec/algorithms.md 0.2).
    */
   static final int MAX_LENGTH = 8 << 20;
 
@@ -41,7 +43,9 @@ final class BlockPool {
 
   /**
    * Lends a zeroed block of {@code length} bytes.
-   * @throws IllegalArgumentException unless the length is a positive multiple of {@link #UNIT} and at most {@link #MAX_LENGTH}
+   *
+   * @throws IllegalArgumentException unless the length is a positive multiple of {@link #UNIT} and
+   *     at most {@link #MAX_LENGTH}
    */
   PooledBlock lend(int length) {
     if (length <= 0 || length > MAX_LENGTH || length % UNIT != 0) {

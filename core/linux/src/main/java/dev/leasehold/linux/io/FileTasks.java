@@ -17,7 +17,10 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
- * Runs operations on names (open, link, list …) on threads of {@link IoThreads}, so that a caller waits no longer than its deadline. The number of concurrent operations on each path is limited, so that retries on storage that hangs for hours cannot use up all threads. Thread-safe.
+ * Runs operations on names (open, link, list …) on threads of {@link IoThreads}, so that a caller
+ * waits no longer than its deadline. The number of concurrent operations on each path is limited,
+ * so that retries on storage that hangs for hours cannot use up all threads. Thread-safe.
+ *
  * @param slots a semaphore for each path on which an operation is under way
  */
 record FileTasks(IoThreads threads, Map<String, Semaphore> slots) {
@@ -82,7 +85,8 @@ record FileTasks(IoThreads threads, Map<String, Semaphore> slots) {
   }
 
   /**
-   * As {@link #run}, for an operation whose result needs no closing. A missed deadline is thrown as a timeout error.
+   * As {@link #run}, for an operation whose result needs no closing. A missed deadline is thrown as
+   * a timeout error.
    */
   <T> T get(String path, String cannot, Body<T> body, Duration timeout) throws StorageException {
     return run(path, body, _ -> {}, Late.fault(path, cannot), timeout);
@@ -160,7 +164,8 @@ record FileTasks(IoThreads threads, Map<String, Semaphore> slots) {
     }
 
     /**
-     * Adds to a permission error the user whose rights were used. Without that the error would be confusing, because root, who reads the log, may well be able to open the file.
+     * Adds to a permission error the user whose rights were used. Without that the error would be
+     * confusing, because root, who reads the log, may well be able to open the file.
      */
     private StorageException said(StorageException error) {
       boolean ofRights = error.errno() == Errno.EACCES || error.errno() == Errno.EPERM;

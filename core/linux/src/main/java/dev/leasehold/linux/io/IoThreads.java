@@ -16,9 +16,7 @@ import org.jspecify.annotations.Nullable;
  */
 class IoThreads {
 
-  /**
-   * How long an idle thread waits for work before it ends.
-   */
+  /** How long an idle thread waits for work before it ends. */
   static final Duration KEEP_ALIVE = Duration.ofSeconds(5);
 
   /** Native calls need only a small stack. The JVM rounds this size up to its minimum. */

@@ -15,7 +15,10 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Changes the owner and mode of existing lease files. Whoever may write to a lease directory can put a hard link there to any file of the same file system, and root would then change the owner of that file. So a file is changed only through an open descriptor, and only if its content is a lockspace or lease, it has a single link, and it is not executable.
+ * Changes the owner and mode of existing lease files. Whoever may write to a lease directory can
+ * put a hard link there to any file of the same file system, and root would then change the owner
+ * of that file. So a file is changed only through an open descriptor, and only if its content is a
+ * lockspace or lease, it has a single link, and it is not executable.
  */
 public final class LeaseFile {
 

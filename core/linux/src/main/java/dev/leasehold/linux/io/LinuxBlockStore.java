@@ -28,7 +28,9 @@ import org.jspecify.annotations.Nullable;
 /**
  * A file or block device open for direct, synchronous transfers. Thread-safe.
  *
- * <p>At most {@link #SLOTS} transfers are in flight at once. A transfer that finds no slot within its timeout is {@code Failed} with EAGAIN: it was never issued, so it cannot land later, and {@code Unknown} would be wrong.
+ * <p>At most {@link #SLOTS} transfers are in flight at once. A transfer that finds no slot within
+ * its timeout is {@code Failed} with EAGAIN: it was never issued, so it cannot land later, and
+ * {@code Unknown} would be wrong.
  */
 final class LinuxBlockStore implements BlockStore {
 
@@ -381,9 +383,14 @@ final class LinuxBlockStore implements BlockStore {
   }
 
   /**
-   * A series of transfers on this store, which one thread of {@link IoThreads} runs together with the code between the transfers, while the issuing thread waits. So control passes between the two threads once, not at every transfer (docs/decisions/0064-a-series-of-transfers.md). It owns a slot of the store and a use of the descriptor until its last transfer has returned, however late.
+   * A series of transfers on this store, which one thread of {@link IoThreads} runs together with
+   * the code between the transfers, while the issuing thread waits. So control passes between the
+   * two threads once, not at every transfer (docs/decisions/0064-a-series-of-transfers.md). It owns
+   * a slot of the store and a use of the descriptor until its last transfer has returned, however
+   * late.
    *
-   * <p>The issuer watches the deadline of the transfer that is under way. When it passes, either the issuer breaks the series off or the thread continues, never both: {@link #state} decides.
+   * <p>The issuer watches the deadline of the transfer that is under way. When it passes, either
+   * the issuer breaks the series off or the thread continues, never both: {@link #state} decides.
    */
   private final class Series<T> implements IoThreads.Job {
     private final Supplier<T> work;

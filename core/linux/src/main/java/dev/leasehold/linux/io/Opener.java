@@ -92,7 +92,8 @@ final class Opener {
   }
 
   /**
-   * Whether this thread accesses files as root, so that a symbolic link could lead it to a file which the link's creator may not open.
+   * Whether this thread accesses files as root, so that a symbolic link could lead it to a file
+   * which the link's creator may not open.
    */
   static boolean mayOpenMore() {
     return FileRights.usualUser() == 0 && FileRights.current().isEmpty();

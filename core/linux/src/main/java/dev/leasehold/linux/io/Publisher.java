@@ -19,8 +19,12 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.BooleanSupplier;
 
 /**
- * Creates one file under a temporary name, and gives it its final name when it is complete (docs/internals/design.md, "Lease files are created and removed without races"). Every method may hang.
- * @param abandoned whether the caller has stopped waiting; the file then does not get its final name
+ * Creates one file under a temporary name, and gives it its final name when it is complete
+ * (docs/internals/design.md, "Lease files are created and removed without races"). Every method may
+ * hang.
+ *
+ * @param abandoned whether the caller has stopped waiting; the file then does not get its final
+ *     name
  */
 record Publisher(
     IoContext io,

@@ -91,7 +91,9 @@ public class StreamConnection implements AutoCloseable {
   }
 
   /**
-   * Waits until the socket may be readable or writable. An interrupt ends the wait, and the interrupt flag is kept, so that a signal can end a command's wait for the daemon's answer.
+   * Waits until the socket may be readable or writable. An interrupt ends the wait, and the
+   * interrupt flag is kept, so that a signal can end a command's wait for the daemon's answer.
+   *
    * @param what {@link Readiness#READABLE} or {@link Readiness#WRITABLE}
    * @param end the deadline, by {@link System#nanoTime}
    */

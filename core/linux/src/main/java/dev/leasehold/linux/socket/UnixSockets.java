@@ -36,7 +36,9 @@ public final class UnixSockets implements AutoCloseable {
   private static final long RETRY_NANOS = 5_000_000;
 
   /**
-   * Closes connections that hold descriptors sent by the client; the client can make such a close block for any time. The queue is bounded by the backlog that a listener had before this process inherited it.
+   * Closes connections that hold descriptors sent by the client; the client can make such a close
+   * block for any time. The queue is bounded by the backlog that a listener had before this process
+   * inherited it.
    */
   private static final Executor CLOSER =
       new ThreadPoolExecutor(

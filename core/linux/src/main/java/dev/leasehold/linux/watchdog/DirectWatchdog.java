@@ -11,9 +11,16 @@ import java.util.Set;
 import java.util.function.Consumer;
 
 /**
- * Drives the watchdog device without wdmd, by wdmd's own rules (docs/spec/algorithms.md 6.2). The device is never pinged at or after the expiry of any test (the timer of a lockspace). So without outage terms the host is reset before {@code renewal + 8 N + W}, where N is the I/O timeout and W the watchdog's fire timeout.
+ * Drives the watchdog device without wdmd, by wdmd's own rules (docs/spec/algorithms.md 6.2). The
+ * device is never pinged at or after the expiry of any test (the timer of a lockspace). So without
+ * outage terms the host is reset before {@code renewal + 8 N + W}, where N is the I/O timeout and W
+ * the watchdog's fire timeout.
  *
- * <p>The device is opened with the first lockspace and stopped cleanly when the last test was cleared. A device that cannot be stopped (nowayout) is still pinged instead, for as long as this process lives. If this process ends otherwise, the kernel leaves the timer running. The kernel knows nothing of the tests, so the next process that opens the device restarts the timer. Thread-safe.
+ * <p>The device is opened with the first lockspace and stopped cleanly when the last test was
+ * cleared. A device that cannot be stopped (nowayout) is still pinged instead, for as long as this
+ * process lives. If this process ends otherwise, the kernel leaves the timer running. The kernel
+ * knows nothing of the tests, so the next process that opens the device restarts the timer.
+ * Thread-safe.
  */
 public final class DirectWatchdog implements Watchdog {
   private static final long MILLIS = 1000;

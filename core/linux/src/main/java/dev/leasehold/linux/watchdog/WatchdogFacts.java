@@ -6,8 +6,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * What sysfs says about a watchdog device. The device is not opened for this, because that would start its timer. Without {@code CONFIG_WATCHDOG_SYSFS} the device is assumed to be stoppable and not running.
- * @param stoppable whether its timer ends with an orderly close; not with {@code nowayout}: then it resets the host whenever it is not pinged
+ * What sysfs says about a watchdog device. The device is not opened for this, because that would
+ * start its timer. Without {@code CONFIG_WATCHDOG_SYSFS} the device is assumed to be stoppable and
+ * not running.
+ *
+ * @param stoppable whether its timer ends with an orderly close; not with {@code nowayout}: then it
+ *     resets the host whenever it is not pinged
  * @param running whether its timer runs
  */
 public record WatchdogFacts(boolean stoppable, boolean running) {

@@ -10,7 +10,9 @@ import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
- * A client of wdmd, the daemon that multiplexes the watchdog device (docs/spec/algorithms.md 6). Each lockspace has its own connection, and on it a "test": an expiry time after which wdmd lets the watchdog reset the host. Thread-safe.
+ * A client of wdmd, the daemon that multiplexes the watchdog device (docs/spec/algorithms.md 6).
+ * Each lockspace has its own connection, and on it a "test": an expiry time after which wdmd lets
+ * the watchdog reset the host. Thread-safe.
  */
 public final class Wdmd implements Watchdog {
   /** The socket on which wdmd listens. */
@@ -20,7 +22,8 @@ public final class Wdmd implements Watchdog {
   public static final Duration PATIENCE = Duration.ofSeconds(5);
 
   /**
-   * The greatest number of unread answers that a killed process can have left in an inherited connection.
+   * The greatest number of unread answers that a killed process can have left in an inherited
+   * connection.
    */
   private static final int MOST_UNREAD = 4;
 
@@ -86,7 +89,9 @@ public final class Wdmd implements Watchdog {
   }
 
   /**
-   * Resumes the test of a process that has ended, over a copy of its connection. For wdmd a test belongs to the connection, and still expires if the connection is closed without {@link Test#clear}.
+   * Resumes the test of a process that has ended, over a copy of its connection. For wdmd a test
+   * belongs to the connection, and still expires if the connection is closed without {@link
+   * Test#clear}.
    */
   public Test inherited(StreamConnection connection, String name) {
     return inherited(connection, name, "");
@@ -117,9 +122,7 @@ public final class Wdmd implements Watchdog {
     }
   }
 
-  /**
-   * Keeps copies of the connections open while the daemon is restarted.
-   */
+  /** Keeps copies of the connections open while the daemon is restarted. */
   public interface Keeper {
     /** A keeper that keeps nothing. */
     Keeper NONE = new Keeper() {};
@@ -226,7 +229,9 @@ public final class Wdmd implements Watchdog {
     }
 
     /**
-     * Disarms the test, and returns when wdmd has handled that. When a client hangs up, wdmd handles one more of its messages and drops the rest: if the message that clears the test were dropped, the host would be reset.
+     * Disarms the test, and returns when wdmd has handled that. When a client hangs up, wdmd
+     * handles one more of its messages and drops the rest: if the message that clears the test were
+     * dropped, the host would be reset.
      */
     @Override
     public synchronized void clear() throws WatchdogException {
@@ -298,7 +303,8 @@ public final class Wdmd implements Watchdog {
     }
 
     /**
-     * Sends STATUS, the only command that every version of wdmd answers. wdmd handles commands in order.
+     * Sends STATUS, the only command that every version of wdmd answers. wdmd handles commands in
+     * order.
      */
     private void ask() throws IOException {
       send(WdmdMessage.of(WdmdMessage.STATUS));
@@ -306,7 +312,8 @@ public final class Wdmd implements Watchdog {
     }
 
     /**
-     * Reads all outstanding answers and returns the last. By then wdmd has handled every message that was sent before the last STATUS.
+     * Reads all outstanding answers and returns the last. By then wdmd has handled every message
+     * that was sent before the last STATUS.
      */
     private WdmdMessage lastAnswer() throws IOException {
       WdmdMessage last = receive();

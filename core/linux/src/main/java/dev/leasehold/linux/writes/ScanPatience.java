@@ -2,7 +2,10 @@
 package dev.leasehold.linux.writes;
 
 /**
- * Limits how long a signal to a process is delayed by the last scan of that process's open files. Guests are stopped one after the other, and a local user can make the scans of all of them slow, with a long mount table. So all scans share one second, and each adds only the time that an ordinary scan takes. Times are in nanoseconds. Thread-safe.
+ * Limits how long a signal to a process is delayed by the last scan of that process's open files.
+ * Guests are stopped one after the other, and a local user can make the scans of all of them slow,
+ * with a long mount table. So all scans share one second, and each adds only the time that an
+ * ordinary scan takes. Times are in nanoseconds. Thread-safe.
  */
 final class ScanPatience {
   static final long MOST = 1_000_000_000L;

@@ -11,9 +11,12 @@ import java.util.HashSet;
 import java.util.Set;
 
 /**
- * The TCP connections to a file server. Data in a connection's send buffer is eventually sent, even if the request that it belongs to was aborted on this host, and even after an ordinary close. Only destroying the connection drops that data.
+ * The TCP connections to a file server. Data in a connection's send buffer is eventually sent, even
+ * if the request that it belongs to was aborted on this host, and even after an ordinary close.
+ * Only destroying the connection drops that data.
  *
- * <p>No program is started for this: its start may hang on that very server (docs/spec/late-writes.md 7).
+ * <p>No program is started for this: its start may hang on that very server
+ * (docs/spec/late-writes.md 7).
  */
 record ServerConnections(Kernel kernel) {
   /**

@@ -15,7 +15,10 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
- * One mounted file system of a file server, which this class can cut off. A cut aborts every waiting request, and afterwards destroys the connections to the server. Both steps are needed, in this order: an aborted request may still be in a send buffer, and a request that was not aborted is sent again over the next connection. Thread-safe.
+ * One mounted file system of a file server, which this class can cut off. A cut aborts every
+ * waiting request, and afterwards destroys the connections to the server. Both steps are needed, in
+ * this order: an aborted request may still be in a send buffer, and a request that was not aborted
+ * is sent again over the next connection. Thread-safe.
  */
 final class ServerMount {
   private static final int LEAST_ROUNDS = 5;
@@ -95,7 +98,8 @@ final class ServerMount {
   }
 
   /**
-   * Whether every request that has ended on this host was answered by the server. False if requests were aborted and no cut has succeeded since, because their data may still be sent.
+   * Whether every request that has ended on this host was answered by the server. False if requests
+   * were aborted and no cut has succeeded since, because their data may still be sent.
    */
   synchronized boolean clear() {
     return !unclear;

@@ -41,17 +41,21 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Writer implements KeptFiles.Watch, AutoCloseable {
   /**
-   * How many nanoseconds a file server that answers may take to write what it was sent, before it is cut off.
+   * How many nanoseconds a file server that answers may take to write what it was sent, before it
+   * is cut off.
    */
   private static final long WRITE_PATIENCE = 6_000_000_000L;
 
   /**
-   * For how many nanoseconds after a flush io_uring's writes to a device are assumed to be pending, while the leases are still valid.
+   * For how many nanoseconds after a flush io_uring's writes to a device are assumed to be pending,
+   * while the leases are still valid.
    */
   private static final long DEVICE_PATIENCE = 2_000_000_000L;
 
   /**
-   * For how many nanoseconds after a process's exit its writes are assumed to be pending, if its files could not be scanned. The same time applies to io_uring's writes to a device once the leases are lost.
+   * For how many nanoseconds after a process's exit its writes are assumed to be pending, if its
+   * files could not be scanned. The same time applies to io_uring's writes to a device once the
+   * leases are lost.
    */
   private static final long BLIND_PATIENCE = 10_000_000_000L;
 
@@ -317,7 +321,8 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   }
 
   /**
-   * Cuts off each server that does not answer. A server that answers is first given some seconds, in which the pending writes normally land or fail.
+   * Cuts off each server that does not answer. A server that answers is first given some seconds,
+   * in which the pending writes normally land or fail.
    */
   private void cutIfSilent() {
     if (!toCut || settled) {
@@ -418,7 +423,10 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   }
 
   /**
-   * Moves a descriptor into a socket, as an unread message. Every close of a guest's disk on NFS can wait for the server (docs/spec/late-writes.md 7). If this process held the descriptor directly, it could neither start a program nor exit while the server is unreachable.
+   * Moves a descriptor into a socket, as an unread message. Every close of a guest's disk on NFS
+   * can wait for the server (docs/spec/late-writes.md 7). If this process held the descriptor
+   * directly, it could neither start a program nor exit while the server is unreachable.
+   *
    * @return the socket; empty if the descriptor stays as it is
    */
   private static OptionalInt park(int descriptor) {
@@ -476,7 +484,9 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   }
 
   /**
-   * Opens a name only if it leads to a file on the expected file system. The watched process may have its own mount namespace, and another user may have replaced the file with a link, or with a device whose opening has side effects.
+   * Opens a name only if it leads to a file on the expected file system. The watched process may
+   * have its own mount namespace, and another user may have replaced the file with a link, or with
+   * a device whose opening has side effects.
    */
   static int open(String name, OpenFile file) {
     int follow = name.startsWith("/proc/") ? 0 : OpenFlags.NO_FOLLOW;

@@ -236,7 +236,9 @@ final class Commands {
   }
 
   /**
-   * Runs a command whose reply the holder itself waits for. If this daemon is killed, the next one must answer it, so the holder's earlier leases are recorded: they show whether the command took effect.
+   * Runs a command whose reply the holder itself waits for. If this daemon is killed, the next one
+   * must answer it, so the holder's earlier leases are recorded: they show whether the command took
+   * effect.
    */
   private Answer owed(WireCommand command, Call call) throws LeaseException {
     HolderId holder = call.target().holder();

@@ -49,9 +49,7 @@ public final class SanlockServer implements AutoCloseable {
    */
   private static final int ENDING_THREADS = 100;
 
-  /**
-   * The rate limit that is shared by all clients that are neither root nor operators.
-   */
+  /** The rate limit that is shared by all clients that are neither root nor operators. */
   private static final int MESSAGES_PER_SECOND = 200;
 
   private static final int STACK_BYTES = 256 << 10;

@@ -6,9 +6,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Optional;
 
-/**
- * Splits a stream of bytes into messages. Not thread-safe.
- */
+/** Splits a stream of bytes into messages. Not thread-safe. */
 public final class MessageReader {
   /** The largest length word that is accepted: 32 MiB and its own four bytes. */
   public static final int MAX_LENGTH = 33_554_436;
