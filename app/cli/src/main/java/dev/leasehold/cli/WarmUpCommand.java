@@ -92,7 +92,8 @@ final class WarmUpCommand implements Command {
   /** Runs a daemon and its clients in SANLOCK_RUN_DIR; does nothing if that is not set. */
   private static void useDaemon(Terminal silent) {
     Optional<String> place = Optional.ofNullable(System.getenv("SANLOCK_RUN_DIR"));
-    Path leases = Path.of(place.orElse(""), "leases"); // not beside the daemon's own files
+    // The leases get a subdirectory, apart from the daemon's own files.
+    Path leases = Path.of(place.orElse(""), "leases");
     try {
       if (place.isEmpty()) {
         return;

@@ -61,7 +61,8 @@ final class ConfigurationFiles {
     if (last.isPresent()) {
       return new ConfigurationFiles(source, files, last.get(), Optional.of(mistake.words()));
     }
-    // Settings that could be parsed are returned, so that the start fails with its own message.
+    // If the files could be parsed, their settings are returned despite the mistake. The start then
+    // fails later, with a more specific message.
     return new ConfigurationFiles(source, files, now.orElseThrow(() -> mistake), Optional.empty());
   }
 

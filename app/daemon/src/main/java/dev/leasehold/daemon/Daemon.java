@@ -368,7 +368,7 @@ final class Daemon {
 
   private void startServices(DaemonContext context, Troubles troubles) throws IOException {
     boolean needed =
-        !context.restart().isDecided() // the storage hangs, so the holders are not known yet
+        !context.restart().isDecided() // the holders are unknown while storage hangs
             || !context.manager().leases().snapshot().holdersOf(_ -> true).isEmpty();
     for (Service.Maker maker : configuration.settings().makers()) {
       Service made = maker.make(context);

@@ -23,13 +23,13 @@ import java.util.function.Supplier;
  *
  * @param options the daemon's options
  * @param environment its run directory and its environment variables
- * @param account the account as which it acts, and the owner and group of its sockets
+ * @param account the user and group that the daemon runs as, and that own its sockets
  * @param operators the users who may do everything at the sanlock socket
  * @param manager the engine
  * @param ports the engine's ports on Linux
  * @param watchdog the watchdog that resets this host
  * @param kept the sockets that systemd has handed over, or keeps for the next daemon
- * @param restart what the previous daemon has left
+ * @param restart the leases and watchdog tests that the previous daemon has left to be resumed
  * @param log the daemon's log
  * @param events the daemon's events
  * @param report makes the current report, see {@link Service#report}
@@ -55,12 +55,12 @@ public record DaemonContext(
     return ports.clock();
   }
 
-  /** Returns the means to start and await the daemon's tasks. */
+  /** Returns the port that starts and awaits the daemon's background tasks. */
   public Tasks tasks() {
     return ports.tasks();
   }
 
-  /** Creates a listener that outlives the removal of its file. */
+  /** Creates a listener that binds its socket again if the socket's file is removed. */
   LastingListener listener(SocketFile file) throws IOException {
     UnixSockets sockets = kept.sockets();
     return new LastingListener(sockets.listen(file), file, sockets, tasks(), log::warn);

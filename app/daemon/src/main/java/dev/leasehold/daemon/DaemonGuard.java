@@ -65,7 +65,7 @@ final class DaemonGuard implements LeaseListener {
       shift
       clock() { IFS='. ' read -r now rest </proc/uptime; }
       noted() { last=''; { read -r last <"$note"; } 2>/dev/null; }
-      # Another daemon has its own guard as soon as it has taken up the leases. That one ends this one.
+      # Kills the previous daemon's guard, whose pid is in the file $note, and writes our pid there.
       relieve() {
         noted && [ "$last" != $$ ] &&
           grep -qs leasehold-daemon-guard "/proc/$last/cmdline" && kill -KILL "$last"
@@ -74,26 +74,29 @@ final class DaemonGuard implements LeaseListener {
         (set -C; echo $$ >"$note") 2>/dev/null
         noted; known=$last
       }
-      # It could not, since the note did not name this one.
+      # Whether a newer guard has written $note. It has not killed us if $note lacked our pid.
       relieved() { noted && [ "$last" != "$known" ]; }
-      # Another daemon has the lock. Its number alone may be that of any process by now. Any user can
-      # make /proc/locks endless, so that comes last, for a daemon whose descriptors are hidden.
+      # Whether another daemon holds the lock on sanlock.pid. The pid in that file may have been
+      # reused, so the lock itself is checked. /proc/locks is needed if the daemon's fdinfo cannot
+      # be read, and is searched last, because any user can make it endless.
       replaced() {
         { read -r pid <"$directory/sanlock.pid"; } 2>/dev/null && [ "$pid" != "$former" ] &&
           [ -d "/proc/$pid" ] &&
           timeout 3 grep -rqs " WRITE $pid [^ ]*:$(stat -c %i "$directory/sanlock.pid") " \\
             "/proc/$pid/fdinfo" /proc/locks
       }
-      # A process chooses its name, which may have line breaks. The fields are on the last line.
+      # Whether the process PID:START is alive. Its name may contain line breaks, so the fields are
+      # taken from the last line of its stat file.
       lives() {
         stat=''
         { while read -r line; do stat=$line; done <"/proc/${1%:*}/stat"; } 2>/dev/null
         [ -n "$stat" ] || return 1
         set -- "${1#*:}" ${stat##*) }
-        # The state is that of the first thread, which may end before the others.
+        # State Z is that of the main thread. The process is alive while it has other threads.
         { [ "$2" != Z ] || [ "${19}" -gt 1 ]; } && [ "$2" != X ] && [ "${21}" = "$1" ]
       }
       noted; known=$last
+      # Follow the daemon's lines. End of file means that the daemon has died.
       while read -r word good stop all; do
         case $word in
           leases) holders='' ;;
@@ -107,7 +110,8 @@ final class DaemonGuard implements LeaseListener {
         fi
         holders=${holders:+$holders }$all
       done
-      # Whoever has ended needs nobody; the others are told to end when their leases are lost, and killed later.
+      # Drops the holders that have exited. Once a substitute has been tried, the others get SIGTERM
+      # when their leases have expired, and SIGKILL after the grace period.
       see_to() {
         left=''
         for one in $holders; do
@@ -122,8 +126,9 @@ final class DaemonGuard implements LeaseListener {
         done
         holders=$left
       }
-      # The time that was told may be old, or that of other guests: a substitute knows better, so one
-      # is tried before anybody is ended. It is not waited for: it may take any time to fail.
+      # $lost may be outdated, and is the earliest expiry of any holder. A substitute knows each
+      # lease's real expiry, so no holder is signalled before a substitute has been tried. One that
+      # has not taken the lock within 10 s counts as tried, because it may take any time to fail.
       tried='' ran=yes turns=3
       while [ -n "$holders" ] && ! relieved; do
         clock
@@ -134,7 +139,8 @@ final class DaemonGuard implements LeaseListener {
         if replaced; then
           [ "$pid" = "$substitute" ] || tried='' ran=yes
         else
-          # systemd comes first: only its daemon has the connection to wdmd. Not without end.
+          # After a daemon has died, give systemd 5 s to restart it, because only that daemon gets
+          # the connection to wdmd. This delay is granted at most three times.
           if [ -n "$ran" ] && [ "$turns" -gt 0 ] && [ "$start" -lt $((now + 5)) ]; then
             start=$((now + 5)) turns=$((turns - 1))
           fi
@@ -362,8 +368,8 @@ final class DaemonGuard implements LeaseListener {
 
   private void tell(String word, Set<User> users) {
     Set<Name> lockspaces = users.stream().map(User::lockspace).collect(Collectors.toSet());
-    long good =
-        Duration.ofHours(1).toSeconds(); // the value for a lockspace that is just being forgotten
+    // The hour applies only if the engine has just dropped all of these lockspaces.
+    long good = Duration.ofHours(1).toSeconds();
     for (LockspaceView space : followed.orElseThrow().lockspaces().all()) {
       if (lockspaces.contains(space.spec().name().withoutResidue())) {
         good = Math.min(good, space.remaining().toSeconds());

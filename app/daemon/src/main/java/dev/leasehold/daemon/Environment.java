@@ -30,7 +30,7 @@ public record Environment(Path runDirectory, boolean privileged, Map<String, Str
         variables);
   }
 
-  /** Returns the directory of the state that outlives a reboot, such as this host's id. */
+  /** Returns the directory of the state that survives a reboot, such as this host's id. */
   public Path stateDirectory() {
     String named = variables.getOrDefault("LEASEHOLD_STATE_DIR", "");
     return named.startsWith("/") ? Path.of(named) : StateDirectory.path();

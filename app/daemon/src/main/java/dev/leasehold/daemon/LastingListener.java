@@ -99,7 +99,7 @@ final class LastingListener implements StreamListener {
     } catch (NoSuchFileException e) {
       return Optional.empty();
     } catch (IOException e) {
-      return Optional.of(e); // Use an identity that equals no other.
+      return Optional.of(e); // equals no other identity, so the socket is bound again
     }
   }
 

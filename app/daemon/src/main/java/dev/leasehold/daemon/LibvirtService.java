@@ -66,7 +66,7 @@ public final class LibvirtService implements Service {
   private static final int OWNER_ONLY = 0600;
   private static final Duration LOOK = Duration.ofSeconds(5);
 
-  /** How often to look for guests that have never asked for their leases. */
+  /** How often to scan for guests that have never asked for their leases. */
   private static final Duration UNKNOWN_GUESTS = Duration.ofSeconds(1);
 
   /** One connection stays open for every running guest. */

@@ -24,7 +24,7 @@ final class OutageFiles implements LeaseListener {
   private final Set<Name> away = ConcurrentHashMap.newKeySet();
 
   /**
-   * @param files the means to keep files open, whose socket the guard has inherited
+   * @param files keeps files open by passing them to a socket that the guard has inherited
    */
   OutageFiles(KeptFiles files, Consumer<String> warning) {
     this.files = files;

@@ -31,7 +31,7 @@ record OutageReporter(
     DaemonContext context, LeaseholdConfig config, Cluster cluster, WitnessSocket socket)
     implements LeaseListener {
 
-  /** From now on the beginning of an outage is recorded as an event. */
+  /** Starts listening to the engine, so that the beginning of each outage is recorded as an event. */
   void start() {
     context.manager().addListener(this);
   }
@@ -100,7 +100,7 @@ record OutageReporter(
         standing.announced().map(AnnouncedOutage::until));
   }
 
-  /** Why the guests would not outlive an outage, and what to do. */
+  /** Why the guests would not survive an outage, and what to do. */
   private Optional<String> obstacle(OutageStanding standing) {
     OutageView view = standing.view();
     if (view.survivesOutage()) {

@@ -164,7 +164,7 @@ final class RunDirectory implements AutoCloseable {
    */
   Optional<String> offer() {
     try {
-      if (Files.notExists(path.resolve(OFFER))) { // else another daemon may have answered already
+      if (Files.notExists(path.resolve(OFFER))) { // keeps a file that another daemon has answered
         Files.createFile(path.resolve(OFFER));
       }
       return Optional.empty();

@@ -27,7 +27,7 @@ public interface Service extends AutoCloseable {
   }
 
   /**
-   * Releases what this service has acquired by itself and nobody uses, because the daemon was asked
+   * Releases the unused leases and lockspaces that this service has acquired by itself, because the daemon was asked
    * to end. Whatever stays in use keeps the daemon running, and the service keeps serving. May
    * block on storage.
    */

@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Why systemd ends this service: a restart, a stop and a shutdown of the host begin with the same
+ * Why systemd is ending this service. A restart, a stop and a shutdown of the host begin with the same
  * signal, and only its list of jobs tells them apart.
  */
 enum ServiceJob {

@@ -157,7 +157,7 @@ final class BesideDaemon {
   }
 
   /**
-   * Whether the file under the lease's name is the one in which the daemon has acquired the lease.
+   * Whether the lease file that is on the storage now shows the daemon's hold. It does not if the file was removed, or replaced, while the daemon had it open.
    * If the file has a newer format or may not be opened, the daemon is trusted and the answer is
    * true.
    */
@@ -172,7 +172,7 @@ final class BesideDaemon {
   }
 
   /**
-   * Writes the holder note (docs/internals/holder-note.md), which only serves messages. A repeated
+   * Writes the holder note (docs/internals/holder-note.md), which is used only to name the holder in messages. A repeated
    * call writes only if the hold is still the same, because the daemon may have given the lease to
    * another holder. Not thread-safe.
    *

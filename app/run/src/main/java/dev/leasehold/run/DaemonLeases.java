@@ -66,7 +66,7 @@ final class DaemonLeases implements RunLeases {
   private final Clock clock = HostPorts.clock();
   private volatile long goodUntil;
 
-  /** How long the leases stay valid after a renewal; shorter than 8N with fast failover. */
+  /** How long the leases stay valid after a renewal; eight io timeouts, or less with fast failover. */
   private volatile Duration goodFor;
 
   private volatile boolean over;
@@ -96,12 +96,12 @@ final class DaemonLeases implements RunLeases {
     return Collections.min(List.of(usual, space.unrenewed().plus(space.lostIn())));
   }
 
-  /** When the leases expire. One second is subtracted, because the daemon reports whole seconds. */
+  /** Returns when the leases expire, in boot-time nanoseconds. One second is subtracted, because the daemon reports whole seconds. */
   static long goodUntil(long askedNanos, DaemonSpace space) {
     return askedNanos + space.lostIn().minusSeconds(1).toNanos();
   }
 
-  // ---- taking ----
+  // ---- acquiring ----
 
   @Override
   public void take(ProcessId command) throws Failure, InterruptedException {
@@ -125,7 +125,7 @@ final class DaemonLeases implements RunLeases {
   }
 
   /**
-   * Writes the holder notes. They replace the daemon's, which name this process, not the command.
+   * Writes the holder notes. They replace the notes that the daemon has written, which name this process instead of the command.
    */
   private void note(ProcessId command, long since) {
     for (long millis : NOTE_PAUSES) {
@@ -166,8 +166,8 @@ final class DaemonLeases implements RunLeases {
           run.announcer()
               .say(holder.refusal(refused.get()).message() + ": waiting until that is certain");
         }
-        // Try the refused lease first, so that a long wait for it does not keep acquiring the
-        // others.
+        // Try the refused lease first, so that the other leases are not acquired and released again
+        // at each attempt.
         order.remove(disk);
         order.addFirst(disk);
         sleep(pause);
@@ -211,7 +211,7 @@ final class DaemonLeases implements RunLeases {
     }
   }
 
-  // ---- keeping ----
+  // ---- monitoring ----
 
   /** Monitors the leases until they are released or lost. */
   private void watch() {
@@ -231,7 +231,7 @@ final class DaemonLeases implements RunLeases {
    * Checks the state of the leases.
    *
    * @param ask whether to query the daemon, too
-   * @return whether the daemon is still alive
+   * @return false if the connection to the daemon has ended
    */
   private boolean check(boolean ask) {
     if (connection.ended()) {
@@ -282,10 +282,7 @@ final class DaemonLeases implements RunLeases {
     }
   }
 
-  /**
-   * Compares the clock with the expiry of the leases, whether the daemon answers or not. After the
-   * expiry other hosts may take them.
-   */
+  /** Reports the leases as at risk or lost by comparing the clock with their expiry. This works even while the daemon does not answer. */
   private synchronized void judge() {
     long left = goodUntil - clock.bootNanos();
     // Half of the validity, less 2 s for the polling interval and the rounding to whole seconds.
@@ -339,7 +336,7 @@ final class DaemonLeases implements RunLeases {
     return OptionalLong.of(goodUntil);
   }
 
-  // ---- giving back ----
+  // ---- releasing ----
 
   @Override
   public void giveBack() {

@@ -73,7 +73,7 @@ final class RunWrites {
   }
 
   /**
-   * Whether a process ended while it was first examined, as a shell's short-lived children do. Then
+   * Whether a process ended during its first examination, as a shell's short-lived children do. Then
    * nothing is known of its writes, as for a process that lives only between two scans. A process
    * that hangs while exiting is still tracked.
    */

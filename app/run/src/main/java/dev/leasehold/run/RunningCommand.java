@@ -35,8 +35,7 @@ final class RunningCommand implements AutoCloseable {
   private static final Duration FOR_EVER = Duration.ofDays(3650);
 
   /**
-   * How much later than this process the guard acts. It is only the fallback, and must not act
-   * first.
+   * How long after this process's deadline the guard kills the command. The guard is only the fallback, and must not act first.
    */
   private static final Duration GUARD_LAG = Duration.ofSeconds(2);
 

@@ -15,8 +15,7 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Finds what would turn an outage of the storage into I/O errors of guests whose processes outlive
- * it, and what delays a fast failover (docs/guide/outages.md). It does not touch the shared
+ * Finds the settings with which guests would get I/O errors in a storage outage that they otherwise survive, and the settings that delay a fast failover (docs/guide/outages.md). It does not touch the shared
  * storage.
  */
 public final class OutageCheck {

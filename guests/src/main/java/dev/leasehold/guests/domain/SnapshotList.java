@@ -76,7 +76,8 @@ public record SnapshotList(List<Snapshot> snapshots) {
     List<Snapshot> ordered = new ArrayList<>();
     Set<String> unplaced = new HashSet<>(waiting.stream().map(Snapshot::name).toList());
     while (!waiting.isEmpty()) {
-      // If the parents form a cycle, any snapshot is taken, and libvirt refuses what it must.
+      // If the parents form a cycle, any snapshot is taken, and libvirt refuses those whose
+      // parents it lacks.
       Snapshot next =
           waiting.stream()
               .min(Comparator.comparing(snapshot -> unplaced.contains(snapshot.parent())))

@@ -64,9 +64,9 @@ public record Definition(
   }
 
   /**
-   * Returns what is known once the guest runs on this host.
+   * Returns the definition for the guest's next record, given its persistent definition on this host.
    *
-   * <p>Hosts may have differed from the beginning, as when a standby host gives the guest less
+   * <p>The definitions on two hosts may have differed from the beginning, as when a standby host gives the guest less
    * memory. That does not count as an edit. Only a definition that was written after the recorded
    * run began counts.
    *

@@ -167,7 +167,8 @@ public final class DiskIdentities {
         case Target.Other other -> inFileSystem(path, real, other.inode());
       };
     } catch (AccessDeniedException e) {
-      return inFileSystem(path, Path.of(path).normalize(), 0); // The file server squashes root.
+      // The file server denies root the access (root_squash).
+      return inFileSystem(path, Path.of(path).normalize(), 0);
     } catch (IOException | InvalidPathException e) {
       return Optional.empty();
     }

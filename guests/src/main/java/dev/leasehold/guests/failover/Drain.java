@@ -18,7 +18,7 @@ import java.util.function.BooleanSupplier;
  * Moves all guests off this host, one after the other (docs/guide/maintenance.md). Each guest is
  * placed just before it moves, because other hosts may be drained, fill up or die meanwhile.
  *
- * <p>Nothing here is a matter of safety: the leases follow each guest as in any migration or start.
+ * <p>Safety does not depend on this class: the leases follow each guest as in any migration or start.
  * An instance is used once, by one thread.
  */
 public final class Drain {
@@ -88,7 +88,7 @@ public final class Drain {
   private final Optional<String> target;
   private final boolean mayMoveCold;
 
-  /** The MiB that each host, by its name, has taken over in guests without records. */
+  /** The memory in MiB of the guests without records that were moved to each host, by host name. */
   private final Map<String, Long> unrecorded = new HashMap<>();
 
   /**

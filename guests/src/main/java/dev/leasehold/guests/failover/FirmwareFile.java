@@ -26,7 +26,7 @@ import java.util.stream.Stream;
 
 /**
  * The file with the UEFI variables or the TPM state of a guest. The file and its directory belong
- * to the user as whom QEMU or swtpm runs, and a guest that has broken out is that user. So root
+ * to the user as whom QEMU or swtpm runs, and a guest that has escaped from its VM acts as that user. So root
  * reads and writes there with that user's rights alone, follows no link that replaces the file, and
  * streams the content.
  *

@@ -12,13 +12,13 @@ import java.util.Optional;
 /**
  * The definition of a guest that is shut off, on the host on which it ran last. A change of it,
  * such as a snapshot or more memory, goes into the guest's record, so that no other host starts the
- * guest without that change. The copies on other hosts do not count, because they may be old.
+ * guest without that change. The definitions on other hosts are ignored, because they may be stale.
  *
  * @param local the persistent definition on this host
  * @param hasAutostart whether the guest has autostart enabled on this host
  */
 public record OfflineEdit(Definition.Local local, boolean hasAutostart) {
-  /** Whether the edits on a machine count for the guest of a record. */
+  /** Whether changes to the definition on a machine go into the guest's record. They do if the guest ran there last, was stopped on purpose, and is not marked as unfit for failover. */
   public static boolean counts(GuestRecord record, String machine) {
     return record.run().end() == End.ON_PURPOSE
         && record.run().machine().equals(machine)
@@ -30,10 +30,7 @@ public record OfflineEdit(Definition.Local local, boolean hasAutostart) {
     return Definition.Local.of(name).map(it -> new OfflineEdit(it, GuestFiles.isMarked(name)));
   }
 
-  /**
-   * Returns what is to be kept of the guest from now on. The result is empty if nothing has changed
-   * that another host must know, and if this definition would itself be refused as older.
-   */
+  /** Returns the guest's record and archive with this definition in them. The result is empty if nothing has changed that another host must know, or if a start with this definition would be refused because it is older than the record. */
   public Optional<Kept> applyTo(Kept kept) throws IOException {
     GuestRecord record = kept.record();
     byte[] bytes = local.xml().getBytes(StandardCharsets.UTF_8);

@@ -22,7 +22,7 @@ import java.util.UUID;
  * those of a real failover; only the start of the guest does not go through libvirt.
  */
 final class DemoFailover implements Restarter.Site {
-  /** The restarter's clock runs this much faster, so that its waits are a tenth, too. */
+  /** The factor by which the restarter's clock is sped up, to match the demo's short timeouts. */
   private static final int SPEED = 10;
 
   private final GuestStore store;
@@ -38,7 +38,7 @@ final class DemoFailover implements Restarter.Site {
     this.restarter = new Restarter(this, host, _ -> 0);
   }
 
-  /** Looks for lost guests once, and restarts them. Only one thread may call this. */
+  /** Polls once for lost guests, and restarts them. Only one thread may call this. */
   void poll() throws IOException {
     Optional<Restarter.Cluster> hosts = lives.cluster();
     if (hosts.isPresent()) {

@@ -142,7 +142,7 @@ final class DemoHost implements AutoCloseable {
     return "has created the lease store";
   }
 
-  /** Joins the lockspace, and from then on looks for lost guests. */
+  /** Joins the lockspace, and from then on polls for lost guests. */
   String join(long hostId) throws LeaseException, IOException {
     socket.start(() -> true, (_, message) -> manager.outages().receive(lockspace, message));
     manager.outages().use(lockspace, store.lockspacePath(), network);
@@ -169,7 +169,7 @@ final class DemoHost implements AutoCloseable {
     }
   }
 
-  /** Waits until the other host, which listens at this address, would promise to wait. */
+  /** Connects to the other host at this address, and waits until its promises would let this host survive a storage outage. */
   String meet(String address) throws IOException {
     network.meet(address);
     awaitOutageView("a promise", view -> view.survivesOutage() && !view.witnesses().isEmpty());
@@ -223,7 +223,7 @@ final class DemoHost implements AutoCloseable {
     }
   }
 
-  /** The record by which the other host restarts the guest. The power cut stands for a watchdog. */
+  /** Builds the record from which the other host restarts the guest. The demo has no watchdog: the simulated power cut ends the guest instead. */
   private GuestRecord recordOf(String disk, int pid) {
     List<String> none = List.of();
     Instant now = HostPorts.clock().wallTime();

@@ -32,7 +32,7 @@ final class Play {
     /** Simulates a power cut: kills the engine and the guest at once, without any cleanup. */
     void kill() {
       Stream.concat(Stream.of(process.toHandle()), process.descendants())
-          .filter(_ -> process.isAlive()) // else its pid may have been reused
+          .filter(_ -> process.isAlive()) // the pid of an exited host may have been reused
           .toList()
           .forEach(ProcessHandle::destroyForcibly);
     }
@@ -96,7 +96,7 @@ final class Play {
 
   private Host host(String name) throws Failure {
     List<String> line = Background.commandLine();
-    line.removeLast(); // "demo"
+    line.removeLast(); // drops the word "demo"
     line.addAll(List.of(DemoHostCommand.NAME, directory.toString(), name));
     Host host;
     try {

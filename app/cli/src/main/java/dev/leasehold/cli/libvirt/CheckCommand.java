@@ -126,7 +126,7 @@ public final class CheckCommand implements Command {
     return (count(findings, Level.UNSAFE) == 0 ? ExitCode.OK : ExitCode.BAD_CONFIGURATION).number();
   }
 
-  /** Whether the guests would outlive an outage of each store, as this host's daemon sees it. */
+  /** Whether the guests would survive an outage of each store, as this host's daemon sees it. */
   private static List<Finding> outages(
       LeaseDirectory leases, LeaseholdConfig config, Surroundings host) {
     List<Report.Outage> outages =

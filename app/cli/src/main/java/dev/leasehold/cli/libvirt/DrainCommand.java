@@ -122,7 +122,7 @@ public final class DrainCommand implements Command {
     }
   }
 
-  /** This host, as a drain sees it. */
+  /** Connects a {@link Drain} to this host's libvirt, the guest records and the terminal. */
   private static final class ThisHost implements Drain.Site {
     private final LeaseholdConfig config;
     private final ThisMachine machine;
@@ -194,8 +194,8 @@ public final class DrainCommand implements Command {
         terminal.say(
             "stopping: a migration is aborted, and a cold move is completed first\n"
                 + "A second Ctrl-C ends this command at once, which may leave a guest shut off.");
-        // Only a second SIGINT ends the command, because a closed terminal may send SIGHUP twice.
       } else if (number == SIGINT) {
+        // Only SIGINT counts as the second signal, because a closed terminal may send SIGHUP twice.
         Runtime.getRuntime().halt(ExitCode.SIGNALLED + number);
       }
     }

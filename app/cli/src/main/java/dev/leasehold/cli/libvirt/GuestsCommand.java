@@ -169,7 +169,7 @@ public final class GuestsCommand implements Command {
               ? one(name, guests).uuid().toString()
               : ThisMachine.of(StateDirectory.path(), config, HostPorts.system().networkCards())
                   .id(),
-          // A pause is ended with the epoch, which is in the past by the clock of every host.
+          // To end a pause, set its end to 1970, which is in the past by the clock of every host.
           policy -> policy.withPause(until.equals(now) ? Instant.EPOCH : until));
       String whose =
           name.map(it -> "of guest " + Printable.line(it)).orElse("from and to this host");

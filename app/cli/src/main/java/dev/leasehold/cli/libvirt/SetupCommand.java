@@ -176,7 +176,7 @@ public final class SetupCommand implements Command {
         return ExitCode.NO.number();
       }
       if (remove) {
-        requireNobody(leases); // again, because the user may have taken long to answer
+        requireNobody(leases); // Check again, because the user may have taken long to answer.
       }
       for (Step step : steps) {
         terminal.progress(step.words);
@@ -414,7 +414,8 @@ public final class SetupCommand implements Command {
   private static void takeSettings(LeaseDirectory primary) throws Failure {
     try {
       Records records = primary.store().records();
-      // if the store lacks them, the daemon restores them
+      // If the store has no settings, this host keeps its copy, from which the
+      // daemon restores them.
       if (records.read(ClusterSettings.RECORD).isPresent()) {
         ClusterSettings.read(records)
             .remember(HostPorts.system().memory(ClusterSettings.MEMORY), primary.path());
@@ -549,7 +550,7 @@ public final class SetupCommand implements Command {
     boolean joined = isJoined(directory);
     long end = System.nanoTime() + PATIENCE.toNanos();
     while (joined && lacksLeases(directory, guests) && System.nanoTime() < end) {
-      HostPorts.pause().sleep(Duration.ofMillis(200)); // the daemon gives them their leases
+      HostPorts.pause().sleep(Duration.ofMillis(200)); // until the guests have their leases
     }
     while (joined
         && MANAGER.is(LOCKD)

@@ -124,7 +124,7 @@ public final class FencedCommand implements Command {
     all.forEach((where, those) -> show(where, name, those, terminal));
     if (!yes) {
       confirm(terminal, name);
-      requireNoPromise(all); // again, because the user may have taken long to answer
+      requireNoPromise(all); // Check again, because the user may have taken long to answer.
     }
     for (Map.Entry<View, List<SeenHost>> one : all.entrySet()) {
       String which = views.size() == 1 ? name : name + " in " + one.getKey().directory().shown();

@@ -177,7 +177,7 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
   }
 
   /**
-   * Says that this holder keeps others from a disk, and what to do.
+   * Returns a verdict that says that this holder blocks a disk, and what to do.
    *
    * @param start the advice on how to start the guest that wants the disk
    */

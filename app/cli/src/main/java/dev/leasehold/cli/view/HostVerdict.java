@@ -148,9 +148,9 @@ final class HostVerdict {
     Instant now = HostPorts.clock().wallTime();
     if (!HostStanding.hasNews(view.host().lossesHere(), now)
         && view.hosts().stream().noneMatch(SeenHost::isSilent)) {
-      return List.of(); // this saves reading every lease
+      return List.of(); // no guest can be down, so the leases need not be read
     }
-    // by the id of the host that holds their leases
+    // The guests, by the id of the host that holds their leases.
     Map<Long, HolderNames> guests = new HashMap<>();
     Map<String, Long> taken = new HashMap<>(); // when each guest last got a lease, in epoch seconds
     Map<UUID, HolderNote> latest = new HashMap<>(); // the note of each guest's newest lease

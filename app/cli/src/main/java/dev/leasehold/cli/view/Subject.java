@@ -160,7 +160,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
         : new LeaseDirectory(path, LeaseDirectory.Origin.NAMED);
   }
 
-  /** The words for a subject that has no lease. */
+  /** Returns the clause which says that the subject has no lease. */
   String nobody() {
     return directory.isDefault()
         ? "no run of this machine uses it"
@@ -228,7 +228,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
   }
 
   /**
-   * A clause that says on which host the guest lives, after a semicolon; empty if that is not
+   * A clause that says on which host the guest ran last, after a semicolon; empty if that is not
    * known.
    */
   String home(Instant now) {

@@ -167,7 +167,8 @@ public final class WhyCommand implements Command {
             .filter(holding -> isGuest && holding.isGuest(subject.operand()))
             .filter(holding -> holding.host().filter(SeenHost::isSilent).isEmpty())
             .findFirst();
-    // What such a guest has left on a host that is gone explains nothing, and calls for no start.
+    // If the guest runs, or its recorded state explains why it is down, then its leftover leases on
+    // a host that is gone are no reason to advise a start.
     boolean isExplained = running.isPresent() || down.isPresent();
     Optional<StatusVerdict> bound =
         view.clusterReport()
@@ -213,7 +214,7 @@ public final class WhyCommand implements Command {
       }
     }
     down.ifPresent(reasons::addFirst);
-    // Of a guest with HA, the cluster's state names the tie already.
+    // For an HA guest that is down, the recorded state already says that it depends on one host.
     bound
         .filter(_ -> down.isEmpty() || !view.host().recordedGuests().hasHa(subject.operand()))
         .ifPresent(reasons::addFirst);

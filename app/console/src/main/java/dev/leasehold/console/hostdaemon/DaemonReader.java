@@ -150,7 +150,7 @@ public final class DaemonReader {
 
   private static boolean isSameFile(Path theirs, Path ours) throws IOException {
     StoreAddress store = StoreAddress.primary(String.valueOf(ours.getParent()));
-    // The lockspace of a store need not be a file of its own.
+    // On a lease device the lockspace is no file, so the stores are compared instead.
     return Files.exists(ours)
         ? Files.isSameFile(theirs, ours)
         : Objects.equals(theirs.getFileName(), ours.getFileName())

@@ -72,7 +72,7 @@ public final class DaemonSocket {
     try {
       return ConfigFiles.readUsual().config().sanlockSocket().map(Path::of).orElse(USUAL);
     } catch (ConfException e) {
-      return USUAL; // no daemon can have started with this configuration
+      return USUAL; // no daemon can have started with an invalid configuration
     }
   }
 }

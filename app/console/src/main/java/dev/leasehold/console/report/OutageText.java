@@ -30,7 +30,7 @@ public final class OutageText {
             outage.witnesses().isEmpty() ? "" : unpromised);
   }
 
-  /** Why the guests outlive an outage, as a clause. */
+  /** Why the guests survive an outage, as a clause. */
   public static String reason(Report.Outage outage) {
     List<String> hosts = outage.witnesses().stream().map(Report.Outage.Witness::host).toList();
     if (!hosts.isEmpty()) {

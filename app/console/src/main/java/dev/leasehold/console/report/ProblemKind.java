@@ -34,7 +34,7 @@ public enum ProblemKind {
    */
   GUEST_LACKS_LEASE(Severity.CRITICAL),
 
-  /** A guest has its leases only while its CPUs run. */
+  /** A guest has its leases only while its CPUs run, so nothing keeps another host from starting it while it is paused. */
   GUEST_LEASES_LIMITED(Severity.WARNING),
 
   /** Writes of a stopped holder may still reach the storage, and no watchdog resets this host. */
@@ -64,7 +64,7 @@ public enum ProblemKind {
   /** If a host died now, some of its guests with high availability would stay down. */
   HOST_LOSS_NOT_COVERED(Severity.WARNING),
 
-  /** Another host of the cluster lives, but takes no part in failover. */
+  /** Another host of the cluster is alive, but takes no part in failover. */
   HOST_WITHOUT_HA(Severity.WARNING),
 
   /** Failover does not work on this host. */
@@ -82,7 +82,7 @@ public enum ProblemKind {
    */
   STORAGE_OUTAGE(Severity.CRITICAL),
 
-  /** A store has Leasehold's format, but the guests would not outlive an outage of its storage. */
+  /** A store has Leasehold's format, but the guests would not survive an outage of its storage. */
   OUTAGE_NOT_SURVIVED(Severity.WARNING),
 
   /** The primary store is on storage that other hosts do not see. */

@@ -69,7 +69,7 @@ public record Report(
    * (docs/guide/outages.md).
    *
    * @param store the path of the store
-   * @param obstacle why the guests would not outlive an outage, and what to do, in words for
+   * @param obstacle why the guests would not survive an outage, and what to do, in words for
    *     people; empty if they would
    * @param tolerance for how long after the last renewal the guests are kept at most
    * @param failoverTime for how long after the last renewal they are kept without any promise

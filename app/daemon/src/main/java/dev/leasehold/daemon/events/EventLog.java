@@ -281,7 +281,8 @@ public final class EventLog implements LeaseListener {
       if (liveness == Liveness.UNRESPONSIVE) {
         gone(lockspace, host);
       } else if (liveness == Liveness.ALIVE && isOpen(EventName.HOST_SILENT, lockspace, host)) {
-        // The engine has not seen this host fail, so it reports no change.
+        // The host had not yet failed in the engine's view, so the engine does not
+        // report its return.
         hostChanged(lockspace, host);
       }
     }
@@ -328,14 +329,14 @@ public final class EventLog implements LeaseListener {
     }
   }
 
-  /** Records once that guests are outliving an outage of the storage of a lockspace. */
+  /** Records once that guests are surviving an outage of the storage of a lockspace. */
   public void storageOutage(Name lockspace, String words) {
     if (!isOpen(EventName.STORAGE_OUTAGE, lockspace)) {
       add(EventName.STORAGE_OUTAGE, lockspace, words);
     }
   }
 
-  /** The words that name the file of a lockspace, so that the reader knows its storage. */
+  /** Returns " in PATH" for a lockspace, so that a message shows which storage it is about. */
   private String inFileOf(Name lockspace) {
     return engine
         .flatMap(manager -> manager.lockspaces().find(lockspace))

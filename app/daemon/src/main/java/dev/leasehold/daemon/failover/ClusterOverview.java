@@ -43,7 +43,7 @@ final class ClusterOverview {
   /** After this long without an update, the states of guests count as unknown. */
   private static final Duration STALE = Duration.ofSeconds(30);
 
-  /** The offers are used again for this long for each guest of the cluster. */
+  /** The offers are cached for this duration times the number of guests in the cluster. */
   private static final Duration OFFERS_PER_GUEST = Duration.ofMillis(5);
 
   private final DaemonContext context;
@@ -216,10 +216,7 @@ final class ClusterOverview {
         Optional.ofNullable(seen.lost().get(record.uuid())));
   }
 
-  /**
-   * Whether the host of a guest has missed no more renewals than a healthy one does on slow
-   * storage.
-   */
+  /** Whether the last heartbeat of a guest's host is so recent that slow storage could explain the delay. */
   private boolean isOnlyLate(GuestRecord guest) {
     Instant limit = context.clock().wallTime().minus(Timing.longestPause(config.ioTimeout()));
     return lives.lastHeartbeat(guest).filter(limit::isBefore).isPresent();

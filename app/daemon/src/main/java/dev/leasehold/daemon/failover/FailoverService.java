@@ -273,9 +273,7 @@ public final class FailoverService implements Service {
     private final FailoverOutlook outlook;
     private final ClusterOverview overview;
 
-    /**
-     * Lets the next start begin as soon as an earlier one has ended, or has gone to another host.
-     */
+    /** Raised when a failover attempt has ended or was left to another host, so that the next attempt begins at once. */
     private final Tasks.Signal attemptEnded = context.tasks().newSignal();
 
     /** When each machine made its last offer before this daemon was started. */
@@ -367,7 +365,7 @@ public final class FailoverService implements Service {
         if (isDue(keysReadAt, KEY_CHECK)) {
           readKeys();
         }
-        keeper.follow(keys); // without a key, this withdraws the records that become stale
+        keeper.follow(keys); // without a key, this still withdraws records that become stale
         markForAutostart();
         if (keyFault.isPresent()) {
           throw keyFault.get();
@@ -533,7 +531,7 @@ public final class FailoverService implements Service {
         if (verdict == Restarter.AtBoot.STARTS) {
           ConfiguredCommand.Result result = virsh.virsh("start", guest.orElseThrow());
           if (result.calledOff()) {
-            return false; // The next daemon resumes with this guest.
+            return false; // The next daemon continues the autostart with this guest.
           }
           if (!result.succeeded()) {
             notAutostarted(name, guest.get(), result.said());
@@ -562,11 +560,11 @@ public final class FailoverService implements Service {
       Optional<GuestRecord> record;
       try {
         if (store.hasForeignKey(guest)) {
-          return Restarter.AtBoot.LATER; // the status says that the keys differ
+          return Restarter.AtBoot.LATER; // "status" reports that the keys differ
         }
         record = store.record(guest);
       } catch (ClusterKeyException e) {
-        return Restarter.AtBoot.LATER; // the status says that the key is missing
+        return Restarter.AtBoot.LATER; // "status" reports that the key is missing
       }
       Restarter.AtBoot verdict =
           record.isPresent() ? restarter.atBoot(record.get(), hosts.get()) : Restarter.AtBoot.MOVED;
@@ -799,7 +797,7 @@ public final class FailoverService implements Service {
                 ? ", and down for about %d s, since %s"
                     .formatted(down.get(), shown(since.orElseThrow()))
                 : ", and down for at most %d s"
-                    .formatted(down.get()); // counted from its last offer
+                    .formatted(down.get()); // counted from the host's last offer
       }
       List<String> without = Objects.requireNonNullElse(leftOut.remove(guest.uuid()), List.of());
       tell(

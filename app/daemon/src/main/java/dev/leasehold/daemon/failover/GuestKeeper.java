@@ -91,13 +91,13 @@ final class GuestKeeper implements DiskLeases.Witness {
   private final AttemptMarks attempts;
   private final Map<UUID, Object> locks = new ConcurrentHashMap<>();
 
-  /** The records by which this host is starting lost guests. */
+  /** The records of the failovers that this host has begun, by the UUID of the guest. */
   private final Map<UUID, GuestRecord> begun = new ConcurrentHashMap<>();
 
   /** When virsh gave up on each of those starts, by the boot-time clock. */
   private final Map<GuestRecord, Long> givenUp = new ConcurrentHashMap<>();
 
-  /** Whether each guest was to fail over when this daemon last wrote its record. */
+  /** Whether each guest had HA when this daemon last wrote its record. */
   private final Map<UUID, Boolean> wasWanted = new ConcurrentHashMap<>();
 
   /**
@@ -185,7 +185,7 @@ final class GuestKeeper implements DiskLeases.Witness {
   @Override
   public void starts(Guest guest, DomainStatus status) throws LeaseFailure {
     noteLinks(guest, status.domain());
-    // This is read before the record, because recording the end removes it.
+    // Take this entry first, because recording the end of the guest's last run removes it.
     Optional<GuestRecord> ranHere = Optional.ofNullable(written.get(guest.uuid()));
     Optional<GuestRecord> last;
     try {
@@ -212,7 +212,7 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   /**
-   * Whether a guest is to do without the primary store, because that store is unavailable and the
+   * Whether a guest is handled without access to the primary store. That is so if that store is unavailable and the
    * guest was last known to have all its leases in additional stores. Does not touch the storage.
    */
   private boolean isWithoutPrimary(Guest guest) {
@@ -317,7 +317,7 @@ final class GuestKeeper implements DiskLeases.Witness {
             .forEach(replaced -> context.log().info(replaced.words()));
       }
     } catch (ClusterKeyException e) {
-      // The start has warned that the record cannot be read.
+      // starts() has already warned that the record cannot be read.
     } catch (IOException e) {
       throw LeaseFailure.unavailable(
           "guest %s does not get the state from its last host: %s; fix that, or start it with the state that this host has: leasehold guests %s --forget"
@@ -555,10 +555,8 @@ final class GuestKeeper implements DiskLeases.Witness {
     return edited.isEmpty() || replace(record, edited.get().record(), _ -> edited.get().archive());
   }
 
-  /**
-   * Takes a block job out of the record of a guest that has ended here just after the pivot. Once
-   * the end is recorded, a definition that names the job's target may be a mistaken edit instead.
-   *
+  /** Removes the mark of a running block job from the record of a guest that has ended here just after the job's pivot (its switch to the new image). This is done only before the end is recorded: later, a definition that names the job's target may be a mistaken edit.
+ *
    * @param ranHere the guest's entry in {@link #written}
    */
   private GuestRecord afterLastPivot(GuestRecord record, Optional<GuestRecord> ranHere) {
@@ -642,7 +640,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     return record.run().since().isAfter(context.clock().wallTime().minus(CHECK));
   }
 
-  /** A routine check goes by the last poll of all records, which is at most some seconds old. */
+  /** Whether the storage has this record. Unless the guest has just arrived, a match with the last poll of all records is enough, which is at most some seconds old. */
   private boolean isStored(GuestRecord record) {
     return (!hasJustArrived(record) && store.lastRead(record.uuid()).equals(Optional.of(record)))
         || store.isListed(record);
@@ -942,12 +940,12 @@ final class GuestKeeper implements DiskLeases.Witness {
     }
   }
 
-  /** Announces that the next start of a guest is its failover by this record. */
+  /** Notes that the next start of the guest is a failover from this record. */
   void expect(GuestRecord record) {
     begun.put(record.uuid(), record);
   }
 
-  /** Keeps expecting a start only for a while, because virsh has given up on it. */
+  /** Limits {@link #expect} to {@link #LATE_START} from now, because virsh has given up on the start. */
   void expectForAWhile(GuestRecord record) {
     givenUp.put(record, context.clock().bootNanos());
   }

@@ -52,9 +52,9 @@ import java.util.function.BiPredicate;
 /**
  * Brings the guests of this host back after an outage of a store that has Leasehold's format
  * (docs/guide/outages.md). It resumes the guests that an I/O error has paused, and it starts the
- * guests that were stopped because their leases were lost, unless failover looks after them.
+ * guests that were stopped because their leases were lost, unless failover restarts them.
  *
- * <p>Nothing here is a matter of safety: libvirt asks for the leases as at any start. Thread-safe.
+ * <p>Safety does not depend on this class: libvirt asks for the leases as at any start. Thread-safe.
  */
 public final class OutageRecovery implements Service, LeaseListener {
   private static final Duration POLL = Duration.ofSeconds(2);
@@ -390,7 +390,7 @@ public final class OutageRecovery implements Service, LeaseListener {
   }
 
   /**
-   * Whether a lease still belongs to a former member that is not yet found dead.
+   * Whether a lease is still owned, in the guest's version, by a generation of a host that has not been seen to renew and does not count as dead yet.
    *
    * @param lver the version in which the guest had the lease
    */

@@ -20,7 +20,7 @@ final class PackingPauses {
 
   private static final Duration CREDIT = Duration.ofSeconds(30);
 
-  /** When the pauses of each guest would end without its credit. */
+  /** When the accumulated pauses of each guest end. The guest waits only while that is more than 30 s away. */
   private final Map<UUID, Long> ends = new ConcurrentHashMap<>();
 
   /** Begins the pause after a packing, whether that has succeeded or failed. */

@@ -483,7 +483,8 @@ public final class FencingService implements Service, LeaseListener {
       long last = begun;
       long least = begun + lastLook(seen).toNanos();
       long most = begun + Timing.longestPause(ioTimeout(seen)).toNanos();
-      // The host should have renewed by then, and so should all others.
+      // By this time the host should have renewed. Any other host that has not
+      // is unresponsive, too.
       long due = lastSign(record.ownerId()) + 2 * lastLook(seen).toNanos();
       Optional<HostView> alsoSilent = silentSince(due, ownId);
       while (last < least || alsoSilent.isPresent()) {

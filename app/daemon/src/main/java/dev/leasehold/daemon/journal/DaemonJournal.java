@@ -167,8 +167,8 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
     if (isMember) {
       noted.add(space.spec().name());
     }
-    // In a lockspace that is neither joined nor prolonged nobody has leases, and no watchdog guards
-    // it.
+    // If a lockspace is neither joined nor kept valid by promises, nobody has leases in it, and no
+    // watchdog guards it.
     boolean isProlonged = space.goodUntil().isPresent() && !space.lost();
     ResetKind guard = isMember || isProlonged ? guards.guard(space.spec()) : ResetKind.NONE;
     return JournalText.lockspace(space, guard, guards.rights(space.spec()));

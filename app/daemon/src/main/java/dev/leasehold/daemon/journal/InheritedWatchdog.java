@@ -126,7 +126,7 @@ final class InheritedWatchdog implements Watchdog {
     try {
       return new FormerTest(name, test.isPresent() ? test.get() : open(name));
     } catch (WatchdogException e) {
-      // Guests that run need renewals more than a watchdog.
+      // Resume without a watchdog: otherwise the running guests would lose their leases.
       unguarded.accept("NO WATCHDOG, since the configured one cannot be used: " + e.getMessage());
       return new LateTest(() -> openIfPossible(name));
     }

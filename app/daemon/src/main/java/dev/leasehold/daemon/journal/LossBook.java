@@ -85,7 +85,7 @@ public final class LossBook implements LeaseListener {
   }
 
   /**
-   * Lets a loss name all its holders at once, and not only when each is told to stop. Otherwise a
+   * Sets the source of a lockspace's holders, so that a loss lists all of them at once, and not each only when it is told to stop. Otherwise a
    * reader in between could believe that nobody writes.
    */
   void follow(Function<Name, List<HolderSnapshot>> holders) {

@@ -22,8 +22,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * What the previous daemon has left, if it ended in this boot of the host, and how this daemon
- * resumes it (docs/internals/design.md, "Recovery after a crash").
+ * Resumes the lockspaces, leases and watchdog tests of the previous daemon, if that ended in this boot of the host (docs/internals/design.md, "Recovery after a crash").
  */
 public final class Restart {
   /** Name of the journal in the directory of the daemon's run-time files. */
@@ -75,7 +74,7 @@ public final class Restart {
    * Reads the previous daemon's journal, if there is one.
    *
    * @param path the path of the journal
-   * @param events takes what becomes of leases and guests
+   * @param events records the events of the resumed leases and their holders
    * @param said takes important lines for the log
    * @throws IOException if the journal cannot be read, since it may list running guests
    */
@@ -184,8 +183,8 @@ public final class Restart {
     }
     notes.goOn();
     Tasks.Task started = ports.tasks().start("resume", () -> resume(manager, notes));
-    // A lease that can outlive an outage is prolonged by a service, so the start of the services
-    // must not wait for the storage.
+    // During an outage only a service (the witness socket) can prolong a lease, so the start of the
+    // services must not wait for the storage.
     boolean hasTerms = joined().stream().anyMatch(space -> space.goodUntil().isPresent());
     if (!hasTerms || (!started.join(PATIENCE_WITH_TERMS) && hasStorageAnswered(manager))) {
       boolean _ = started.join(PATIENCE);

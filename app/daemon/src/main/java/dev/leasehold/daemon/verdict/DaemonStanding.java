@@ -134,7 +134,7 @@ public record DaemonStanding(
     if (unasked.isPresent() && disks.here().isPresent()) {
       String words = unasked.get().words();
       String remedy = unasked.get().remedy();
-      if (disks.holders().isEmpty()) { // a holder would prove that libvirt does ask
+      if (disks.holders().isEmpty()) { // a holder proves that libvirt asks for leases
         all.add(StatusVerdict.critical(ProblemText.NOT_PROTECTED + words, remedy));
       } else {
         matters.addFirst(StatusVerdict.warning(words, remedy));

@@ -318,7 +318,7 @@ public record SeenHost(
 
   /**
    * Returns this host as unresponsive if its heartbeat is overdue and the states of its guests
-   * already say so. Those rest on a newer read of its record than the engine's view does.
+   * already say so. Those states are based on a newer read of its record than the engine's view is.
    */
   public SeenHost agreeingWith(List<Guest> guests) {
     Set<Guest.State> ofUnresponsive =

@@ -151,7 +151,7 @@ public record StatusVerdict(
         Level.WARNING, brief + ", but " + first.words, first.remedy, all, claim);
   }
 
-  /** Whether an alarm says the same as this warning, behind its label. */
+  /** Whether an alarm repeats this warning, apart from the alarm's label. */
   private boolean isRepeatedBy(StatusVerdict alarm) {
     return alarm.words.endsWith(": " + words);
   }

@@ -7,7 +7,7 @@ import dev.leasehold.console.HolderNames;
 public enum StopOutcome {
   /** The process still runs, and still has its leases. */
   RUNS("is being stopped", "STILL RUNS", "STILL RUN"),
-  /** The process lives without leases, as when libvirt's sanlock plugin has paused the guest. */
+  /** The process is alive without leases, as when libvirt's sanlock plugin has paused the guest. */
   PAUSED("is paused, without leases", "is paused", "are paused"),
   /** The process has exited. */
   ENDED("has ended", "was stopped", "were stopped");

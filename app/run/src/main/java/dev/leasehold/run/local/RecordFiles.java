@@ -28,7 +28,7 @@ import java.util.function.IntPredicate;
 /**
  * One scan of the files with run records, which lie in directories that every user can write.
  *
- * <p>Each stranger, that is each user but root and this one, has a quota. A stranger's largest
+ * <p>A stranger is any user other than root and the user of this process. Each stranger has a quota. A stranger's largest
  * files are ignored until the rest fits, so users can hide only their own runs. If the strangers
  * together exceed the limits of memory or time, the scan fails: a run that is overlooked could
  * share a disk with another one.
@@ -48,10 +48,10 @@ final class RecordFiles {
    */
   private static final int ALL_QUOTAS = 16 * QUOTA;
 
-  /** The least that a file counts against the quota. */
+  /** The minimum number of bytes that each file is charged against the quota. */
   private static final int FILE_COST = 1 << 10;
 
-  /** What each disk of a record counts against the quota, beside its text. */
+  /** The bytes that each disk of a record is charged against the quota, in addition to its text. */
   private static final int DISK_COST = 256;
 
   /**

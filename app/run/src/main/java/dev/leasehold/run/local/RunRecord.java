@@ -71,7 +71,7 @@ public record RunRecord(
     DAEMON
   }
 
-  /** Keeps the list from being changed. */
+  /** Copies the list. */
   public RunRecord {
     disks = List.copyOf(disks);
   }
