@@ -109,9 +109,9 @@ record RpmPackage(Path sources, Stage stage, Release release, Control control) {
     builder.addRequirement(
         "config(leasehold)", "" + builder.getVersion(), RpmDependencyFlags.EQUAL);
     builder.addProvides("config(leasehold)", "" + builder.getVersion(), RpmDependencyFlags.EQUAL);
-    // libvirt's plugin, VDSM and lvmlockd require "sanlock". sanlock's own package may stay
-    // installed, since it brings wdmd. The units and a lock keep the two daemons from running
-    // together.
+    // libvirt's plugin, VDSM and lvmlockd require "sanlock". sanlock's own package may
+    // stay installed, since it brings wdmd. The units and a lock keep the two daemons
+    // from running together.
     builder.addProvides("sanlock", "3.8.5", RpmDependencyFlags.EQUAL);
   }
 

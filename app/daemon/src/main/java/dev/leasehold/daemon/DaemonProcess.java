@@ -118,8 +118,8 @@ public final class DaemonProcess {
     int toFile = options.number(DaemonOption.LOGFILE_PRIORITY);
     if (toFile >= 0) {
       try {
-        // PrintStream ignores a full disk. That is acceptable, because the line is also kept in
-        // memory.
+        // PrintStream ignores a full disk. That is acceptable, because the line is also
+        // kept in memory.
         PrintStream file = new PrintStream(new FileOutputStream(LOG_FILE, true), true, UTF_8);
         sinks.add(upTo(toFile, line -> file.println(line.text(zone))));
       } catch (IOException e) {

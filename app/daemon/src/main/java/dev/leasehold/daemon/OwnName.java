@@ -43,8 +43,8 @@ public final class OwnName {
 
   /** Returns {@code bytes} unguessable random bytes as hexadecimal digits. */
   public static String random(int bytes) {
-    // /dev/urandom is as good as SecureRandom, which would take longer to load than the rest of the
-    // start.
+    // /dev/urandom is as good as SecureRandom, which would take longer to load than the rest
+    // of the start.
     try (InputStream source = Files.newInputStream(Path.of("/dev/urandom"))) {
       return HexFormat.of().formatHex(source.readNBytes(bytes));
     } catch (IOException e) {

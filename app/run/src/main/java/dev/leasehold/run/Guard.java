@@ -58,7 +58,7 @@ final class Guard {
     Map<String, String> environment = new HashMap<>(System.getenv());
     // Drop the mark of an enclosing run, whose guard must not kill this guard.
     environment.remove(MarkedProcesses.VARIABLE);
-    environment.remove("BASH_ENV"); // BASH_ENV names a file that bash would run first
+    environment.remove("BASH_ENV"); // it names a file that bash would run first
     // The secret mark goes into the environment, because every user can read a command line.
     environment.put(MarkedProcesses.GUARDED, MarkedProcesses.line(mark));
     environment.put("LEASEHOLD_GUARD_RECORD", record.toString());

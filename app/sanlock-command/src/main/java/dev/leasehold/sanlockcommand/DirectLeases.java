@@ -99,8 +99,8 @@ record DirectLeases(Line line) {
    */
   void acquire() throws LeaseException {
     if (line.longNumber('i') < 1) {
-      // The original sanlock command makes host 0 the owner then, and no host can ever free the
-      // lease.
+      // The original sanlock command makes host 0 the owner then, and no host can ever
+      // free the lease.
       throw ErrorCode.EINVAL.fault("there is no host id 0");
     }
     WireResource wire = resource();

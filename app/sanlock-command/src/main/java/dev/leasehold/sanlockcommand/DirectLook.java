@@ -89,8 +89,8 @@ final class DirectLook {
     out.println(
         "%8s %36s %48s %10s %4s %4s lver%s"
             .formatted("offset", "lockspace", "resource", "timestamp", "own", "gen", more));
-    // A size below one area means no limit. The dump then ends at the first area without a known
-    // magic.
+    // A size below one area means no limit. The dump then ends at the first area without
+    // a known magic.
     long length = size / sizes.alignSize() * sizes.alignSize();
     try {
       for (long at = offset; length == 0 || at - offset < length; at += sizes.alignSize()) {

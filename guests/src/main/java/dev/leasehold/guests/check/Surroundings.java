@@ -59,8 +59,8 @@ public record Surroundings(
     List<Program> programs = new ArrayList<>();
     for (ProcessHandle.Info process :
         ProcessHandle.allProcesses().map(ProcessHandle::info).toList()) {
-      // Only root's processes count: any user may run a session libvirt, or a program of the same
-      // name.
+      // Only root's processes count: any user may run a session libvirt, or a program of
+      // the same name.
       if (process.user().equals(Optional.of("root")) && process.command().isPresent()) {
         String command = process.command().get();
         programs.add(

@@ -178,7 +178,8 @@ public final class FirmwareState {
                 LibvirtFiles.names(directory).stream()
                     .filter(other -> !other.equals(domain.name()))
                     .flatMap(other -> LibvirtFiles.read(directory, other).stream())
-                    .filter(xml -> xml.contains(plainPart)) // This is much faster than parsing.
+                    // a text search is much faster than parsing
+                    .filter(xml -> xml.contains(plainPart))
                     .flatMap(xml -> Domain.parse(xml, directory).stream()))
         .filter(other -> GuestFiles.variables(other).equals(variables))
         .findFirst()

@@ -80,16 +80,13 @@ public final class GuestChecker {
   private Verdicts verdicts = Verdicts.NONE;
   private Object storage = List.of();
 
-  /** The records of the last round, if that round had no guest to examine urgently. */
+  /** The records of the last round; empty if that round had a guest to examine urgently. */
   private Optional<List<GuestRecord>> settled = Optional.empty();
 
   private long inventoryDue;
   private long routineDue;
 
-  /**
-   * Whether the routine examination is that of a guest with an obstacle. Every second one is,
-   * because the obstacle may have been removed.
-   */
+  /** Whether the next routine examination goes to a guest with an obstacle. Such guests get every second examination, because the obstacle may have been removed. */
   private boolean isTurnOfObstacle;
 
   /** Creates a checker that has checked no guest yet. */

@@ -198,7 +198,7 @@ public record GuestFiles(String name, DomainStatus status) {
   }
 
   /**
-   * Says why the guest's definition may not name the images with its current data; empty if it does
+   * Says why the guest's definition might not name the images with its current data; empty if it does
    * name them.
    */
   public String unfit() {

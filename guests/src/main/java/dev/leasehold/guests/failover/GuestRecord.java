@@ -58,7 +58,7 @@ public record GuestRecord(
    * @param identities what its disks, directories and media were on its host
    * @param paths where each path of the definition led when libvirt opened it
    * @param bound what binds the guest to its host, such as a local disk; empty if nothing does
-   * @param unfit why no host can know which disks to restart the guest with; empty if they can
+   * @param unfit why the definition might not name the images with the guest's data, as during a block job; empty if it names them
    * @param digest the digest of the archive that was last packed while the guest ran
    */
   public record Traits(
@@ -247,8 +247,7 @@ public record GuestRecord(
   }
 
   /**
-   * This record of a guest that has just ended, without a block job that was finished in the moment
-   * before. libvirt writes the target of a job into the persistent definition at the pivot.
+   * Returns this record without its block job, if the job had pivoted just before the guest ended. The persistent definition shows that, because libvirt writes the job's target into it at the pivot.
    *
    * @param defined the definition on the guest's host, which nobody has edited since the end
    */
@@ -392,8 +391,8 @@ public record GuestRecord(
   Optional<String> refusal(String name, Domain domain, Optional<Instant> written) {
     List<String> disks = GuestFiles.disksIn(domain);
     List<String> coming = comingDisks();
-    // A definition that names a snapshot's new overlay is current, unless a block job may be
-    // unfinished.
+    // A definition that names a snapshot's new overlay is current, unless a block job
+    // may be unfinished.
     if (!coming.isEmpty()
         && (!guest.unfit().isEmpty() || disks.stream().noneMatch(coming::contains))) {
       return Optional.of(changeOfDisks(name, coming));

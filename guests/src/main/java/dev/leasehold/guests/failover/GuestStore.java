@@ -126,7 +126,7 @@ public final class GuestStore {
     }
   }
 
-  /** A record with the definitions and the UEFI variables of its guest. */
+  /** The record of a guest together with its archive, which has its definitions and firmware state. */
   public record Kept(GuestRecord record, GuestArchive archive) {}
 
   /**
@@ -301,7 +301,8 @@ public final class GuestStore {
     SealedFiles files = files();
     String name = GUEST + record.uuid();
     requireReplaceable(name, record.run().machine(), files.key().ids());
-    // The clock makes the number higher than that of a record which this host has never seen.
+    // The serial number is at least the present time, so that it also exceeds that of a record
+    // which this host has never seen.
     long serial = Math.max(serials.highest(files.cluster(), name) + 1, serialOf(Instant.now()));
     files.write(name, GUEST_KIND.encode(fields(record).put("serial", serial)), archive.bytes());
     serials.remember(files.cluster(), name, serial);
@@ -341,8 +342,8 @@ public final class GuestStore {
         listing.announceChange();
       }
     } catch (DamagedRecordException | RecordDirectory.NoDirectoryException e) {
-      // A link or a directory is in the record's place, so there is no record that any host would
-      // accept.
+      // A link or a directory is in the record's place, so there is no record that any
+      // host would accept.
     }
   }
 
@@ -376,7 +377,7 @@ public final class GuestStore {
             .put("pid", run.pid())
             .put("since", run.since())
             .put("noted", run.noted())
-            .put("ended", run.end() != End.NONE) // for hosts with an older version
+            .put("ended", run.end() != End.NONE) // older versions read this field instead of "end"
             .put("paused", run.paused())
             .put("end", run.end())
             .putItems("lease", record.leases().stream().map(GuestStore::fields).toList())
@@ -440,8 +441,8 @@ public final class GuestStore {
     Fields fields = GUEST_KIND.decode(head);
     GuestRecord record = parse(fields);
     long serial = fields.get("serial", Long::parseLong);
-    // Refuse an absurd serial number, because no later record could exceed the highest possible
-    // one.
+    // Refuse an absurd serial number, because no later record could exceed the
+    // highest possible one.
     if (serial > serialOf(Instant.now().plus(CENTURY))) {
       throw new DamagedRecordException("its serial number is impossible");
     }

@@ -180,7 +180,7 @@ public final class Hypervisor {
                     "define it there, with the same UUID and value"));
   }
 
-  /** Says so if libvirt has no active storage pool with this name. */
+  /** Returns an obstacle if libvirt has no active storage pool with this name. */
   Optional<FailoverObstacle> lacksPool(String name) {
     return judge(
         new Question(List.of("pool-list", "--name"), ""),
@@ -222,7 +222,7 @@ public final class Hypervisor {
         verb.equals("domcapabilities") && answer.isYes()
             ? new Known(new Answer(true, ""), DomainCapabilities.parse(answer.text()), until)
             : new Known(answer, Optional.empty(), until);
-    // No guest has needed these answers for long.
+    // Drop the answers that expired long ago, since no guest needs them any more.
     known.values().removeIf(old -> now - old.until() > YES.toNanos());
     known.put(question, next);
     return next;

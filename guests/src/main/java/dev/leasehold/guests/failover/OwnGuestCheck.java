@@ -53,7 +53,9 @@ public final class OwnGuestCheck {
     try {
       return Path.of(path).toRealPath().toString();
     } catch (IOException e) {
-      return path; // The file server squashes root, or the image was removed under the guest.
+      // The file server denies root the access (root_squash), or the image was removed
+      // under the guest.
+      return path;
     }
   }
 }

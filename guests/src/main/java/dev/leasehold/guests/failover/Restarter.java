@@ -324,13 +324,13 @@ public final class Restarter {
   private List<GuestRecord> listed = List.of();
   private List<GuestRecord> records = List.of();
 
-  /** Those of the {@link #records} that {@link #mayBeLost}. An idle poll visits no other guest. */
+  /** The {@link #records} for which {@link #mayBeLost} holds. An idle poll examines only these. */
   private List<GuestRecord> suspects = List.of();
 
   private Optional<FailoverPlan> plan = Optional.empty();
   private volatile boolean isOutdated;
 
-  /** Whether a guest waits, in this poll, to see how much memory the earlier starts leave. */
+  /** Whether, in this poll, a guest waits because the starts under way leave it unclear how much memory will be free. */
   private boolean isRoomOpen;
 
   private long readAt;
@@ -354,7 +354,7 @@ public final class Restarter {
   }
 
   /**
-   * Looks for lost guests. Call this about once a second while this host is joined.
+   * Polls for lost guests. Call this about once a second while this host is joined.
    *
    * @return the guests for which {@link #attempt} must be called now
    */
@@ -454,7 +454,7 @@ public final class Restarter {
     }
   }
 
-  /** Returns whether the records have changed. */
+  /** Stores the records in the order of a failover, and returns whether they have changed. */
   private boolean takeRecords(List<GuestRecord> read) {
     boolean hasChanged = !read.equals(listed);
     if (hasChanged) {
@@ -519,8 +519,8 @@ public final class Restarter {
       return !site.replace(record, with(record, List.of(), record.restarts(), Optional.empty()));
     }
     if (isHaOff(record)) {
-      // The guest's own host can no longer record that HA is off, so this host does. That is final
-      // for this loss.
+      // The guest's own host cannot record any more that HA is off, so this host records the guest
+      // as stopped on purpose. Enabling HA later does not restart it.
       isOutdated = true;
       return !site.replace(record, record.ended(GuestRecord.End.ON_PURPOSE));
     }
@@ -672,7 +672,7 @@ public final class Restarter {
       return false;
     }
     if (record.run().end() == GuestRecord.End.STORE_LOST && life == Life.DEAD) {
-      // The guest's host is alive, but has not got that store back.
+      // The guest's host is alive, but has not rejoined the store that it lost.
       return hasJustJoined(record, now);
     }
     return hasJustJoined(record, now)
@@ -836,8 +836,8 @@ public final class Restarter {
         isOutdated = true; // The guest's new record says that it runs here.
         site.restarted(chosen);
       } else {
-        // Record the present lease versions, so that a later version is not attributed to this
-        // attempt.
+        // Record the present lease versions, so that a later version is not attributed
+        // to this attempt.
         List<RecordedLease> now = found(begun, hosts).untouched();
         boolean _ =
             now.size() == begun.leases().size()
@@ -855,10 +855,7 @@ public final class Restarter {
     return new GuestRecord(record.guest(), record.run(), leases, restarts, true, starter);
   }
 
-  /**
-   * Whether a start may continue with the granted leases. If a lease is not in the next version, in
-   * the same store, the guest has run since it was chosen, and may have been stopped on purpose.
-   */
+  /** Whether a failover may continue with the granted leases: each lease of the record must have the next version, in the same store. Otherwise the guest has run since it was chosen, and may have been stopped on purpose. */
   public static boolean follows(GuestRecord begun, List<RecordedLease> granted) {
     return granted.stream()
         .allMatch(
@@ -937,8 +934,7 @@ public final class Restarter {
   public record Lost(Optional<String> obstacle, Optional<Instant> waitsUntil) {}
 
   /**
-   * Says how the restart of a guest stands; empty if the guest is not lost. A record that says so
-   * counts as lost until a poll has found that the leases disagree. Only the task that calls {@link
+   * Returns the state of a guest's restart; empty if the guest is not lost. A guest that is lost according to its record counts as lost until a poll has found that its leases say otherwise. Only the task that calls {@link
    * #look} may call this.
    */
   public Optional<Lost> lost(GuestRecord record, Cluster hosts) {

@@ -13,7 +13,7 @@ import java.util.TreeSet;
 import java.util.function.Predicate;
 
 /**
- * What the records of failover still have of a host that is to be retired.
+ * The machine ids and guests that the failover records still list for a host that is to be retired.
  *
  * @param machines the ids of the machines with that host's name that are not alive. A host that was
  *     reinstalled has left such an id behind

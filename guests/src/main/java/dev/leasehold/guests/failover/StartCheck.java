@@ -28,7 +28,7 @@ public final class StartCheck {
   private final List<String> definedDisks;
 
   /**
-   * Looks for the files that a plan needs. Blocks for as long as their storage does.
+   * Checks that the files which a plan needs exist. Blocks for as long as their storage does.
    *
    * @throws IOException if the plan has no valid definition
    */

@@ -94,10 +94,7 @@ final class DiskHistory {
     }
   }
 
-  /**
-   * Checks a process that has loaded saved memory which was not found among its open files: with
-   * {@code --bypass-cache} a helper process reads it.
-   */
+  /** Refuses a restore from a {@code managedsave} file that is older than the last use of a disk. This check is for a process that did not have the file open itself at its start: with {@code --bypass-cache} a helper process reads it. */
   void requireFreshManagedSave(GuestNeeds needs, GuestLeases leases) throws LeaseFailure {
     Optional<SavedMemory> saved =
         services.files().get("the memory of " + guest, () -> SavedMemory.managed(guest));

@@ -212,7 +212,7 @@ public final class DiskLeases implements AutoCloseable {
           tellWitness(holder, wanted, path);
         }
         if (!config.autoDiskLeases() && config.requireLeaseForDisks() && !holder.hasAny()) {
-          // The same rule as in libvirt's plugin (docs/spec/libvirt-sanlock.md 4).
+          // libvirt's sanlock plugin refuses such a disk, too (docs/spec/libvirt-sanlock.md 4).
           throw LeaseFailure.unavailable(
               wanted.described()
                   + " has no lease: auto_disk_leases = 0 and the guest's XML names none, but"

@@ -166,7 +166,7 @@ final class GuestFollower implements AutoCloseable {
       while (!changed.await(seen, untilNextPoll())
           && holder.alive()
           && holder.statusWritten().equals(written)) {
-        // Nothing has changed.
+        // The status file is unchanged, so keep waiting.
       }
     }
 

@@ -83,7 +83,7 @@ final class GuestHolder {
   /** Whether the guest's CPUs have run in this process, or a revert has changed its disks. */
   private boolean hasWritten;
 
-  /** Whether the start found no saved memory, so that a restore must still be checked. */
+  /** Whether the process had no file of saved memory open at its start. It may be a restore all the same, which is then checked later. */
   private boolean mayBeRestored;
 
   private volatile Optional<DomainStatus.Job> startedBy = Optional.empty();
@@ -336,7 +336,8 @@ final class GuestHolder {
     turn.lock();
     try {
       GuestNeeds needs = needs(status());
-      // Clients other than libvirt have no status files, and know when they use their disks.
+      // Only a QEMU of libvirt is reported as limited. Other clients never have a status file, and
+      // know by themselves when they use their disks.
       limitation = needs.limitation().filter(_ -> DomainStatus.isQemuOf(guest.uuid(), guest.pid()));
       Optional<Wanted> listed =
           Optional.ofNullable(needs.listed().get(asked.key()))
@@ -403,7 +404,8 @@ final class GuestHolder {
             .waitingForSameGuest(patience(needs))
             .withShareEnough(migration.isHeld()));
     handover.cpusStart(status);
-    // The destination of a migration is recorded only once it runs, since the source may resume.
+    // The destination of a migration is recorded as the last writer only once it runs, since the
+    // source may still resume.
     if (!status.is(Operation.MIGRATION_IN)) {
       hasWritten = true;
       boolean _ = history.update(needs, leases, true);
@@ -411,8 +413,8 @@ final class GuestHolder {
   }
 
   private Check staleProcessCheck(GuestNeeds needs) {
-    // A guest that runs writes anyway, so a refusal would not help. For the destination of a
-    // migration, the last writer is its own source.
+    // No check for a running guest, which writes even if it is refused. No check for the
+    // destination of a migration either, since the last writer is then its own source.
     if (needs.runs() || needs.is(Operation.MIGRATION_IN) || migration.isHeld()) {
       return Check.NONE;
     }

@@ -11,7 +11,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The {@link Announcements} of a guest as a text that outlives the daemon. It has a line for each
+ * The {@link Announcements} of a guest as a text that survives a restart of the daemon. It has a line for each
  * announced image or lease element, whose words are escaped as in a URL.
  */
 final class GuestMemo {

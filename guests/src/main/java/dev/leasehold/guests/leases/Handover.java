@@ -12,14 +12,14 @@ import java.util.function.BooleanSupplier;
  * leases (docs/decisions/0081-leases-belong-to-the-process.md).
  *
  * <p>The role follows from libvirt's status file. libvirt's calls come a moment before it writes
- * that file, so they count as news about the CPUs. Nothing here has to outlive the daemon.
+ * that file, so they count as news about the CPUs. No state of this class has to survive a restart of the daemon.
  *
  * <p>Not thread-safe.
  */
 final class Handover {
   /** The role of a process in a migration. */
   enum Role {
-    /** The guest lives in this process, which needs its leases. */
+    /** This process has the guest's current state, and needs its leases. */
     OWNER,
     /** The guest is migrating to this process, whose images are inactive. It takes no lease. */
     ARRIVING,

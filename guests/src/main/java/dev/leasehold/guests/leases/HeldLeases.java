@@ -150,7 +150,7 @@ final class HeldLeases {
         .isPresent();
   }
 
-  /** The guest's leases whose own disk path or id matches {@code key}. */
+  /** Returns the leases that the guest holds for an image or a lease element. */
   List<ResourceLocation> forThing(Wanted.Key key) {
     return manager.leases().snapshot().leases().stream()
         .filter(lease -> key.isOf(lease) && mode(lease.where().id()).isPresent())

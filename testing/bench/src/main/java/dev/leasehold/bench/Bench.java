@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/** Entry point: measures our daemon beside the C daemon on one disk, in turns. */
+/** The entry point of the benchmarks, which measure our daemon and sanlock's C daemon in turns on the same disk. */
 public final class Bench {
   static final List<String> SECTIONS = List.of("socket", "storm", "socketusage", "cost", "guest");
 
@@ -24,11 +24,11 @@ public final class Bench {
 
   /** How much is measured. */
   enum Length {
-    /** For figures. */
+    /** Enough rounds for figures that are to be published. */
     FULL,
-    /** For a look. */
+    /** Fewer rounds, for a rough result. */
     QUICK,
-    /** To see that it works. */
+    /** The fewest rounds, to test the benchmark itself. */
     ONCE;
 
     int of(int full, int quick) {
@@ -39,7 +39,7 @@ public final class Bench {
       };
     }
 
-    /** Seconds: the shortest there is, but a test is to pass on a busy machine, too. */
+    /** The io timeout in seconds: the minimum, or more for the test, which may run on a busy machine. */
     int ioTimeout() {
       return this == ONCE ? 3 : 1;
     }
@@ -53,10 +53,7 @@ public final class Bench {
     this.length = length;
   }
 
-  /**
-   * Arguments: the source tree, the directory to measure in, then --quick and names of sections
-   * (all if none).
-   */
+  /** Runs the benchmarks. The arguments are the source tree, the directory to measure in, optionally {@code --quick}, and the names of the sections to run (all if none is named). */
   public static void main(String[] args) throws Exception {
     List<String> options = Arrays.asList(args).subList(2, args.length);
     Set<String> sections = new HashSet<>(options);
@@ -73,16 +70,15 @@ public final class Bench {
         List.of(root.resolve("leasehold").toString()),
         quick ? Length.QUICK : Length.FULL,
         sections);
-    System.exit(0); // what a failed section left behind does not keep us
+    System.exit(0); // exit even if threads are still running
   }
 
-  /**
-   * Measures.
-   *
+  /** Runs the chosen sections in a temporary directory, and prints the report.
+ *
    * @param root the source tree
    * @param disk a directory on the disk to be measured
-   * @param leasehold how our program is started
-   * @param sections all if there are none
+   * @param leasehold the command line that starts {@code leasehold}
+   * @param sections the sections to run; all if the set is empty
    */
   static void run(Path root, Path disk, List<String> leasehold, Length length, Set<String> sections)
       throws Exception {

@@ -12,7 +12,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 
-/** A process of cbench.c: a client of the C daemon through the real libsanlock. */
+/** A process of cbench.c, which is a client of either daemon through the real libsanlock. */
 final class CClient implements AutoCloseable {
   private final Process process;
   private final BufferedWriter in;
@@ -24,7 +24,7 @@ final class CClient implements AutoCloseable {
     this.out = process.inputReader(StandardCharsets.UTF_8);
   }
 
-  /** Compiles cbench.c. */
+  /** Compiles cbench.c into {@code dir}, and returns the path of the program. */
   static Path compile(Path source, Path dir) throws IOException {
     Path program = dir.resolve("cbench");
     Programs.Result result =
@@ -44,10 +44,9 @@ final class CClient implements AutoCloseable {
     return program;
   }
 
-  /**
-   * Starts one.
-   *
-   * @param environment leads to the daemon
+  /** Starts a client process.
+ *
+   * @param environment the variables that tell the client where the daemon listens
    */
   static CClient start(Path program, Map<String, String> environment) throws IOException {
     ProcessBuilder builder = new ProcessBuilder(program.toString());
@@ -56,20 +55,20 @@ final class CClient implements AutoCloseable {
     return new CClient(builder.start());
   }
 
-  /** Gives a command; its answer is a line of numbers. */
+  /** Sends a command, and returns the numbers of its answer. */
   long[] call(String command) throws IOException {
     send(command);
     return receive();
   }
 
-  /** First half of {@link #call}. */
+  /** Sends a command without waiting for its answer. */
   void send(String command) throws IOException {
     in.write(command);
     in.newLine();
     in.flush();
   }
 
-  /** Second half of {@link #call}. */
+  /** Waits for the next answer, and returns its numbers. Throws if the client reports an error. */
   long[] receive() throws IOException {
     String line = out.readLine();
     if (line == null || line.contains("error")) {

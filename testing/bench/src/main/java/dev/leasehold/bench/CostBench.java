@@ -8,18 +8,15 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
 
-/**
- * What an acquire and release costs a daemon, and whether that grows with the leases it holds.
- * Processor time and changes of thread hardly depend on what else the machine does.
- */
+/** Measures what one acquisition and release costs a daemon, and whether that grows with the number of leases that it holds. Processor time and context switches are used, because they hardly depend on the other load of the machine. */
 final class CostBench {
   private static final int IO_TIMEOUT = 10;
   private static final int TURNS = 10;
 
-  /** Who needs more processor time than this in 100 ms is at work. */
+  /** A daemon that uses more processor time than this within 100 ms counts as busy. */
   private static final long BUSY_NANOS = 5_000_000;
 
-  /** As many as fit into a line for the client. */
+  /** The most leases in one command to the client. */
   private static final int LINE = 1000;
 
   private final Workshop workshop;
@@ -29,17 +26,16 @@ final class CostBench {
   private final Side ours;
   private final Side theirs;
 
-  /** Ours once more, which holds none: the speed of a machine changes within minutes. */
+  /** A second instance of our daemon, which holds no leases. It is measured in turns with the first as a baseline, because the speed of a machine changes within minutes. */
   private final Side empty;
 
   /** One daemon, and one client that both holds and measures, as lvmlockd would. */
   private record Side(String name, SanlockDaemon daemon, CClient client) {}
 
-  /**
-   * Of one acquire and release.
-   *
+  /** The cost of one acquisition and release.
+ *
    * @param cpu milliseconds of processor time
-   * @param switches changes of thread
+   * @param switches the number of context switches
    */
   private record Cost(Samples acquire, Samples release, double cpu, double switches) {}
 
@@ -65,10 +61,9 @@ final class CostBench {
     return new Side(name, daemon, workshop.client(daemon));
   }
 
-  /**
-   * Measures.
-   *
-   * @param held numbers of leases that are held meanwhile, ascending
+  /** Measures all daemons, and prints the results.
+ *
+   * @param held the numbers of leases that the daemons hold during a measurement, in ascending order
    */
   void run(List<Integer> held) throws Exception {
     report.line("");
@@ -83,7 +78,7 @@ final class CostBench {
         "release, ms");
     for (Side side : List.of(ours, empty)) {
       for (int hosts : List.of(Workshop.FEW_HOSTS, Workshop.ALL_HOSTS)) {
-        measure(side, hosts, "warm", rounds); // a daemon runs for months
+        measure(side, hosts, "warm", rounds); // warms up the JIT compiler
       }
     }
     int before = 0;
@@ -108,7 +103,7 @@ final class CostBench {
     report.target("the same right after a restart", inTurns(oursAgain, emptyAgain, "r"), 1.1);
   }
 
-  /** The processor time of one by that of the other. */
+  /** Measures two daemons in turns, and returns the ratio of their processor times. */
   private double inTurns(Side one, Side other, String what) throws Exception {
     double first = 0;
     double second = 0;
@@ -120,7 +115,7 @@ final class CostBench {
     return first / second;
   }
 
-  /** Kills our daemon; the next one goes on with the leases. The original cannot do that. */
+  /** Kills our daemon and starts a new one, which resumes the leases. The C daemon cannot do that. */
   private Side restarted(Side side, int held) throws Exception {
     side.daemon.kill();
     side.daemon.awaitEnd();
@@ -128,7 +123,8 @@ final class CostBench {
     SanlockDaemon next =
         workshop.keep(SanlockDaemon.start(side.daemon.socket().resolveSibling(""), command));
     double seconds = (System.nanoTime() - begin) / 1e9;
-    // Clients are let in after 10 s. What is left to take up then is no cost of their commands.
+    // The daemon serves clients after at most 10 s, even if it is still resuming leases. Wait until
+    // it is idle, so that this work is not counted as the cost of their commands.
     long cpu = 0;
     for (long before = -1; before < 0 || cpu - before > BUSY_NANOS; ) {
       before = cpu;
@@ -180,7 +176,7 @@ final class CostBench {
     return cost;
   }
 
-  /** Takes more leases; the milliseconds for each. */
+  /** Acquires and keeps more leases, and returns the mean milliseconds for each. */
   private double hold(Side side, int from, int to) throws IOException {
     long nanos = 0;
     for (int first = from; first < to; first += LINE) {
@@ -194,7 +190,7 @@ final class CostBench {
     return nanos / 1e6 / (to - from);
   }
 
-  /** Of all its threads that there are. */
+  /** Returns the context switches of a process, summed over its live threads. */
   private static long switches(long pid) throws IOException {
     long sum = 0;
     try (Stream<Path> threads = Files.list(Path.of("/proc/" + pid + "/task"))) {
@@ -213,7 +209,7 @@ final class CostBench {
     try {
       return Files.readAllLines(thread.resolve("status"));
     } catch (IOException e) {
-      return List.of(); // it has just ended
+      return List.of(); // the thread has just exited
     }
   }
 }

@@ -16,7 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 
-/** What the start of a guest waits for at the virtlockd socket of our daemon, without QEMU. */
+/** Measures how long the start of a guest waits at our daemon's virtlockd socket, without QEMU. */
 final class GuestBench {
   private static final Duration LIMIT = Duration.ofMinutes(2);
 
@@ -32,7 +32,7 @@ final class GuestBench {
 
   void run(int rounds) throws Exception {
     Path leases = Files.createDirectories(workshop.path("leases"));
-    Path sockets = Files.createTempDirectory("lhb"); // its path must be short
+    Path sockets = Files.createTempDirectory("lhb"); // a socket's path must be short
     workshop.keep(() -> Workshop.delete(sockets));
     Path socket = sockets.resolve("v");
     Path configuration = workshop.path("leasehold.conf");
@@ -46,7 +46,7 @@ final class GuestBench {
     Process guest = new ProcessBuilder("sleep", "3600").start();
     workshop.keep(() -> guest.destroyForcibly().onExit().join());
     int pid = (int) guest.pid();
-    while (Files.notExists(socket)) { // the other one listened first
+    while (Files.notExists(socket)) { // the sanlock socket is opened before this one
       Thread.sleep(1);
     }
     start(socket, pid, workshop.images("first", 1)); // waits until the host has joined
@@ -66,7 +66,7 @@ final class GuestBench {
     daemon.crash();
   }
 
-  /** Of a guest that is shut down afterwards; in nanoseconds. */
+  /** Acquires the disks as libvirt does at a start, releases them, and returns the nanoseconds until the last was acquired. */
   private static long start(Path socket, int pid, List<Path> disks) throws Exception {
     long begin = System.nanoTime();
     try (UnixSockets sockets = new UnixSockets();

@@ -31,7 +31,7 @@ final class Report {
         "n");
   }
 
-  /** One operation of both. */
+  /** Prints the times of one operation for our daemon and for the C daemon. */
   void row(String operation, Samples ours, Samples theirs) {
     out.printf(
         Locale.ROOT,
@@ -50,7 +50,7 @@ final class Report {
     out.printf(Locale.ROOT, "  " + format + "%n", values);
   }
 
-  /** A ratio of medians that is not to be above a limit. */
+  /** Records a target for {@link #targets}. It is met if the ratio does not exceed the limit. */
   void target(String what, double ratio, double limit) {
     targets.add(
         "%-66s %6.2f  target %.2f  %s"

@@ -19,12 +19,12 @@ final class Samples {
     return size;
   }
 
-  /** Half of the times are not longer. Milliseconds; NaN without samples. */
+  /** Returns the median in milliseconds; NaN without samples. */
   double median() {
     return quantile(0.5);
   }
 
-  /** 99 of 100 times are not longer. Milliseconds; NaN without samples. */
+  /** Returns the 99th percentile in milliseconds; NaN without samples. */
   double p99() {
     return quantile(0.99);
   }

@@ -8,7 +8,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Our daemon beside the C daemon: the same C client at both sockets. */
+/** Compares our daemon with the C daemon at the sanlock socket, using the same C client for both. */
 final class SocketBench {
   private static final int IO_TIMEOUT = 10;
   private static final int BLOCK = 10;
@@ -17,13 +17,13 @@ final class SocketBench {
   /**
    * How much is measured.
    *
-   * @param warm acquisitions before anything is measured: a daemon runs for months
-   * @param rounds of acquire and release for a latency
-   * @param clients numbers of clients at once
-   * @param cycles of each client of them
-   * @param lockspaces joined at once
-   * @param leases held at once
-   * @param seconds over which processor time is measured
+   * @param warm the number of acquisitions that warm up our daemon's JIT compiler
+   * @param rounds the number of acquisitions and releases from which a latency is computed
+   * @param clients the numbers of concurrent clients for which throughput is measured
+   * @param cycles the number of acquisitions and releases of each concurrent client
+   * @param lockspaces the number of lockspaces that are joined at once
+   * @param leases the number of leases that are held at once
+   * @param seconds the time over which processor time is measured
    */
   record Sizes(
       int warm,
@@ -64,10 +64,9 @@ final class SocketBench {
     }
   }
 
-  /**
-   * How our daemon is started.
-   *
-   * @param leasehold how our program is
+  /** Returns the command line that starts our daemon in the foreground, without a watchdog.
+ *
+   * @param leasehold the command line that starts {@code leasehold}
    */
   static List<String> command(List<String> leasehold, String hostName) {
     List<String> command = new ArrayList<>(leasehold);
@@ -83,7 +82,7 @@ final class SocketBench {
     compare(our, their, Math.min(sizes.rounds, FIRST_ROUNDS), " 1, just started");
   }
 
-  /** To be called once, before the storage is made slow. */
+  /** Warms up our daemon's JIT compiler. Call this once, before the storage is made slow. */
   void warm() throws Exception {
     for (int hosts : List.of(Workshop.FEW_HOSTS, Workshop.ALL_HOSTS)) {
       Samples[] unused = {new Samples(), new Samples()};
@@ -132,7 +131,7 @@ final class SocketBench {
     }
   }
 
-  /** Makes the leases that {@link #storm} needs; they are made once. */
+  /** Creates the leases that {@link #storm} needs, unless they exist already. */
   void prepareStorm() throws Exception {
     int most = sizes.clients.stream().mapToInt(Integer::intValue).max().orElse(0);
     for (int hosts : List.of(Workshop.FEW_HOSTS, Workshop.ALL_HOSTS)) {
@@ -144,7 +143,7 @@ final class SocketBench {
     }
   }
 
-  /** Many clients at once, each with a lease of its own: how many acquisitions a second. */
+  /** Measures the acquisitions per second of many concurrent clients, each with its own lease. */
   void storm(String storage) throws Exception {
     prepareStorm();
     storm(storage, Workshop.FEW_HOSTS);

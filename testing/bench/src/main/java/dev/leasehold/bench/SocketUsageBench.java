@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What our daemon and the C daemon need while they wait, and how soon they answer. */
+/** Measures the memory and processor time of both daemons at rest, and how long they take to start and to join. */
 final class SocketUsageBench {
   private final Workshop workshop;
   private final List<String> leasehold;
@@ -28,11 +28,10 @@ final class SocketUsageBench {
     this.ioTimeout = ioTimeout;
   }
 
-  /**
-   * What was found out about one daemon; times in seconds, memory in MiB resident.
-   *
-   * @param cpuOne of processor time per renewal with one lockspace
-   * @param cpuMany likewise with many
+  /** The results of one daemon. Times are in seconds, and resident memory is in MiB.
+ *
+   * @param cpuOne the processor time per renewal with one lockspace
+   * @param cpuMany the processor time per renewal with many lockspaces
    */
   private record Found(
       double start,
@@ -74,7 +73,7 @@ final class SocketUsageBench {
 
   private Found look(String name, boolean our) throws Exception {
     if (our) {
-      start(name + "-first", true).close(); // builds what is missing
+      start(name + "-first", true).close(); // lets the launcher build, outside the measured time
     }
     long begin = System.nanoTime();
     SanlockDaemon daemon = start(name, our);
@@ -114,13 +113,13 @@ final class SocketUsageBench {
       throws Exception {
     long pid = daemon.process().pid();
     long before = client.call("cpu " + pid)[0];
-    Thread.sleep(sizes.seconds() * 1000L); // the time that is measured
+    Thread.sleep(sizes.seconds() * 1000L); // the period of the measurement
     long used = client.call("cpu " + pid)[0] - before;
     double renewals = sizes.seconds() / (2.0 * ioTimeout); // docs/spec/algorithms.md 1.1
     return used / 1e9 / (lockspaces * renewals);
   }
 
-  /** In MiB. */
+  /** Returns the daemon's resident memory in MiB. */
   private static double resident(SanlockDaemon daemon) throws Exception {
     Path status = Path.of("/proc/" + daemon.process().pid() + "/status");
     String line =

@@ -20,15 +20,15 @@ import java.util.Deque;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** A directory on the measured disk, and what is set up in it. Everything is gone when closed. */
+/** A directory on the measured disk, with the files, daemons and clients of one benchmark. Closing it ends the processes and removes the directory. */
 final class Workshop implements AutoCloseable {
-  /** The lockspace. */
+  /** The name of the lockspace. */
   static final String SPACE = "BENCH";
 
-  /** For how many hosts libvirt's plugin and sanlock make a lease. */
+  /** The num_hosts of a lease that libvirt's plugin or sanlock creates. */
   static final int ALL_HOSTS = 2000;
 
-  /** For how many we do. */
+  /** The num_hosts of a lease that Leasehold creates in a small cluster. */
   static final int FEW_HOSTS = 14;
 
   private static final int AREA = 1 << 20;
@@ -37,10 +37,9 @@ final class Workshop implements AutoCloseable {
   private final Path cbench;
   private final Deque<AutoCloseable> open = new ArrayDeque<>();
 
-  /**
-   * An empty one.
-   *
-   * @param dir made if missing
+  /** Creates a workshop without files or processes.
+ *
+   * @param dir the directory, which is created if it is missing
    * @param cbench the compiled client
    */
   Workshop(Path dir, Path cbench) throws IOException {
@@ -52,14 +51,14 @@ final class Workshop implements AutoCloseable {
     return dir.resolve(name);
   }
 
-  /** A daemon whose run directory is not on the measured disk: socket paths are short. */
+  /** Starts the C daemon. Its run directory is not on the measured disk, because a socket's path must be short. */
   SanlockDaemon daemon(String name) throws IOException, InterruptedException {
     Path run = Files.createTempDirectory("lhb");
     keep(() -> delete(run));
     return keep(SanlockDaemon.startC(run, name));
   }
 
-  /** A daemon by any command, as {@link #daemon}. */
+  /** Starts a daemon with this command line, in a temporary run directory. */
   SanlockDaemon daemon(List<String> command) throws IOException, InterruptedException {
     Path run = Files.createTempDirectory("lhb");
     keep(() -> delete(run));
@@ -70,21 +69,21 @@ final class Workshop implements AutoCloseable {
     return keep(CClient.start(cbench, daemon.environment()));
   }
 
-  /** A lockspace area, written by the real program. */
+  /** Creates a file with the lockspace {@link #SPACE}, using {@code sanlock direct init}. */
   Path lockspace(String name, int ioTimeout) throws IOException {
     Path file = empty(name);
     direct("init", "-s", SPACE + ":0:" + file + ":0", "-o", "" + ioTimeout);
     return file;
   }
 
-  /** As {@link #lockspace}, but a lockspace that bears its file's name. */
+  /** Like {@link #lockspace}, but the lockspace is named after its file. */
   Path namedLockspace(String name, int ioTimeout) throws IOException {
     Path file = empty(name);
     direct("init", "-s", file.getFileName() + ":0:" + file + ":0", "-o", "" + ioTimeout);
     return file;
   }
 
-  /** A lease for that many hosts, written by the real program; it bears its file's name. */
+  /** Creates a lease that is named after its file, using {@code sanlock direct init}. */
   Path lease(String name, int numHosts) throws IOException {
     Path file = empty(name);
     direct("init", "-r", SPACE + ":" + name + ":" + file + ":0", "-n", "" + numHosts);
@@ -99,7 +98,7 @@ final class Workshop implements AutoCloseable {
     return files;
   }
 
-  /** As {@link #lease}, much faster, and without space for what is zero: only to be held. */
+  /** Like {@link #lease}, but much faster, because the file is sparse. Use it for leases that are only held. */
   Path sparseLease(String name, int numHosts) throws IOException {
     Path file = path(name);
     Geometry geometry = Geometry.SECTOR_512;
@@ -114,14 +113,14 @@ final class Workshop implements AutoCloseable {
     return file;
   }
 
-  /** Names and paths, as cbench takes them. */
+  /** Formats the name and the path of each lease as arguments for cbench. */
   static String arguments(List<Path> files) {
     StringBuilder text = new StringBuilder();
     files.forEach(f -> text.append(' ').append(f.getFileName()).append(' ').append(f));
     return text.toString();
   }
 
-  /** Images of disks, empty. */
+  /** Creates empty disk images. */
   List<Path> images(String prefix, int count) throws IOException {
     List<Path> files = new ArrayList<>();
     for (int i = 0; i < count; i++) {
@@ -130,7 +129,7 @@ final class Workshop implements AutoCloseable {
     return files;
   }
 
-  /** A file of zeros that really takes its space. */
+  /** Creates a file of 1 MiB of zeros that is not sparse. */
   Path empty(String name) throws IOException {
     Path file = path(name);
     Files.createDirectories(file.getParent());

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * Measurements side by side with the C programs on the same disk.
+ * Benchmarks that compare Leasehold with sanlock's C programs on the same disk.
  *
- * <p>Nothing depends on it.
+ * <p>No other module depends on this package.
  */
 @NullMarked
 package dev.leasehold.bench;

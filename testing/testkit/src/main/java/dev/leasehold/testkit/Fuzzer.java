@@ -32,10 +32,10 @@ public final class Fuzzer {
   private static final long SEED = Long.getLong("leasehold.seed", 20_240_229L);
   private static final long FACTOR = Long.getLong("leasehold.fuzz.factor", 1);
 
-  /** For one input. It is so generous that only a reader which hangs exceeds it. */
+  /** The time limit for one input. It is so generous that only a reader which hangs exceeds it. */
   private static final Duration MOST_TIME = Duration.ofSeconds(60);
 
-  /** For one input: a third of the daemon's heap, with the garbage counted. */
+  /** The most bytes that a reader may allocate for one input, garbage included. */
   private static final long MOST_ALLOCATED = 32 << 20;
 
   private static final Pattern VALUE = Pattern.compile("[\\w/.:+%-]+");

@@ -17,7 +17,7 @@ public final class JsonReader {
 
   private JsonReader() {}
 
-  /** The only value in the text. */
+  /** Parses a text that has exactly one JSON value, or throws an IllegalArgumentException. */
   public static Object read(String text) {
     try {
       return MAPPER.readValue(text, Object.class);

@@ -8,33 +8,32 @@ import java.util.List;
 import java.util.UUID;
 
 /**
- * A call as libvirt's lockd driver makes it (docs/spec/libvirt-lockd.md 2 to 4). The product only
- * reads these.
+ * A call as libvirt's lockd driver makes it (docs/spec/libvirt-lockd.md 2 to 4). Tests need this encoder, because the product only decodes calls.
  *
  * @param arguments numbers, texts and UUIDs
  */
 public record LockdCall(int procedure, List<Object> arguments) {
   private static final int PROGRAM = 0x0EA7BEEF;
 
-  /** Bytes of the length word and the header. */
+  /** The size in bytes of the length word and the header together. */
   private static final int HEAD = 28;
 
-  /** The first one on every connection. */
+  /** Returns the call that registers a guest, which is the first call on a connection. */
   public static LockdCall register(UUID uuid, String name, int id, int pid, int flags) {
     return new LockdCall(1, List.of(uuid, name, id, pid, flags));
   }
 
-  /** Of a disk, if {@code path} is empty. */
+  /** Returns the call that acquires a resource. With an empty {@code path}, {@code name} is a disk. */
   public static LockdCall acquire(String path, String name, int flags) {
     return new LockdCall(6, List.of(path, name, flags));
   }
 
-  /** Of a disk, if {@code path} is empty. */
+  /** Returns the call that releases a resource. With an empty {@code path}, {@code name} is a disk. */
   public static LockdCall release(String path, String name, int flags) {
     return new LockdCall(7, List.of(path, name, flags));
   }
 
-  /** The whole message. */
+  /** Encodes the whole message: length, header and payload. */
   public byte[] bytes(int serial) {
     byte[] payload = payload();
     return ByteBuffer.allocate(HEAD + payload.length)
@@ -49,7 +48,7 @@ public record LockdCall(int procedure, List<Object> arguments) {
         .array();
   }
 
-  /** Its arguments in XDR. */
+  /** Encodes the arguments in XDR. */
   public byte[] payload() {
     ByteArrayOutputStream all = new ByteArrayOutputStream();
     arguments.forEach(argument -> all.writeBytes(xdr(argument)));
@@ -74,7 +73,7 @@ public record LockdCall(int procedure, List<Object> arguments) {
     };
   }
 
-  /** The message of an error, by the payload of the reply. */
+  /** Extracts the error message from the payload of an error reply. */
   public static String refusal(byte[] payload) {
     return new String(payload, 16, ByteBuffer.wrap(payload).getInt(12), StandardCharsets.UTF_8);
   }

@@ -5,12 +5,12 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Command lines of programs of ours in a JVM of their own, on this JVM and class path. */
+/** Builds command lines that run our programs in a new JVM, with the Java and the class path of this JVM. */
 public final class OurJvm {
 
   static final String MAIN = "dev.leasehold.cli.Main";
 
-  /** As {@code ./leasehold} starts the JVM. */
+  /** The JVM options with which {@code ./leasehold} starts a command. */
   private static final List<String> FLAGS =
       List.of(
           "-XX:+UseSerialGC",
@@ -21,12 +21,12 @@ public final class OurJvm {
 
   private OurJvm() {}
 
-  /** The command {@code leasehold}, which must be on our class path. */
+  /** Returns the command line for {@code leasehold}, whose classes must be on this class path. */
   public static List<String> leasehold(List<String> arguments) {
     return command(MAIN, arguments);
   }
 
-  /** Another main class beside it. */
+  /** Returns the command line for any main class on this class path. */
   public static List<String> command(String mainClass, List<String> arguments) {
     List<String> command = java();
     command.addAll(StartUpCache.OPTIONS);
@@ -35,7 +35,7 @@ public final class OurJvm {
     return command;
   }
 
-  /** The program and its flags, to be added to. */
+  /** Returns the path of java and its options, as a list that the caller may extend. */
   static List<String> java() {
     List<String> command = new ArrayList<>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
@@ -43,13 +43,12 @@ public final class OurJvm {
     return command;
   }
 
-  /**
-   * Kills a daemon and the guard beside it, as the end of its host does. Its guard alone would
-   * start it once more, and else end whoever has leases: this JVM, if it is a client.
-   */
+  /** Kills a daemon and its guard, as a power cut does. A guard that survived would start a substitute daemon or else kill the holders of leases, which may include this JVM. */
   public static void kill(Process daemon) {
-    List<ProcessHandle> beside = daemon.descendants().toList(); // afterwards they are nobody's
-    // Java finds them by the number alone. If it has ended, that may be another test's by now.
+    // List the descendants first: after the kill they are orphans.
+    List<ProcessHandle> beside = daemon.descendants().toList();
+    // Java finds descendants by the parent's pid alone. If the daemon has exited, a process of
+    // another test may have that pid by now.
     if (daemon.isAlive()) {
       daemon.destroyForcibly();
       beside.forEach(ProcessHandle::destroyForcibly);

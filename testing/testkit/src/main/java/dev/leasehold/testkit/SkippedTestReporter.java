@@ -45,7 +45,7 @@ public final class SkippedTestReporter implements TestExecutionListener {
   /** Class and method, as in {@code dev.leasehold.x.FooTest > Inner > method()}. */
   private static String nameOf(TestIdentifier test) {
     return test.getUniqueIdObject().getSegments().stream()
-        .skip(1) // the engine
+        .skip(1) // the root is JUnit's test engine
         .map(Segment::getValue)
         .reduce((outer, inner) -> outer + " > " + inner)
         .orElse(test.getDisplayName());

@@ -16,13 +16,12 @@ import java.util.stream.Stream;
 
 /**
  * The JVM's start-up cache, as the product has one (docs/decisions/0004-launcher.md). It halves the
- * processor time of a start, and tests start thousands. Made once, when it is first used; gone with
- * this JVM.
+ * processor time of a start, and the tests start thousands of JVMs. The cache is created at its first use, and removed when this JVM exits.
  */
 final class StartUpCache {
   private static final int PATIENCE_MINUTES = 3;
 
-  /** Options of a JVM: the class path, and the cache for it unless none could be made. */
+  /** The JVM options that name the class path and, if it could be created, the cache. */
   static final List<String> OPTIONS = make();
 
   private StartUpCache() {}
@@ -43,7 +42,7 @@ final class StartUpCache {
     }
   }
 
-  /** Our class path without directories, which the cache does not take. */
+  /** Returns this class path with each directory packed into a jar, since the cache needs jars. */
   private static String jars(Path directory) throws IOException {
     List<String> jars = new ArrayList<>();
     for (String entry : System.getProperty("java.class.path").split(File.pathSeparator, -1)) {
@@ -64,7 +63,7 @@ final class StartUpCache {
   private static boolean train(Path cache, String classPath)
       throws IOException, InterruptedException {
     Path disk = Files.createFile(cache.resolveSibling("disk"));
-    Path state = Files.createTempDirectory("lhw"); // a short path: a socket lies in it
+    Path state = Files.createTempDirectory("lhw"); // short, because it contains a socket
     List<String> line = OurJvm.java();
     line.addAll(List.of("-XX:AOTCacheOutput=" + cache, "-cp", classPath));
     line.addAll(List.of(OurJvm.MAIN, "warm-up", disk.toString()));
@@ -96,7 +95,7 @@ final class StartUpCache {
     try (Stream<Path> files = Files.walk(directory)) {
       files.sorted(Comparator.reverseOrder()).forEach(file -> file.toFile().delete());
     } catch (IOException | UncheckedIOException e) {
-      // It is in nobody's way.
+      // A leftover temporary directory does no harm.
     }
   }
 }

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/**
- * What the tests of every module share, and the benchmarks. Nothing of the product depends on it,
- * and it knows no other module.
- */
+/** Helpers that the tests of all modules and the benchmarks share. The product does not depend on this package, and this package depends on no other module. */
 @NullMarked
 package dev.leasehold.testkit;
 

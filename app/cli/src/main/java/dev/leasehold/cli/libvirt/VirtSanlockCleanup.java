@@ -39,8 +39,8 @@ public final class VirtSanlockCleanup {
         new CleanupRun(files, config.primary(), CleanupOptions.ALL, config.ioTimeout(), terminal)
             .run(config.diskLeaseDir());
     if (!args.contains("-q")) {
-      // Leftovers of interrupted creations are not listed, because libvirt's script sees only
-      // leases.
+      // Leftovers of interrupted creations are not listed, because libvirt's script
+      // sees only leases.
       report.items().stream()
           .filter(item -> LeaseName.is(item.name()))
           .forEach(item -> terminal.print(line(config, item)));

@@ -51,8 +51,8 @@ final class ClockRate {
     Sighting now = new Sighting(at, stamp - at);
     if (!sightings.isEmpty() && at - sightings.getLast().at() < TOGETHER_NANOS) {
       if (now.ahead() > sightings.getLast().ahead()) {
-        // Keep the first sighting's time, or a series of better ones would extend the group for
-        // ever.
+        // Keep the first sighting's time, or a series of better ones would extend the
+        // group for ever.
         sightings.set(sightings.size() - 1, new Sighting(sightings.getLast().at(), now.ahead()));
       }
     } else {

@@ -321,8 +321,8 @@ public final class FailoverService implements Service {
       marked.sort(Comparator.comparingInt(config.restarts()::rank));
       Set<String> ran = ConcurrentHashMap.newKeySet();
       repeat("autostart", () -> autostart(marked, ran));
-      // This comes last, because a query can activate libvirt's daemon, which would then do its own
-      // autostart.
+      // This comes last, because a query can activate libvirt's daemon, which would then do
+      // its own autostart.
       repeat("check", this::check);
     }
 

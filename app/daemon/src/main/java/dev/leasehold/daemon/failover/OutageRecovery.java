@@ -338,8 +338,8 @@ public final class OutageRecovery implements Service, LeaseListener {
       ConfiguredCommand.Result result = virsh.virsh("start", guest);
       fault = result.succeeded() ? Optional.empty() : Optional.of(result.failure());
       if (fault.isPresent() && noteFailedStart(guest, stopped)) {
-        // not counted as a failure, because the leases of this host's last boot have not expired
-        // yet
+        // not counted as a failure, because the leases of this host's last boot have
+        // not expired yet
         return false;
       }
     } catch (LeaseException e) {

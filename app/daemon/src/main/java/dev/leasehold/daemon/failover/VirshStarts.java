@@ -206,8 +206,8 @@ record VirshStarts(
         defined.flatMap(GuestFiles::parse).map(GuestFiles::disksIn).orElse(List.of());
     List<String> here = GuestFiles.definedDisks(name);
     if (defined.isPresent()) {
-      // After a migration, the persistent definition in the record may be older than this host's
-      // definition.
+      // After a migration, the persistent definition in the record may be older than
+      // this host's definition.
       List<String> disks = record.guest().disks();
       boolean staysAsEdited = isEdited && here.equals(kept);
       if (!staysAsEdited && (!here.containsAll(disks) || kept.containsAll(disks))) {

@@ -44,8 +44,8 @@ final class FenceVeto {
       return Optional.of("its name may refer to this host");
     }
     if (silent.lastLive() <= silent.firstCheck()) {
-      // The host's record may be years old, and a machine of that name may do something else by
-      // now.
+      // The host's record may be years old, and a machine of that name may do something
+      // else by now.
       return Optional.of("this host has never seen its heartbeat");
     }
     for (HostView other : hosts) {

@@ -124,8 +124,8 @@ public final class Restart {
       ResetKind guard = before.orElseThrow().guards().getOrDefault(name(space), ResetKind.NONE);
       String test = space.spec().watchdogTest();
       long expires = space.expirySeconds(ports.clock());
-      // For a lost lockspace the device's last deadline is unknown, so the device is not fed for
-      // it.
+      // For a lost lockspace the device's last deadline is unknown, so the device is not
+      // fed for it.
       long fed = space.lost() ? Math.min(expires, ports.clock().monotonicSeconds()) : expires;
       Optional<Watchdog.Test> found =
           tests

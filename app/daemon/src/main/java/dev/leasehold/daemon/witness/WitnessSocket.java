@@ -204,8 +204,8 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
         int _ = open.get().send(ByteBuffer.wrap(datagram.encode(key.get())), address);
       }
     } catch (IOException | UnsupportedAddressTypeException e) {
-      // This network path is down. The status names a witness that answers at none of its
-      // addresses.
+      // This network path is down. The status names a witness that answers at none
+      // of its addresses.
     }
   }
 

@@ -19,7 +19,7 @@ final class Administrator {
 
   static void mend(World world) {
     world.machines().forEach(machine -> machine.crash(WHY));
-    // By then no write of the reset machines is in flight any more.
+    // Wait until no write of the reset machines can be in flight any more.
     world.scheduler().after(Machine.ORPHANS_LAND_WITHIN + SECOND, () -> makeAnew(world));
   }
 

@@ -144,8 +144,9 @@ record ClusterPlan(
     long seed = order.seed();
     Map<Fault, Double> faults = new EnumMap<>(Fault.class);
     for (Fault fault : Fault.values()) {
-      // Numbers are drawn for every fault, so that removing one fault leaves the others unchanged.
-      // Faults that were added later have their own dice, so that older seeds keep their meaning.
+      // Random numbers are drawn for every fault, so that removing one fault leaves the others
+      // unchanged. Faults that were added later have their own random stream, so that older seeds
+      // keep their meaning.
       boolean later = fault.compareTo(Fault.CLEANUP) >= 0;
       String name = fault.name().toLowerCase(Locale.ROOT);
       Dice own = later ? Dice.named(seed, name + " plan") : dice;

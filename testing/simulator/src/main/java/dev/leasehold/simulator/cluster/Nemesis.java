@@ -106,7 +106,7 @@ final class Nemesis {
             });
   }
 
-  /** Mean seconds between two strikes at rate 1. */
+  /** The mean time in seconds between two injections of a fault, at rate 1. */
   private long meanGap(Fault fault) {
     return switch (fault) {
       case GUEST_KILL -> 40;
@@ -159,7 +159,7 @@ final class Nemesis {
   }
 
   /**
-   * Draws the duration of a fault in nanoseconds, from half a second to longer than any timeout,
+   * Chooses a random duration for a fault, in nanoseconds, from half a second to longer than any timeout,
    * and often close to a timeout.
    */
   private long howLong(Dice d) {

@@ -25,8 +25,8 @@ final class Prober {
 
   Prober(World world) {
     this.world = world;
-    // sanlock hosts come last, because only Leasehold repairs a lease that a late write has set
-    // back.
+    // sanlock hosts come last, because only Leasehold repairs a lease that a late write
+    // has set back.
     this.machines =
         world.machines().stream()
             .sorted(Comparator.comparing(machine -> machine.plan().original()))

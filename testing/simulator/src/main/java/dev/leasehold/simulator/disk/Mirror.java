@@ -43,7 +43,7 @@ final class Mirror {
     }
   }
 
-  @SuppressWarnings("ReferenceEquality") // see the field held
+  @SuppressWarnings("ReferenceEquality") // content arrays never change
   private void hold(int position, byte[] content) {
     if (held[position] != content) {
       held[position] = content;

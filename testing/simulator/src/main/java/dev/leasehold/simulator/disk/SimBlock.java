@@ -6,7 +6,7 @@ import java.lang.foreign.MemorySegment;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Memory lent for transfers; it goes back to the pool only when no transfer uses it any more.
+ * The buffer of a simulated transfer. Its memory goes back to the pool only when no transfer uses it any more.
  *
  * <p>A large block whose first use is a read gets a {@link Mirror}, and is read-only from then on.
  * That is stricter than a real block, and saves most of the copying in a run.
@@ -72,7 +72,7 @@ final class SimBlock implements Block {
     return plain;
   }
 
-  /** Takes the sectors {@code from} up to {@code end} of a read that begins at {@code first}. */
+  /** Copies the sectors {@code from} up to {@code end} of a read into this block. They are counted from the sector {@code first} of the file. */
   void read(SimFile source, int first, int from, int end) {
     if (mirror == null && plain == null && length >= LARGE) {
       mirror = pool.takeMirror(file, length, source.unit());

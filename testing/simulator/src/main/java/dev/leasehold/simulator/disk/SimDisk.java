@@ -71,7 +71,7 @@ public final class SimDisk {
     this.unit = unit;
   }
 
-  /** Has {@code monitor} told of every sector that changes. */
+  /** Adds a monitor, which is told of every sector that changes. */
   public void monitor(Monitor monitor) {
     monitors.add(monitor);
   }

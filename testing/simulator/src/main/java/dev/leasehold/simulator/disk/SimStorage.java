@@ -17,7 +17,7 @@ import java.util.Optional;
 /** The shared storage as one simulated daemon sees it. */
 public final class SimStorage implements Storage {
 
-  /** The timeout by which a call without a deadline is made slow or late. */
+  /** The timeout from which the delay of a slow or late call is computed, if the call has none. */
   static final Duration USUAL_TIMEOUT = Duration.ofSeconds(10);
 
   private static final int ENOENT = 2;
@@ -167,7 +167,7 @@ public final class SimStorage implements Storage {
             new StorageException(failed.errno(), path, path + ": cannot be created"));
   }
 
-  /** Waits for something that takes effect on the name space. */
+  /** Simulates a directory operation, which may be slow, fail or time out like a transfer. */
   private void await(String path, Duration timeout, Runnable effect) throws StorageException {
     if (timeout.toDays() > 0) {
       callWithoutDeadline(path, effect);
@@ -184,7 +184,7 @@ public final class SimStorage implements Storage {
     }
   }
 
-  /** Carries out {@code effect} as {@code fate} has it; {@code Unknown} has no late transfer. */
+  /** Runs {@code effect} if and when {@code fate} says so, and waits for the outcome or the timeout. */
   private Outcome run(Fate fate, Duration timeout, Runnable effect) {
     seat.enter();
     Scheduler scheduler = seat.scheduler();
@@ -213,7 +213,7 @@ public final class SimStorage implements Storage {
     seat.scheduler().trace().line(seat.scheduler().now(), seat.lane(), 5000, () -> text);
   }
 
-  /** A file about to get its name. */
+  /** The step of a publication that links a new file to its path, unless the path exists. */
   private final class Publish {
     private final String path;
     private final SimFile file;

@@ -14,7 +14,7 @@ final class SimTransfer {
   final int first;
   final int sectors;
 
-  /** What is written, as it was at issue; empty for reads. */
+  /** The bytes to write, copied when the transfer was issued; empty for reads. */
   final byte[] content;
 
   /**
@@ -27,7 +27,7 @@ final class SimTransfer {
 
   long issuedAt;
 
-  /** Sectors from {@code first} on that took effect already. */
+  /** The number of sectors, counted from {@code first}, that have taken effect already. */
   int effective;
 
   boolean completed;
@@ -40,8 +40,7 @@ final class SimTransfer {
   boolean held;
 
   /**
-   * Incremented whenever the transfer's fate changes, so that events of an earlier fate are
-   * ignored.
+   * Incremented whenever the transfer gets a new {@link Fate}, so that the events scheduled for the earlier one are ignored.
    */
   int fateNumber;
 

@@ -31,7 +31,7 @@ public record Seat(Scheduler scheduler, int lane, TaskGroup group, SimClock cloc
     group.checkAlive();
   }
 
-  /** True time at which {@code duration} of this machine's boot time will have passed. */
+  /** Returns the scheduler's time, in nanoseconds, at which {@code duration} will have passed on this machine's boot-time clock. */
   public long deadline(Duration duration) {
     if (duration.isNegative()) {
       return scheduler.now();
@@ -40,7 +40,7 @@ public record Seat(Scheduler scheduler, int lane, TaskGroup group, SimClock cloc
     return nanos == FOREVER ? Long.MAX_VALUE : scheduler.now() + clock.trueNanos(nanos);
   }
 
-  /** Draws a scheduling delay in nanoseconds. */
+  /** Returns a random scheduling delay in nanoseconds. */
   public long wakeUpDelay() {
     return dice.between(1_000, WAKE_UP_DELAY);
   }

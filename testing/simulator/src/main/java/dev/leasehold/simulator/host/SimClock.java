@@ -63,7 +63,7 @@ public final class SimClock implements Clock {
     return bootNanos() - stretch(suspended);
   }
 
-  /** True time that passes while this machine's clocks count {@code hostNanos}. */
+  /** Returns the nanoseconds of the scheduler's time that pass while this machine's clocks count {@code hostNanos}. */
   public long trueNanos(long hostNanos) {
     return (long) Math.ceil(hostNanos / rate);
   }
@@ -81,7 +81,7 @@ public final class SimClock implements Clock {
     unseenSince = scheduler.now();
   }
 
-  /** Lets the clocks run on. */
+  /** Restarts the clocks after {@link #suspend} or {@link #save}. */
   public void resume() {
     if (suspendedSince >= 0) {
       suspendedTotal += scheduler.now() - suspendedSince;

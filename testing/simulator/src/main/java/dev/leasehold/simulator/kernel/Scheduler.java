@@ -9,9 +9,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The scheduler of simulated time. Tasks are virtual threads that run strictly one at a time: the
- * task that has the baton runs until it waits, and then hands the baton straight to the task whose
- * event is next. Which is next follows from simulated time and from the seed alone.
+ * The scheduler of simulated time. Tasks are virtual threads that run strictly one at a time. The right to run is called the <em>baton</em>: the task that has it runs until it waits, and then hands it straight to the task whose event is next. The order of events follows from simulated time and from the seed alone.
  *
  * <p>All methods except {@link #run} and {@link #close} are for the holder of the baton.
  */
@@ -19,7 +17,7 @@ public final class Scheduler implements AutoCloseable {
 
   /** Why a run ended. */
   public enum End {
-    /** The simulated time given was reached. */
+    /** The run has reached its limit of simulated time. */
     TIME,
     /** The event budget was used up. */
     BUDGET,
@@ -115,15 +113,12 @@ public final class Scheduler implements AutoCloseable {
     schedule(Math.max(time, now), call, null, 0, false);
   }
 
-  /** Has {@code call} run after {@code nanos}. */
+  /** Schedules a callback for {@code nanos} nanoseconds from now. */
   public void after(long nanos, Runnable call) {
     at(now + Math.max(0, nanos), call);
   }
 
-  /**
-   * As {@link #after}, but without a tie drawn from the seed: whatever else there is keeps its
-   * order, so that a run means the same with and without these events.
-   */
+  /** Like {@link #after}, but draws no random number to break a tie. So all other events keep their order, and a seed gives the same run with and without this callback. */
   public void aside(long nanos, Runnable call) {
     queue.add(new Event(now + Math.max(0, nanos), 0, sequence++, call, null, 0, false));
   }

@@ -7,8 +7,7 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Tasks that share a fate, e.g. those of one daemon process: they are paused, continued and killed
- * together. Only the task that has the scheduler's baton may use this class.
+ * Tasks that are paused, continued and killed together, such as those of one daemon process. Not thread-safe: only the task that the scheduler is running may use this class.
  */
 public final class TaskGroup {
 
@@ -46,7 +45,7 @@ public final class TaskGroup {
     stopped.addAll(scheduler.takeTimeouts(this));
   }
 
-  /** Lets the group run on; what became due meanwhile runs now, in an order the seed picks. */
+  /** Ends a pause. The events that became due meanwhile run now, in an order that the seed picks. */
   public void resume() {
     paused = false;
     for (SimTask task : deferred) {

@@ -33,13 +33,13 @@ public final class Trace {
     this.recording = recording;
   }
 
-  /** Takes an event into the hash. */
+  /** Mixes two numbers that identify an event into the hash. */
   public void mix(long a, long b) {
     hash = (hash ^ a) * 0x9E3779B97F4A7C15L;
     hash = (hash ^ b ^ (hash >>> 31)) * 0xBF58476D1CE4E5B9L;
   }
 
-  /** Adds a line; the text is only made when it is kept. */
+  /** Mixes an event into the hash, and adds its line if the log is recording. */
   public void line(long nanos, int lane, long code, Supplier<String> text) {
     mix(nanos, code * 31 + lane);
     if (recording) {

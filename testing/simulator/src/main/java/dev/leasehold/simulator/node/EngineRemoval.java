@@ -78,8 +78,8 @@ final class EngineRemoval implements Node.Removal {
     try {
       lease.release();
     } catch (LeaseException e) {
-      // A cleared lease has nothing to release. After any other error the release continues in the
-      // background.
+      // A cleared lease has nothing to release. After any other error the release continues
+      // in the background.
     } finally {
       session.close();
     }
