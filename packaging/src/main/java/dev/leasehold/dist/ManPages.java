@@ -24,8 +24,8 @@ import java.util.stream.Stream;
 /**
  * Generates the man pages. A command's options come from its specification; exit codes, environment
  * variables and keys come from the documents, so nothing is written twice. The other pages are in
- * {@code packaging/src/main/files/man}, where a line such as {@code @KEYS@} stands for what is described
- * elsewhere.
+ * {@code packaging/src/main/files/man}, where a line such as {@code @KEYS@} stands for what is
+ * described elsewhere.
  */
 public record ManPages(Path sources, Release release) {
   private static final Pattern INSERTION = Pattern.compile("(?m)^@([A-Z]+) ?(.*)@$");

@@ -31,7 +31,9 @@ record OutageReporter(
     DaemonContext context, LeaseholdConfig config, Cluster cluster, WitnessSocket socket)
     implements LeaseListener {
 
-  /** Starts listening to the engine, so that the beginning of each outage is recorded as an event. */
+  /**
+   * Starts listening to the engine, so that the beginning of each outage is recorded as an event.
+   */
   void start() {
     context.manager().addListener(this);
   }

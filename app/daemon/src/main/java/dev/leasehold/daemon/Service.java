@@ -27,9 +27,9 @@ public interface Service extends AutoCloseable {
   }
 
   /**
-   * Releases the unused leases and lockspaces that this service has acquired by itself, because the daemon was asked
-   * to end. Whatever stays in use keeps the daemon running, and the service keeps serving. May
-   * block on storage.
+   * Releases the unused leases and lockspaces that this service has acquired by itself, because the
+   * daemon was asked to end. Whatever stays in use keeps the daemon running, and the service keeps
+   * serving. May block on storage.
    */
   default void retire() {}
 

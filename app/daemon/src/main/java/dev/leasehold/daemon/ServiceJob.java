@@ -10,8 +10,8 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Why systemd is ending this service. A restart, a stop and a shutdown of the host begin with the same
- * signal, and only its list of jobs tells them apart.
+ * Why systemd is ending this service. A restart, a stop and a shutdown of the host begin with the
+ * same signal, and only its list of jobs tells them apart.
  */
 enum ServiceJob {
   /** The service is being stopped, or the reason is not known. */

@@ -157,9 +157,9 @@ final class BesideDaemon {
   }
 
   /**
-   * Whether the lease file that is on the storage now shows the daemon's hold. It does not if the file was removed, or replaced, while the daemon had it open.
-   * If the file has a newer format or may not be opened, the daemon is trusted and the answer is
-   * true.
+   * Whether the lease file that is on the storage now shows the daemon's hold. It does not if the
+   * file was removed, or replaced, while the daemon had it open. If the file has a newer format or
+   * may not be opened, the daemon is trusted and the answer is true.
    */
   boolean isHeldThere(Disk disk) {
     try (BlockStore store = storage.openReadOnly(options.leasePath(disk), timeout)) {
@@ -172,9 +172,9 @@ final class BesideDaemon {
   }
 
   /**
-   * Writes the holder note (docs/internals/holder-note.md), which is used only to name the holder in messages. A repeated
-   * call writes only if the hold is still the same, because the daemon may have given the lease to
-   * another holder. Not thread-safe.
+   * Writes the holder note (docs/internals/holder-note.md), which is used only to name the holder
+   * in messages. A repeated call writes only if the hold is still the same, because the daemon may
+   * have given the lease to another holder. Not thread-safe.
    *
    * @param since when the lease was acquired, in seconds since 1970
    */

@@ -66,7 +66,9 @@ final class DaemonLeases implements RunLeases {
   private final Clock clock = HostPorts.clock();
   private volatile long goodUntil;
 
-  /** How long the leases stay valid after a renewal; eight io timeouts, or less with fast failover. */
+  /**
+   * How long the leases stay valid after a renewal; eight io timeouts, or less with fast failover.
+   */
   private volatile Duration goodFor;
 
   private volatile boolean over;
@@ -96,7 +98,10 @@ final class DaemonLeases implements RunLeases {
     return Collections.min(List.of(usual, space.unrenewed().plus(space.lostIn())));
   }
 
-  /** Returns when the leases expire, in boot-time nanoseconds. One second is subtracted, because the daemon reports whole seconds. */
+  /**
+   * Returns when the leases expire, in boot-time nanoseconds. One second is subtracted, because the
+   * daemon reports whole seconds.
+   */
   static long goodUntil(long askedNanos, DaemonSpace space) {
     return askedNanos + space.lostIn().minusSeconds(1).toNanos();
   }
@@ -125,7 +130,8 @@ final class DaemonLeases implements RunLeases {
   }
 
   /**
-   * Writes the holder notes. They replace the notes that the daemon has written, which name this process instead of the command.
+   * Writes the holder notes. They replace the notes that the daemon has written, which name this
+   * process instead of the command.
    */
   private void note(ProcessId command, long since) {
     for (long millis : NOTE_PAUSES) {
@@ -282,7 +288,10 @@ final class DaemonLeases implements RunLeases {
     }
   }
 
-  /** Reports the leases as at risk or lost by comparing the clock with their expiry. This works even while the daemon does not answer. */
+  /**
+   * Reports the leases as at risk or lost by comparing the clock with their expiry. This works even
+   * while the daemon does not answer.
+   */
   private synchronized void judge() {
     long left = goodUntil - clock.bootNanos();
     // Half of the validity, less 2 s for the polling interval and the rounding to whole seconds.

@@ -32,7 +32,10 @@ public final class ProcessLease {
   private final Clock clock = HostPorts.clock();
   private final CompletableFuture<String> lost = new CompletableFuture<>();
 
-  /** Held during a release, which may block on storage. This object's own lock is never held while blocking. */
+  /**
+   * Held during a release, which may block on storage. This object's own lock is never held while
+   * blocking.
+   */
   private final Object releasing = new Object();
 
   private boolean released;

@@ -73,9 +73,9 @@ final class RunWrites {
   }
 
   /**
-   * Whether a process ended during its first examination, as a shell's short-lived children do. Then
-   * nothing is known of its writes, as for a process that lives only between two scans. A process
-   * that hangs while exiting is still tracked.
+   * Whether a process ended during its first examination, as a shell's short-lived children do.
+   * Then nothing is known of its writes, as for a process that lives only between two scans. A
+   * process that hangs while exiting is still tracked.
    */
   private static boolean endedUnseen(Handle handle) {
     for (int i = 0; i < END_POLLS && handle.alive() && handle.ending(); i++) {

@@ -35,7 +35,8 @@ final class RunningCommand implements AutoCloseable {
   private static final Duration FOR_EVER = Duration.ofDays(3650);
 
   /**
-   * How long after this process's deadline the guard kills the command. The guard is only the fallback, and must not act first.
+   * How long after this process's deadline the guard kills the command. The guard is only the
+   * fallback, and must not act first.
    */
   private static final Duration GUARD_LAG = Duration.ofSeconds(2);
 

@@ -15,8 +15,9 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Finds the settings with which guests would get I/O errors in a storage outage that they otherwise survive, and the settings that delay a fast failover (docs/guide/outages.md). It does not touch the shared
- * storage.
+ * Finds the settings with which guests would get I/O errors in a storage outage that they otherwise
+ * survive, and the settings that delay a fast failover (docs/guide/outages.md). It does not touch
+ * the shared storage.
  */
 public final class OutageCheck {
   private static final String RECOVER_LOST_LOCKS = "/sys/module/nfs/parameters/recover_lost_locks";

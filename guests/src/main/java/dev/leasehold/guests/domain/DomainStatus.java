@@ -14,7 +14,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * libvirt's status file of a guest that has a process (docs/spec/libvirt-lockd.md 7.4). The file is on a tmpfs, so it can be read while the storage of the images hangs. Immutable.
+ * libvirt's status file of a guest that has a process (docs/spec/libvirt-lockd.md 7.4). The file is
+ * on a tmpfs, so it can be read while the storage of the images hangs. Immutable.
  *
  * @param state such as {@code running} or {@code paused}
  * @param reason why the guest is in that state, such as {@code user} or {@code starting up}

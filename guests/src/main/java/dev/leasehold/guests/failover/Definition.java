@@ -64,11 +64,12 @@ public record Definition(
   }
 
   /**
-   * Returns the definition for the guest's next record, given its persistent definition on this host.
+   * Returns the definition for the guest's next record, given its persistent definition on this
+   * host.
    *
-   * <p>The definitions on two hosts may have differed from the beginning, as when a standby host gives the guest less
-   * memory. That does not count as an edit. Only a definition that was written after the recorded
-   * run began counts.
+   * <p>The definitions on two hosts may have differed from the beginning, as when a standby host
+   * gives the guest less memory. That does not count as an edit. Only a definition that was written
+   * after the recorded run began counts.
    *
    * @param isMarked whether libvirt has autostart enabled on this host
    * @param stays whether the recorded run was on this host, too

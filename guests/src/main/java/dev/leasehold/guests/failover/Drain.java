@@ -18,8 +18,8 @@ import java.util.function.BooleanSupplier;
  * Moves all guests off this host, one after the other (docs/guide/maintenance.md). Each guest is
  * placed just before it moves, because other hosts may be drained, fill up or die meanwhile.
  *
- * <p>Safety does not depend on this class: the leases follow each guest as in any migration or start.
- * An instance is used once, by one thread.
+ * <p>Safety does not depend on this class: the leases follow each guest as in any migration or
+ * start. An instance is used once, by one thread.
  */
 public final class Drain {
   /** A migration may fail only after minutes, so a guest is offered to at most this many hosts. */

@@ -26,9 +26,9 @@ import java.util.stream.Stream;
 
 /**
  * The file with the UEFI variables or the TPM state of a guest. The file and its directory belong
- * to the user as whom QEMU or swtpm runs, and a guest that has escaped from its VM acts as that user. So root
- * reads and writes there with that user's rights alone, follows no link that replaces the file, and
- * streams the content.
+ * to the user as whom QEMU or swtpm runs, and a guest that has escaped from its VM acts as that
+ * user. So root reads and writes there with that user's rights alone, follows no link that replaces
+ * the file, and streams the content.
  *
  * @param ownUser the user id of a guest that has a user of its own. Its UEFI variables then belong
  *     to that user, although their directory does not. This is never root

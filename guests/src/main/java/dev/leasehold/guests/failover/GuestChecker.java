@@ -86,7 +86,10 @@ public final class GuestChecker {
   private long inventoryDue;
   private long routineDue;
 
-  /** Whether the next routine examination goes to a guest with an obstacle. Such guests get every second examination, because the obstacle may have been removed. */
+  /**
+   * Whether the next routine examination goes to a guest with an obstacle. Such guests get every
+   * second examination, because the obstacle may have been removed.
+   */
   private boolean isTurnOfObstacle;
 
   /** Creates a checker that has checked no guest yet. */

@@ -198,8 +198,8 @@ public record GuestFiles(String name, DomainStatus status) {
   }
 
   /**
-   * Says why the guest's definition might not name the images with its current data; empty if it does
-   * name them.
+   * Says why the guest's definition might not name the images with its current data; empty if it
+   * does name them.
    */
   public String unfit() {
     if (domain().has(Feature.MIRROR)) {

@@ -58,7 +58,8 @@ public record GuestRecord(
    * @param identities what its disks, directories and media were on its host
    * @param paths where each path of the definition led when libvirt opened it
    * @param bound what binds the guest to its host, such as a local disk; empty if nothing does
-   * @param unfit why the definition might not name the images with the guest's data, as during a block job; empty if it names them
+   * @param unfit why the definition might not name the images with the guest's data, as during a
+   *     block job; empty if it names them
    * @param digest the digest of the archive that was last packed while the guest ran
    */
   public record Traits(
@@ -247,7 +248,9 @@ public record GuestRecord(
   }
 
   /**
-   * Returns this record without its block job, if the job had pivoted just before the guest ended. The persistent definition shows that, because libvirt writes the job's target into it at the pivot.
+   * Returns this record without its block job, if the job had pivoted just before the guest ended.
+   * The persistent definition shows that, because libvirt writes the job's target into it at the
+   * pivot.
    *
    * @param defined the definition on the guest's host, which nobody has edited since the end
    */

@@ -126,7 +126,9 @@ public final class GuestStore {
     }
   }
 
-  /** The record of a guest together with its archive, which has its definitions and firmware state. */
+  /**
+   * The record of a guest together with its archive, which has its definitions and firmware state.
+   */
   public record Kept(GuestRecord record, GuestArchive archive) {}
 
   /**

@@ -18,7 +18,10 @@ import java.util.Optional;
  * @param hasAutostart whether the guest has autostart enabled on this host
  */
 public record OfflineEdit(Definition.Local local, boolean hasAutostart) {
-  /** Whether changes to the definition on a machine go into the guest's record. They do if the guest ran there last, was stopped on purpose, and is not marked as unfit for failover. */
+  /**
+   * Whether changes to the definition on a machine go into the guest's record. They do if the guest
+   * ran there last, was stopped on purpose, and is not marked as unfit for failover.
+   */
   public static boolean counts(GuestRecord record, String machine) {
     return record.run().end() == End.ON_PURPOSE
         && record.run().machine().equals(machine)
@@ -30,7 +33,11 @@ public record OfflineEdit(Definition.Local local, boolean hasAutostart) {
     return Definition.Local.of(name).map(it -> new OfflineEdit(it, GuestFiles.isMarked(name)));
   }
 
-  /** Returns the guest's record and archive with this definition in them. The result is empty if nothing has changed that another host must know, or if a start with this definition would be refused because it is older than the record. */
+  /**
+   * Returns the guest's record and archive with this definition in them. The result is empty if
+   * nothing has changed that another host must know, or if a start with this definition would be
+   * refused because it is older than the record.
+   */
   public Optional<Kept> applyTo(Kept kept) throws IOException {
     GuestRecord record = kept.record();
     byte[] bytes = local.xml().getBytes(StandardCharsets.UTF_8);

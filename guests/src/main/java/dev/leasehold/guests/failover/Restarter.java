@@ -330,7 +330,10 @@ public final class Restarter {
   private Optional<FailoverPlan> plan = Optional.empty();
   private volatile boolean isOutdated;
 
-  /** Whether, in this poll, a guest waits because the starts under way leave it unclear how much memory will be free. */
+  /**
+   * Whether, in this poll, a guest waits because the starts under way leave it unclear how much
+   * memory will be free.
+   */
   private boolean isRoomOpen;
 
   private long readAt;
@@ -855,7 +858,11 @@ public final class Restarter {
     return new GuestRecord(record.guest(), record.run(), leases, restarts, true, starter);
   }
 
-  /** Whether a failover may continue with the granted leases: each lease of the record must have the next version, in the same store. Otherwise the guest has run since it was chosen, and may have been stopped on purpose. */
+  /**
+   * Whether a failover may continue with the granted leases: each lease of the record must have the
+   * next version, in the same store. Otherwise the guest has run since it was chosen, and may have
+   * been stopped on purpose.
+   */
   public static boolean follows(GuestRecord begun, List<RecordedLease> granted) {
     return granted.stream()
         .allMatch(
@@ -934,8 +941,9 @@ public final class Restarter {
   public record Lost(Optional<String> obstacle, Optional<Instant> waitsUntil) {}
 
   /**
-   * Returns the state of a guest's restart; empty if the guest is not lost. A guest that is lost according to its record counts as lost until a poll has found that its leases say otherwise. Only the task that calls {@link
-   * #look} may call this.
+   * Returns the state of a guest's restart; empty if the guest is not lost. A guest that is lost
+   * according to its record counts as lost until a poll has found that its leases say otherwise.
+   * Only the task that calls {@link #look} may call this.
    */
   public Optional<Lost> lost(GuestRecord record, Cluster hosts) {
     boolean seemsLost =

@@ -94,7 +94,11 @@ final class DiskHistory {
     }
   }
 
-  /** Refuses a restore from a {@code managedsave} file that is older than the last use of a disk. This check is for a process that did not have the file open itself at its start: with {@code --bypass-cache} a helper process reads it. */
+  /**
+   * Refuses a restore from a {@code managedsave} file that is older than the last use of a disk.
+   * This check is for a process that did not have the file open itself at its start: with {@code
+   * --bypass-cache} a helper process reads it.
+   */
   void requireFreshManagedSave(GuestNeeds needs, GuestLeases leases) throws LeaseFailure {
     Optional<SavedMemory> saved =
         services.files().get("the memory of " + guest, () -> SavedMemory.managed(guest));

@@ -83,7 +83,10 @@ final class GuestHolder {
   /** Whether the guest's CPUs have run in this process, or a revert has changed its disks. */
   private boolean hasWritten;
 
-  /** Whether the process had no file of saved memory open at its start. It may be a restore all the same, which is then checked later. */
+  /**
+   * Whether the process had no file of saved memory open at its start. It may be a restore all the
+   * same, which is then checked later.
+   */
   private boolean mayBeRestored;
 
   private volatile Optional<DomainStatus.Job> startedBy = Optional.empty();

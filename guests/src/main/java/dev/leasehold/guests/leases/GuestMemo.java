@@ -11,8 +11,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The {@link Announcements} of a guest as a text that survives a restart of the daemon. It has a line for each
- * announced image or lease element, whose words are escaped as in a URL.
+ * The {@link Announcements} of a guest as a text that survives a restart of the daemon. It has a
+ * line for each announced image or lease element, whose words are escaped as in a URL.
  */
 final class GuestMemo {
   private static final String DISK = "disk";

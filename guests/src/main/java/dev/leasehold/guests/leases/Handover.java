@@ -12,7 +12,8 @@ import java.util.function.BooleanSupplier;
  * leases (docs/decisions/0081-leases-belong-to-the-process.md).
  *
  * <p>The role follows from libvirt's status file. libvirt's calls come a moment before it writes
- * that file, so they count as news about the CPUs. No state of this class has to survive a restart of the daemon.
+ * that file, so they count as news about the CPUs. No state of this class has to survive a restart
+ * of the daemon.
  *
  * <p>Not thread-safe.
  */

@@ -11,7 +11,10 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/** The entry point of the benchmarks, which measure our daemon and sanlock's C daemon in turns on the same disk. */
+/**
+ * The entry point of the benchmarks, which measure our daemon and sanlock's C daemon in turns on
+ * the same disk.
+ */
 public final class Bench {
   static final List<String> SECTIONS = List.of("socket", "storm", "socketusage", "cost", "guest");
 
@@ -39,7 +42,10 @@ public final class Bench {
       };
     }
 
-    /** The io timeout in seconds: the minimum, or more for the test, which may run on a busy machine. */
+    /**
+     * The io timeout in seconds: the minimum, or more for the test, which may run on a busy
+     * machine.
+     */
     int ioTimeout() {
       return this == ONCE ? 3 : 1;
     }
@@ -53,7 +59,10 @@ public final class Bench {
     this.length = length;
   }
 
-  /** Runs the benchmarks. The arguments are the source tree, the directory to measure in, optionally {@code --quick}, and the names of the sections to run (all if none is named). */
+  /**
+   * Runs the benchmarks. The arguments are the source tree, the directory to measure in, optionally
+   * {@code --quick}, and the names of the sections to run (all if none is named).
+   */
   public static void main(String[] args) throws Exception {
     List<String> options = Arrays.asList(args).subList(2, args.length);
     Set<String> sections = new HashSet<>(options);
@@ -73,8 +82,9 @@ public final class Bench {
     System.exit(0); // exit even if threads are still running
   }
 
-  /** Runs the chosen sections in a temporary directory, and prints the report.
- *
+  /**
+   * Runs the chosen sections in a temporary directory, and prints the report.
+   *
    * @param root the source tree
    * @param disk a directory on the disk to be measured
    * @param leasehold the command line that starts {@code leasehold}

@@ -44,8 +44,9 @@ final class CClient implements AutoCloseable {
     return program;
   }
 
-  /** Starts a client process.
- *
+  /**
+   * Starts a client process.
+   *
    * @param environment the variables that tell the client where the daemon listens
    */
   static CClient start(Path program, Map<String, String> environment) throws IOException {

@@ -8,7 +8,11 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Measures what one acquisition and release costs a daemon, and whether that grows with the number of leases that it holds. Processor time and context switches are used, because they hardly depend on the other load of the machine. */
+/**
+ * Measures what one acquisition and release costs a daemon, and whether that grows with the number
+ * of leases that it holds. Processor time and context switches are used, because they hardly depend
+ * on the other load of the machine.
+ */
 final class CostBench {
   private static final int IO_TIMEOUT = 10;
   private static final int TURNS = 10;
@@ -26,14 +30,18 @@ final class CostBench {
   private final Side ours;
   private final Side theirs;
 
-  /** A second instance of our daemon, which holds no leases. It is measured in turns with the first as a baseline, because the speed of a machine changes within minutes. */
+  /**
+   * A second instance of our daemon, which holds no leases. It is measured in turns with the first
+   * as a baseline, because the speed of a machine changes within minutes.
+   */
   private final Side empty;
 
   /** One daemon, and one client that both holds and measures, as lvmlockd would. */
   private record Side(String name, SanlockDaemon daemon, CClient client) {}
 
-  /** The cost of one acquisition and release.
- *
+  /**
+   * The cost of one acquisition and release.
+   *
    * @param cpu milliseconds of processor time
    * @param switches the number of context switches
    */
@@ -61,9 +69,11 @@ final class CostBench {
     return new Side(name, daemon, workshop.client(daemon));
   }
 
-  /** Measures all daemons, and prints the results.
- *
-   * @param held the numbers of leases that the daemons hold during a measurement, in ascending order
+  /**
+   * Measures all daemons, and prints the results.
+   *
+   * @param held the numbers of leases that the daemons hold during a measurement, in ascending
+   *     order
    */
   void run(List<Integer> held) throws Exception {
     report.line("");
@@ -115,7 +125,9 @@ final class CostBench {
     return first / second;
   }
 
-  /** Kills our daemon and starts a new one, which resumes the leases. The C daemon cannot do that. */
+  /**
+   * Kills our daemon and starts a new one, which resumes the leases. The C daemon cannot do that.
+   */
   private Side restarted(Side side, int held) throws Exception {
     side.daemon.kill();
     side.daemon.awaitEnd();

@@ -36,14 +36,20 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/** Creates and acquires many leases in a lease directory, for {@code testing/bench/cleanup}. The arguments are {@code DIR COUNT GUESTS}: GUESTS simulated guests with eight disks each start at the same time. */
+/**
+ * Creates and acquires many leases in a lease directory, for {@code testing/bench/cleanup}. The
+ * arguments are {@code DIR COUNT GUESTS}: GUESTS simulated guests with eight disks each start at
+ * the same time.
+ */
 public final class CreateLeases {
   private static final String SPACE = "__LIBVIRT__DISKS__";
   private static final int DISKS = 8;
 
   private CreateLeases() {}
 
-  /** Prints the seconds that the first COUNT leases took, and then those of the next COUNT leases. */
+  /**
+   * Prints the seconds that the first COUNT leases took, and then those of the next COUNT leases.
+   */
   public static void main(String[] args) throws LeaseException {
     LinuxClock clock = new LinuxClock();
     VirtualTasks tasks =

@@ -66,7 +66,10 @@ final class GuestBench {
     daemon.crash();
   }
 
-  /** Acquires the disks as libvirt does at a start, releases them, and returns the nanoseconds until the last was acquired. */
+  /**
+   * Acquires the disks as libvirt does at a start, releases them, and returns the nanoseconds until
+   * the last was acquired.
+   */
   private static long start(Path socket, int pid, List<Path> disks) throws Exception {
     long begin = System.nanoTime();
     try (UnixSockets sockets = new UnixSockets();

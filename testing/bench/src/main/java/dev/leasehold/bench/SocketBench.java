@@ -8,7 +8,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Compares our daemon with the C daemon at the sanlock socket, using the same C client for both. */
+/**
+ * Compares our daemon with the C daemon at the sanlock socket, using the same C client for both.
+ */
 final class SocketBench {
   private static final int IO_TIMEOUT = 10;
   private static final int BLOCK = 10;
@@ -64,8 +66,9 @@ final class SocketBench {
     }
   }
 
-  /** Returns the command line that starts our daemon in the foreground, without a watchdog.
- *
+  /**
+   * Returns the command line that starts our daemon in the foreground, without a watchdog.
+   *
    * @param leasehold the command line that starts {@code leasehold}
    */
   static List<String> command(List<String> leasehold, String hostName) {

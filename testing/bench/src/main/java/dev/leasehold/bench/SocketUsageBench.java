@@ -7,7 +7,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Measures the memory and processor time of both daemons at rest, and how long they take to start and to join. */
+/**
+ * Measures the memory and processor time of both daemons at rest, and how long they take to start
+ * and to join.
+ */
 final class SocketUsageBench {
   private final Workshop workshop;
   private final List<String> leasehold;
@@ -28,8 +31,9 @@ final class SocketUsageBench {
     this.ioTimeout = ioTimeout;
   }
 
-  /** The results of one daemon. Times are in seconds, and resident memory is in MiB.
- *
+  /**
+   * The results of one daemon. Times are in seconds, and resident memory is in MiB.
+   *
    * @param cpuOne the processor time per renewal with one lockspace
    * @param cpuMany the processor time per renewal with many lockspaces
    */

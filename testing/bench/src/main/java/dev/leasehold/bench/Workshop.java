@@ -20,7 +20,10 @@ import java.util.Deque;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** A directory on the measured disk, with the files, daemons and clients of one benchmark. Closing it ends the processes and removes the directory. */
+/**
+ * A directory on the measured disk, with the files, daemons and clients of one benchmark. Closing
+ * it ends the processes and removes the directory.
+ */
 final class Workshop implements AutoCloseable {
   /** The name of the lockspace. */
   static final String SPACE = "BENCH";
@@ -37,8 +40,9 @@ final class Workshop implements AutoCloseable {
   private final Path cbench;
   private final Deque<AutoCloseable> open = new ArrayDeque<>();
 
-  /** Creates a workshop without files or processes.
- *
+  /**
+   * Creates a workshop without files or processes.
+   *
    * @param dir the directory, which is created if it is missing
    * @param cbench the compiled client
    */
@@ -51,7 +55,10 @@ final class Workshop implements AutoCloseable {
     return dir.resolve(name);
   }
 
-  /** Starts the C daemon. Its run directory is not on the measured disk, because a socket's path must be short. */
+  /**
+   * Starts the C daemon. Its run directory is not on the measured disk, because a socket's path
+   * must be short.
+   */
   SanlockDaemon daemon(String name) throws IOException, InterruptedException {
     Path run = Files.createTempDirectory("lhb");
     keep(() -> delete(run));
@@ -98,7 +105,10 @@ final class Workshop implements AutoCloseable {
     return files;
   }
 
-  /** Like {@link #lease}, but much faster, because the file is sparse. Use it for leases that are only held. */
+  /**
+   * Like {@link #lease}, but much faster, because the file is sparse. Use it for leases that are
+   * only held.
+   */
   Path sparseLease(String name, int numHosts) throws IOException {
     Path file = path(name);
     Geometry geometry = Geometry.SECTOR_512;

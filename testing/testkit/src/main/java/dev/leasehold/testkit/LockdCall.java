@@ -8,7 +8,8 @@ import java.util.List;
 import java.util.UUID;
 
 /**
- * A call as libvirt's lockd driver makes it (docs/spec/libvirt-lockd.md 2 to 4). Tests need this encoder, because the product only decodes calls.
+ * A call as libvirt's lockd driver makes it (docs/spec/libvirt-lockd.md 2 to 4). Tests need this
+ * encoder, because the product only decodes calls.
  *
  * @param arguments numbers, texts and UUIDs
  */
@@ -23,12 +24,16 @@ public record LockdCall(int procedure, List<Object> arguments) {
     return new LockdCall(1, List.of(uuid, name, id, pid, flags));
   }
 
-  /** Returns the call that acquires a resource. With an empty {@code path}, {@code name} is a disk. */
+  /**
+   * Returns the call that acquires a resource. With an empty {@code path}, {@code name} is a disk.
+   */
   public static LockdCall acquire(String path, String name, int flags) {
     return new LockdCall(6, List.of(path, name, flags));
   }
 
-  /** Returns the call that releases a resource. With an empty {@code path}, {@code name} is a disk. */
+  /**
+   * Returns the call that releases a resource. With an empty {@code path}, {@code name} is a disk.
+   */
   public static LockdCall release(String path, String name, int flags) {
     return new LockdCall(7, List.of(path, name, flags));
   }

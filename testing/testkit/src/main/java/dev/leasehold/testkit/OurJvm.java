@@ -5,7 +5,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Builds command lines that run our programs in a new JVM, with the Java and the class path of this JVM. */
+/**
+ * Builds command lines that run our programs in a new JVM, with the Java and the class path of this
+ * JVM.
+ */
 public final class OurJvm {
 
   static final String MAIN = "dev.leasehold.cli.Main";
@@ -43,7 +46,10 @@ public final class OurJvm {
     return command;
   }
 
-  /** Kills a daemon and its guard, as a power cut does. A guard that survived would start a substitute daemon or else kill the holders of leases, which may include this JVM. */
+  /**
+   * Kills a daemon and its guard, as a power cut does. A guard that survived would start a
+   * substitute daemon or else kill the holders of leases, which may include this JVM.
+   */
   public static void kill(Process daemon) {
     // List the descendants first: after the kill they are orphans.
     List<ProcessHandle> beside = daemon.descendants().toList();

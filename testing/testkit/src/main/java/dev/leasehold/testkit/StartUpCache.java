@@ -16,7 +16,8 @@ import java.util.stream.Stream;
 
 /**
  * The JVM's start-up cache, as the product has one (docs/decisions/0004-launcher.md). It halves the
- * processor time of a start, and the tests start thousands of JVMs. The cache is created at its first use, and removed when this JVM exits.
+ * processor time of a start, and the tests start thousands of JVMs. The cache is created at its
+ * first use, and removed when this JVM exits.
  */
 final class StartUpCache {
   private static final int PATIENCE_MINUTES = 3;

@@ -169,7 +169,10 @@ final class DemoHost implements AutoCloseable {
     }
   }
 
-  /** Connects to the other host at this address, and waits until its promises would let this host survive a storage outage. */
+  /**
+   * Connects to the other host at this address, and waits until its promises would let this host
+   * survive a storage outage.
+   */
   String meet(String address) throws IOException {
     network.meet(address);
     awaitOutageView("a promise", view -> view.survivesOutage() && !view.witnesses().isEmpty());
@@ -223,7 +226,10 @@ final class DemoHost implements AutoCloseable {
     }
   }
 
-  /** Builds the record from which the other host restarts the guest. The demo has no watchdog: the simulated power cut ends the guest instead. */
+  /**
+   * Builds the record from which the other host restarts the guest. The demo has no watchdog: the
+   * simulated power cut ends the guest instead.
+   */
   private GuestRecord recordOf(String disk, int pid) {
     List<String> none = List.of();
     Instant now = HostPorts.clock().wallTime();

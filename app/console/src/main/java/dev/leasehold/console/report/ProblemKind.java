@@ -34,7 +34,10 @@ public enum ProblemKind {
    */
   GUEST_LACKS_LEASE(Severity.CRITICAL),
 
-  /** A guest has its leases only while its CPUs run, so nothing keeps another host from starting it while it is paused. */
+  /**
+   * A guest has its leases only while its CPUs run, so nothing keeps another host from starting it
+   * while it is paused.
+   */
   GUEST_LEASES_LIMITED(Severity.WARNING),
 
   /** Writes of a stopped holder may still reach the storage, and no watchdog resets this host. */

@@ -216,7 +216,10 @@ final class ClusterOverview {
         Optional.ofNullable(seen.lost().get(record.uuid())));
   }
 
-  /** Whether the last heartbeat of a guest's host is so recent that slow storage could explain the delay. */
+  /**
+   * Whether the last heartbeat of a guest's host is so recent that slow storage could explain the
+   * delay.
+   */
   private boolean isOnlyLate(GuestRecord guest) {
     Instant limit = context.clock().wallTime().minus(Timing.longestPause(config.ioTimeout()));
     return lives.lastHeartbeat(guest).filter(limit::isBefore).isPresent();

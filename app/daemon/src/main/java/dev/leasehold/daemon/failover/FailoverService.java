@@ -273,7 +273,10 @@ public final class FailoverService implements Service {
     private final FailoverOutlook outlook;
     private final ClusterOverview overview;
 
-    /** Raised when a failover attempt has ended or was left to another host, so that the next attempt begins at once. */
+    /**
+     * Raised when a failover attempt has ended or was left to another host, so that the next
+     * attempt begins at once.
+     */
     private final Tasks.Signal attemptEnded = context.tasks().newSignal();
 
     /** When each machine made its last offer before this daemon was started. */

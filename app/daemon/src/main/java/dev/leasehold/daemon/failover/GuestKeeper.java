@@ -212,8 +212,9 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   /**
-   * Whether a guest is handled without access to the primary store. That is so if that store is unavailable and the
-   * guest was last known to have all its leases in additional stores. Does not touch the storage.
+   * Whether a guest is handled without access to the primary store. That is so if that store is
+   * unavailable and the guest was last known to have all its leases in additional stores. Does not
+   * touch the storage.
    */
   private boolean isWithoutPrimary(Guest guest) {
     return lives.isPrimaryAway()
@@ -555,8 +556,11 @@ final class GuestKeeper implements DiskLeases.Witness {
     return edited.isEmpty() || replace(record, edited.get().record(), _ -> edited.get().archive());
   }
 
-  /** Removes the mark of a running block job from the record of a guest that has ended here just after the job's pivot (its switch to the new image). This is done only before the end is recorded: later, a definition that names the job's target may be a mistaken edit.
- *
+  /**
+   * Removes the mark of a running block job from the record of a guest that has ended here just
+   * after the job's pivot (its switch to the new image). This is done only before the end is
+   * recorded: later, a definition that names the job's target may be a mistaken edit.
+   *
    * @param ranHere the guest's entry in {@link #written}
    */
   private GuestRecord afterLastPivot(GuestRecord record, Optional<GuestRecord> ranHere) {
@@ -640,7 +644,10 @@ final class GuestKeeper implements DiskLeases.Witness {
     return record.run().since().isAfter(context.clock().wallTime().minus(CHECK));
   }
 
-  /** Whether the storage has this record. Unless the guest has just arrived, a match with the last poll of all records is enough, which is at most some seconds old. */
+  /**
+   * Whether the storage has this record. Unless the guest has just arrived, a match with the last
+   * poll of all records is enough, which is at most some seconds old.
+   */
   private boolean isStored(GuestRecord record) {
     return (!hasJustArrived(record) && store.lastRead(record.uuid()).equals(Optional.of(record)))
         || store.isListed(record);
@@ -945,7 +952,10 @@ final class GuestKeeper implements DiskLeases.Witness {
     begun.put(record.uuid(), record);
   }
 
-  /** Limits {@link #expect} to {@link #LATE_START} from now, because virsh has given up on the start. */
+  /**
+   * Limits {@link #expect} to {@link #LATE_START} from now, because virsh has given up on the
+   * start.
+   */
   void expectForAWhile(GuestRecord record) {
     givenUp.put(record, context.clock().bootNanos());
   }

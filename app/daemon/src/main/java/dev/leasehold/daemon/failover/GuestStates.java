@@ -95,7 +95,10 @@ final class GuestStates {
         State.FAILED, loss + (known.hasHa() ? " without failover" : "") + "; " + remedy(record));
   }
 
-  /** Returns the advice for a guest that stays down. A manual start is not checked, so it must not be advised on a host that lacks the guest's data. */
+  /**
+   * Returns the advice for a guest that stays down. A manual start is not checked, so it must not
+   * be advised on a host that lacks the guest's data.
+   */
   private static String remedy(GuestRecord record) {
     GuestRecord.Traits guest = record.guest();
     if (!guest.unfit().isEmpty()) {

@@ -54,7 +54,8 @@ import java.util.function.BiPredicate;
  * (docs/guide/outages.md). It resumes the guests that an I/O error has paused, and it starts the
  * guests that were stopped because their leases were lost, unless failover restarts them.
  *
- * <p>Safety does not depend on this class: libvirt asks for the leases as at any start. Thread-safe.
+ * <p>Safety does not depend on this class: libvirt asks for the leases as at any start.
+ * Thread-safe.
  */
 public final class OutageRecovery implements Service, LeaseListener {
   private static final Duration POLL = Duration.ofSeconds(2);
@@ -390,7 +391,8 @@ public final class OutageRecovery implements Service, LeaseListener {
   }
 
   /**
-   * Whether a lease is still owned, in the guest's version, by a generation of a host that has not been seen to renew and does not count as dead yet.
+   * Whether a lease is still owned, in the guest's version, by a generation of a host that has not
+   * been seen to renew and does not count as dead yet.
    *
    * @param lver the version in which the guest had the lease
    */

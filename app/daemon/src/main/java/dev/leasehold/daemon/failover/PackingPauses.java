@@ -20,7 +20,10 @@ final class PackingPauses {
 
   private static final Duration CREDIT = Duration.ofSeconds(30);
 
-  /** When the accumulated pauses of each guest end. The guest waits only while that is more than 30 s away. */
+  /**
+   * When the accumulated pauses of each guest end. The guest waits only while that is more than 30
+   * s away.
+   */
   private final Map<UUID, Long> ends = new ConcurrentHashMap<>();
 
   /** Begins the pause after a packing, whether that has succeeded or failed. */

@@ -9,9 +9,9 @@ import java.time.Instant;
 import java.util.Optional;
 
 /**
- * Chooses how a host starts a guest again that it has stopped in order to reboot. Unlike a failover, this uses the
- * persistent definition, so that pending changes take effect, and it restores the memory that
- * libvirt-guests has saved.
+ * Chooses how a host starts a guest again that it has stopped in order to reboot. Unlike a
+ * failover, this uses the persistent definition, so that pending changes take effect, and it
+ * restores the memory that libvirt-guests has saved.
  */
 final class RebootStart {
   /** Where libvirt keeps the files of {@code virsh managedsave}. */
@@ -20,10 +20,11 @@ final class RebootStart {
   private RebootStart() {}
 
   /**
-   * Returns the virsh command that starts the guest; the caller appends the operand for the guest. The result is empty for a
-   * transient guest, which is created from its record as in a failover.
+   * Returns the virsh command that starts the guest; the caller appends the operand for the guest.
+   * The result is empty for a transient guest, which is created from its record as in a failover.
    *
-   * @throws IOException if the guest is transient, and its record might not name the images with its newest data
+   * @throws IOException if the guest is transient, and its record might not name the images with
+   *     its newest data
    */
   static Optional<String> command(GuestRecord record) throws IOException {
     String name = record.guest().name();
@@ -40,8 +41,9 @@ final class RebootStart {
   }
 
   /**
-   * Returns the virsh command that starts a persistent guest. Memory state that was saved before the guest's last run is stale: the guest has run since without it, for example after a failover. Its
-   * restore would be refused, so the command discards it.
+   * Returns the virsh command that starts a persistent guest. Memory state that was saved before
+   * the guest's last run is stale: the guest has run since without it, for example after a
+   * failover. Its restore would be refused, so the command discards it.
    */
   static String command(Optional<Instant> saved, Instant lastRun) {
     return saved.filter(lastRun::isAfter).isPresent() ? "start --force-boot" : "start";

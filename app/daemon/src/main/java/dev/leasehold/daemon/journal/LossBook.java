@@ -85,8 +85,9 @@ public final class LossBook implements LeaseListener {
   }
 
   /**
-   * Sets the source of a lockspace's holders, so that a loss lists all of them at once, and not each only when it is told to stop. Otherwise a
-   * reader in between could believe that nobody writes.
+   * Sets the source of a lockspace's holders, so that a loss lists all of them at once, and not
+   * each only when it is told to stop. Otherwise a reader in between could believe that nobody
+   * writes.
    */
   void follow(Function<Name, List<HolderSnapshot>> holders) {
     this.holders = holders;

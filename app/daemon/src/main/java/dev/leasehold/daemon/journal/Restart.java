@@ -22,7 +22,8 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Resumes the lockspaces, leases and watchdog tests of the previous daemon, if that ended in this boot of the host (docs/internals/design.md, "Recovery after a crash").
+ * Resumes the lockspaces, leases and watchdog tests of the previous daemon, if that ended in this
+ * boot of the host (docs/internals/design.md, "Recovery after a crash").
  */
 public final class Restart {
   /** Name of the journal in the directory of the daemon's run-time files. */

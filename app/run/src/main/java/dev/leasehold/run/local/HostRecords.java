@@ -34,7 +34,9 @@ public record HostRecords(LeaseDirectory leases, int watchdogFire) {
   }
 
   /**
-   * Frees the host ids of a run. All processes of the run must be dead. The record of an unfinished join is not freed: its write may have landed late on the delta lease of another host with the same id, and freeing it would free that host's leases (docs/internals/outage-design.md).
+   * Frees the host ids of a run. All processes of the run must be dead. The record of an unfinished
+   * join is not freed: its write may have landed late on the delta lease of another host with the
+   * same id, and freeing it would free that host's leases (docs/internals/outage-design.md).
    *
    * @throws LeaseException with ESTALE if another host may be about to take the host id, or if I/O
    *     fails

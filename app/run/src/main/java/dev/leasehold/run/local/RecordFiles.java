@@ -28,10 +28,10 @@ import java.util.function.IntPredicate;
 /**
  * One scan of the files with run records, which lie in directories that every user can write.
  *
- * <p>A stranger is any user other than root and the user of this process. Each stranger has a quota. A stranger's largest
- * files are ignored until the rest fits, so users can hide only their own runs. If the strangers
- * together exceed the limits of memory or time, the scan fails: a run that is overlooked could
- * share a disk with another one.
+ * <p>A stranger is any user other than root and the user of this process. Each stranger has a
+ * quota. A stranger's largest files are ignored until the rest fits, so users can hide only their
+ * own runs. If the strangers together exceed the limits of memory or time, the scan fails: a run
+ * that is overlooked could share a disk with another one.
  */
 final class RecordFiles {
   static final String PREFIX = "leasehold-run.";

@@ -142,7 +142,9 @@ public enum Fault {
     this.episode = episode;
   }
 
-  /** Whether the fault is injected at single moments, as opposed to being present for the whole run. */
+  /**
+   * Whether the fault is injected at single moments, as opposed to being present for the whole run.
+   */
   boolean episode() {
     return episode;
   }

@@ -12,7 +12,8 @@ package dev.leasehold.simulator.cluster;
  * @param grace the seconds between SIGTERM and SIGKILL when the leases are lost
  * @param driftPpm how much faster than true time its clocks run, in parts per million
  * @param tied whether its guests end with their daemon, as under {@code leasehold run}
- * @param connections whether a guest's leases are released when its connection to the daemon closes, and not only when its process exits
+ * @param connections whether a guest's leases are released when its connection to the daemon
+ *     closes, and not only when its process exits
  * @param killPath whether its guests name a kill program
  * @param twin whether another machine has the same host id
  */

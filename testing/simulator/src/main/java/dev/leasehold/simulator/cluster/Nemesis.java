@@ -159,8 +159,8 @@ final class Nemesis {
   }
 
   /**
-   * Chooses a random duration for a fault, in nanoseconds, from half a second to longer than any timeout,
-   * and often close to a timeout.
+   * Chooses a random duration for a fault, in nanoseconds, from half a second to longer than any
+   * timeout, and often close to a timeout.
    */
   private long howLong(Dice d) {
     int n = plan.longestTimeout();

@@ -9,7 +9,8 @@ import java.util.Set;
 
 /**
  * The faults of the storage: rates per transfer, and paths that are down. Zero rates and no path
- * down is a healthy storage. Not thread-safe: only the task that the scheduler is running may use this class.
+ * down is a healthy storage. Not thread-safe: only the task that the scheduler is running may use
+ * this class.
  */
 public final class DiskFaults {
 
@@ -157,13 +158,19 @@ public final class DiskFaults {
     return latency.chance(rates.torn());
   }
 
-  /** Chooses at random the number of sectors in the first part of a torn transfer. Neither part is empty. */
+  /**
+   * Chooses at random the number of sectors in the first part of a torn transfer. Neither part is
+   * empty.
+   */
   int tear(int sectors) {
     // A tear after the first sector, which has the leader record, is the most interesting case.
     return latency.chance(0.5) ? 1 : 1 + latency.below(sectors - 1);
   }
 
-  /** Chooses at random what happens to a write whose machine was reset: it lands within {@code within} nanoseconds, or never. */
+  /**
+   * Chooses at random what happens to a write whose machine was reset: it lands within {@code
+   * within} nanoseconds, or never.
+   */
   Fate orphaned(long within) {
     long after = late.between(0, within);
     return late.chance(0.5) ? Fate.done(after, after) : Fate.failed(0, false);

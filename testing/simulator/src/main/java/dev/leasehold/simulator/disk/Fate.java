@@ -4,7 +4,8 @@ package dev.leasehold.simulator.disk;
 /**
  * The outcome and the timing that the simulated storage has chosen for a transfer.
  *
- * @param completeAfter nanoseconds from issue to completion; {@link #HELD} if it hangs until the simulator ends the hang
+ * @param completeAfter nanoseconds from issue to completion; {@link #HELD} if it hangs until the
+ *     simulator ends the hang
  * @param effectAfter nanoseconds from issue until it takes effect, at most {@code completeAfter}
  * @param errno 0, or the error with which it completes
  * @param effective whether a write changes the disk (a failed one may)

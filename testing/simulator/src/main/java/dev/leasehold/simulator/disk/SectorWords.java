@@ -36,7 +36,9 @@ public final class SectorWords {
     return (transfer.write ? "write " : "read ") + where + " of " + transfer.file.madeAs();
   }
 
-  /** Describes the record in a sector. If the bytes span several sectors, only the first is read. */
+  /**
+   * Describes the record in a sector. If the bytes span several sectors, only the first is read.
+   */
   public static String words(byte[] sector) {
     ByteBuffer in = ByteBuffer.wrap(sector).order(ByteOrder.LITTLE_ENDIAN);
     return switch (in.getInt(0)) {

@@ -6,7 +6,8 @@ import java.lang.foreign.MemorySegment;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The buffer of a simulated transfer. Its memory goes back to the pool only when no transfer uses it any more.
+ * The buffer of a simulated transfer. Its memory goes back to the pool only when no transfer uses
+ * it any more.
  *
  * <p>A large block whose first use is a read gets a {@link Mirror}, and is read-only from then on.
  * That is stricter than a real block, and saves most of the copying in a run.
@@ -72,7 +73,10 @@ final class SimBlock implements Block {
     return plain;
   }
 
-  /** Copies the sectors {@code from} up to {@code end} of a read into this block. They are counted from the sector {@code first} of the file. */
+  /**
+   * Copies the sectors {@code from} up to {@code end} of a read into this block. They are counted
+   * from the sector {@code first} of the file.
+   */
   void read(SimFile source, int first, int from, int end) {
     if (mirror == null && plain == null && length >= LARGE) {
       mirror = pool.takeMirror(file, length, source.unit());

@@ -184,7 +184,9 @@ public final class SimStorage implements Storage {
     }
   }
 
-  /** Runs {@code effect} if and when {@code fate} says so, and waits for the outcome or the timeout. */
+  /**
+   * Runs {@code effect} if and when {@code fate} says so, and waits for the outcome or the timeout.
+   */
   private Outcome run(Fate fate, Duration timeout, Runnable effect) {
     seat.enter();
     Scheduler scheduler = seat.scheduler();

@@ -40,7 +40,8 @@ final class SimTransfer {
   boolean held;
 
   /**
-   * Incremented whenever the transfer gets a new {@link Fate}, so that the events scheduled for the earlier one are ignored.
+   * Incremented whenever the transfer gets a new {@link Fate}, so that the events scheduled for the
+   * earlier one are ignored.
    */
   int fateNumber;
 

@@ -31,7 +31,10 @@ public record Seat(Scheduler scheduler, int lane, TaskGroup group, SimClock cloc
     group.checkAlive();
   }
 
-  /** Returns the scheduler's time, in nanoseconds, at which {@code duration} will have passed on this machine's boot-time clock. */
+  /**
+   * Returns the scheduler's time, in nanoseconds, at which {@code duration} will have passed on
+   * this machine's boot-time clock.
+   */
   public long deadline(Duration duration) {
     if (duration.isNegative()) {
       return scheduler.now();

@@ -63,7 +63,10 @@ public final class SimClock implements Clock {
     return bootNanos() - stretch(suspended);
   }
 
-  /** Returns the nanoseconds of the scheduler's time that pass while this machine's clocks count {@code hostNanos}. */
+  /**
+   * Returns the nanoseconds of the scheduler's time that pass while this machine's clocks count
+   * {@code hostNanos}.
+   */
   public long trueNanos(long hostNanos) {
     return (long) Math.ceil(hostNanos / rate);
   }

@@ -9,7 +9,10 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The scheduler of simulated time. Tasks are virtual threads that run strictly one at a time. The right to run is called the <em>baton</em>: the task that has it runs until it waits, and then hands it straight to the task whose event is next. The order of events follows from simulated time and from the seed alone.
+ * The scheduler of simulated time. Tasks are virtual threads that run strictly one at a time. The
+ * right to run is called the <em>baton</em>: the task that has it runs until it waits, and then
+ * hands it straight to the task whose event is next. The order of events follows from simulated
+ * time and from the seed alone.
  *
  * <p>All methods except {@link #run} and {@link #close} are for the holder of the baton.
  */
@@ -118,7 +121,10 @@ public final class Scheduler implements AutoCloseable {
     at(now + Math.max(0, nanos), call);
   }
 
-  /** Like {@link #after}, but draws no random number to break a tie. So all other events keep their order, and a seed gives the same run with and without this callback. */
+  /**
+   * Like {@link #after}, but draws no random number to break a tie. So all other events keep their
+   * order, and a seed gives the same run with and without this callback.
+   */
   public void aside(long nanos, Runnable call) {
     queue.add(new Event(now + Math.max(0, nanos), 0, sequence++, call, null, 0, false));
   }

@@ -5,7 +5,8 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A simulated task: a virtual thread that runs only while it has the {@link Scheduler}'s baton, the right to run.
+ * A simulated task: a virtual thread that runs only while it has the {@link Scheduler}'s baton, the
+ * right to run.
  *
  * <p>All fields except the baton are touched only by the task that has the baton.
  */

@@ -7,7 +7,8 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Tasks that are paused, continued and killed together, such as those of one daemon process. Not thread-safe: only the task that the scheduler is running may use this class.
+ * Tasks that are paused, continued and killed together, such as those of one daemon process. Not
+ * thread-safe: only the task that the scheduler is running may use this class.
  */
 public final class TaskGroup {
 
@@ -45,7 +46,9 @@ public final class TaskGroup {
     stopped.addAll(scheduler.takeTimeouts(this));
   }
 
-  /** Ends a pause. The events that became due meanwhile run now, in an order that the seed picks. */
+  /**
+   * Ends a pause. The events that became due meanwhile run now, in an order that the seed picks.
+   */
   public void resume() {
     paused = false;
     for (SimTask task : deferred) {
