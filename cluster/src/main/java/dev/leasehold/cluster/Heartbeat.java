@@ -15,14 +15,13 @@ import java.util.Optional;
  * does (docs/spec/algorithms.md 1.3).
  *
  * @param mark the state that the host's delta lease records
- * @param silence a lower bound for the time since the delta lease last changed
+ * @param age a lower bound for the time since the delta lease last changed
  * @param wasSeen whether the delta lease was ever seen to change
  * @param timing the timeouts that the watched host obeys
  * @param respite how much longer than 8 io timeouts its leases may be good, because of its outage
  *     terms or of a promise; negative for a fast failover
  */
-public record Heartbeat(
-    Mark mark, Duration silence, boolean wasSeen, Timing timing, Duration respite) {
+public record Heartbeat(Mark mark, Duration age, boolean wasSeen, Timing timing, Duration respite) {
 
   /** The state that a delta lease records, regardless of its age. */
   public enum Mark {
@@ -67,14 +66,14 @@ public record Heartbeat(
     Duration last = Duration.ofSeconds(Math.max(host.lastLive(), host.firstCheck()) + 1);
     Timing timing =
         new Timing(host.ioTimeout() == 0 ? ownIoTimeout : host.ioTimeout(), host.fireTimeout());
-    Duration silence = Duration.ofNanos(now).minus(last);
+    Duration age = Duration.ofNanos(now).minus(last);
     Duration respite = host.respite().extra();
-    if (host.state() == HostState.DEAD && silence.compareTo(deadAfter(timing, respite)) < 0) {
-      silence = deadAfter(timing, respite);
+    if (host.state() == HostState.DEAD && age.compareTo(deadAfter(timing, respite)) < 0) {
+      age = deadAfter(timing, respite);
     }
     return new Heartbeat(
         Mark.of(host.state() == HostState.FREE, host.declaredDead(), host.neverExpires()),
-        silence.isNegative() ? Duration.ZERO : silence,
+        age.isNegative() ? Duration.ZERO : age,
         host.state() == HostState.LIVE || host.lastLive() > host.firstCheck(),
         timing,
         respite);
@@ -86,7 +85,7 @@ public record Heartbeat(
    */
   public static Duration respiteOf(LeaderRecord record) {
     return Duration.ofNanos(
-        Timing.DEFAULT.silentSince(record.ownerId(), record.ownerGeneration(), record, 0));
+        Timing.DEFAULT.unresponsiveSince(record.ownerId(), record.ownerGeneration(), record, 0));
   }
 
   /** Returns what the observed renewals prove about the host. */
@@ -94,13 +93,13 @@ public record Heartbeat(
     if (mark == Mark.FREE || mark == Mark.FENCED) {
       return mark == Mark.FREE ? Liveness.LEFT : Liveness.FENCED;
     }
-    if (deadAfter().filter(time -> silence.compareTo(time) >= 0).isPresent()) {
+    if (deadAfter().filter(time -> age.compareTo(time) >= 0).isPresent()) {
       return Liveness.DEAD;
     }
-    if (silence.compareTo(unresponsiveAfter()) > 0) {
+    if (age.compareTo(unresponsiveAfter()) > 0) {
       return Liveness.UNRESPONSIVE;
     }
-    if (silence.compareTo(FencedHost.interval(timing.ioTimeout())) > 0) {
+    if (age.compareTo(FencedHost.interval(timing.ioTimeout())) > 0) {
       return Liveness.LATE;
     }
     return wasSeen ? Liveness.ALIVE : Liveness.UNKNOWN;

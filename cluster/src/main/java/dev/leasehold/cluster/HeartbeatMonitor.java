@@ -86,12 +86,12 @@ final class HeartbeatMonitor {
     return new Poll(lockspace, present);
   }
 
-  private Heartbeat heartbeat(Change last, Duration silence) throws LeaseException {
+  private Heartbeat heartbeat(Change last, Duration age) throws LeaseException {
     LeaderRecord record = last.record();
     Heartbeat.Mark mark = Heartbeat.Mark.of(record);
     Timing timing = new Timing(own.orOwn(record.ioTimeout()), own.watchdogFire());
     Duration respite = Heartbeat.respiteOf(record);
-    Heartbeat heartbeat = new Heartbeat(mark, silence, last.wasSeen(), timing, respite);
+    Heartbeat heartbeat = new Heartbeat(mark, age, last.wasSeen(), timing, respite);
     if (heartbeat.liveness() != Liveness.DEAD) {
       return heartbeat;
     }
@@ -99,7 +99,7 @@ final class HeartbeatMonitor {
       int published =
           HostRecord.read(store.records(), record.ownerId()).map(HostRecord::fireTimeout).orElse(0);
       Timing its = new Timing(timing.ioTimeout(), Math.max(own.watchdogFire(), published));
-      return new Heartbeat(mark, silence, last.wasSeen(), its, respite);
+      return new Heartbeat(mark, age, last.wasSeen(), its, respite);
     } catch (IOException e) {
       throw ErrorCode.EIO.fault("the records in " + store.path() + ": " + Reason.of(e));
     }

@@ -48,9 +48,9 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
    * The hosts that have not followed a change.
    *
    * @param live the hosts that still renew
-   * @param silent the hosts that are unresponsive
+   * @param unresponsive the hosts that are unresponsive
    */
-  public record Stragglers(List<LeaderRecord> live, List<LeaderRecord> silent) {}
+  public record Stragglers(List<LeaderRecord> live, List<LeaderRecord> unresponsive) {}
 
   /** A step that runs once a second while hosts are waited for. */
   @FunctionalInterface
@@ -77,7 +77,7 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
               lockspace -> convertUnused(lockspace, toLeasehold),
               progress);
       List<LeaderRecord> pending =
-          Stream.concat(left.live().stream(), left.silent().stream()).toList();
+          Stream.concat(left.live().stream(), left.unresponsive().stream()).toList();
       if (!pending.isEmpty()) {
         throw LeaseFailure.unavailable(
             ("the conversion of %s is not finished, because %s has not followed it. Start this"
@@ -170,15 +170,15 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
       round.run(lockspace);
       List<LeaderRecord> pending =
           members(lockspace).stream().filter(hasFollowed.negate()).toList();
-      Predicate<LeaderRecord> isSilent =
+      Predicate<LeaderRecord> isUnresponsive =
           it ->
               atFirst.contains(it)
                   && waited.compareTo(Timing.DEFAULT.renewedWithin(it.ioTimeout())) > 0;
-      List<LeaderRecord> live = pending.stream().filter(isSilent.negate()).toList();
+      List<LeaderRecord> live = pending.stream().filter(isUnresponsive.negate()).toList();
       int slowest = members(lockspace).stream().mapToInt(LeaderRecord::ioTimeout).max().orElse(0);
       Duration patience = Timing.DEFAULT.renewedWithin(slowest).multipliedBy(MOST_RENEWALS);
       if (live.isEmpty() || waited.compareTo(patience) > 0) {
-        return new Stragglers(live, pending.stream().filter(isSilent).toList());
+        return new Stragglers(live, pending.stream().filter(isUnresponsive).toList());
       }
       progress.accept(names(live));
       sleep.accept(POLL);

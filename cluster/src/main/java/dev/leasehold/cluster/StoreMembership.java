@@ -847,7 +847,7 @@ final class StoreMembership implements AutoCloseable {
 
     /** Notes that a lease of an unresponsive host is wanted, unless only a cleanup is waiting. */
     @Override
-    public void ownerSilent(ResourceId lease, OwnerWait owner, HolderLabel who) {
+    public void ownerUnresponsive(ResourceId lease, OwnerWait owner, HolderLabel who) {
       if (lease.lockspace().sameName(name) && !who.name().equals(Claim.HOLDER)) {
         Member host = new Member(owner.leader().ownerId(), owner.leader().ownerGeneration());
         services.manager().outages().want(name, host);

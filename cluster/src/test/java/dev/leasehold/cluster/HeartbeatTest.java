@@ -27,9 +27,9 @@ class HeartbeatTest {
     "FENCED, 0, true, FENCED",
     "FREE, 0, true, LEFT"
   })
-  void theRuleWithTheUsualTimes(Heartbeat.Mark mark, int silence, boolean seen, Liveness expected) {
+  void theRuleWithTheUsualTimes(Heartbeat.Mark mark, int age, boolean seen, Liveness expected) {
     assertThat(
-            new Heartbeat(mark, Duration.ofSeconds(silence), seen, Timing.DEFAULT, Duration.ZERO)
+            new Heartbeat(mark, Duration.ofSeconds(age), seen, Timing.DEFAULT, Duration.ZERO)
                 .liveness())
         .isEqualTo(expected);
   }

@@ -75,11 +75,11 @@ class MigrationRuns {
   }
 
   private static void nobodyElseCanPutASocketThere(DebianHost host) throws Exception {
-    String look = "stat -c '%A %U' /run/sanlock";
-    assertThat(host.ok(look)).isEqualTo("drwxr-xr-x root\n");
+    String stat = "stat -c '%A %U' /run/sanlock";
+    assertThat(host.ok(stat)).isEqualTo("drwxr-xr-x root\n");
     // Whoever installs a package may have this run.
     host.ok("systemd-tmpfiles --create --prefix=/run/sanlock || :");
-    assertThat(host.ok(look)).isEqualTo("drwxr-xr-x root\n");
+    assertThat(host.ok(stat)).isEqualTo("drwxr-xr-x root\n");
   }
 
   /** VDSM, KubeSAN's guide and lvm2's tests do this; the guest runs on. */

@@ -68,18 +68,18 @@ final class WarmUpCommand implements Command {
     String disk = arguments.operands().getFirst();
     PrintStream nowhere =
         new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8);
-    Terminal silent = new Terminal(nowhere, nowhere, true);
-    CompletableFuture<Void> daemon = start(() -> useDaemon(silent));
+    Terminal quiet = new Terminal(nowhere, nowhere, true);
+    CompletableFuture<Void> daemon = start(() -> useDaemon(quiet));
     // The script cannot be executed, so "leasehold run" returns instead of replacing this process.
-    int _ = Main.run(List.of("run", "--disk", disk, "--", script()), silent);
+    int _ = Main.run(List.of("run", "--disk", disk, "--", script()), quiet);
     List<Disk> disks = List.of(new Disk(disk, DiskMode.EXCLUSIVE, Disk.fileAt(disk)));
     try (RunEntry _ = LocalRuns.HERE.enter(RunRecord.local("sleep", disks))) {
       for (String line : List.of("--help", "status --all", "status --json")) {
-        look(silent, line.split(" "));
+        runReadOnly(quiet, line.split(" "));
       }
-      look(silent, "who", disk);
-      look(silent, "who", "--json", disk);
-      look(silent, "why", disk);
+      runReadOnly(quiet, "who", disk);
+      runReadOnly(quiet, "who", "--json", disk);
+      runReadOnly(quiet, "why", disk);
     }
     daemon.join();
     return ExitCode.OK.number();
@@ -90,7 +90,7 @@ final class WarmUpCommand implements Command {
   }
 
   /** Runs a daemon and its clients in SANLOCK_RUN_DIR; does nothing if that is not set. */
-  private static void useDaemon(Terminal silent) {
+  private static void useDaemon(Terminal quiet) {
     Optional<String> place = Optional.ofNullable(System.getenv("SANLOCK_RUN_DIR"));
     // The leases get a subdirectory, apart from the daemon's own files.
     Path leases = Path.of(place.orElse(""), "leases");
@@ -102,28 +102,28 @@ final class WarmUpCommand implements Command {
       Files.createFile(leases.resolve("disk"));
       Files.createFile(leases.resolve(LeaseDirectory.LOCKSPACE));
     } catch (IOException e) {
-      silent.say("warm-up: " + Reason.of(e));
+      quiet.say("warm-up: " + Reason.of(e));
       return;
     }
     Account us = Account.current();
     String options = " -D -w 0 -L -1 -S -1 -U " + us.uid() + " -G " + us.gid();
-    CompletableFuture<Void> daemon = start(() -> use(silent, "sanlock daemon" + options));
-    for (int i = 0; i < TRIES && use(silent, "sanlock client gets") != 0; i++) {
+    CompletableFuture<Void> daemon = start(() -> use(quiet, "sanlock daemon" + options));
+    for (int i = 0; i < TRIES && use(quiet, "sanlock client gets") != 0; i++) {
       boolean _ = HostPorts.pause().sleep(Duration.ofMillis(20));
     }
-    WITH_DAEMON.replace("DIR", leases.toString()).lines().forEach(line -> use(silent, line));
+    WITH_DAEMON.replace("DIR", leases.toString()).lines().forEach(line -> use(quiet, line));
     daemon.join();
   }
 
-  private static int use(Terminal silent, String line) {
-    return Main.run(List.of(line.split(" ", -1)), silent);
+  private static int use(Terminal quiet, String line) {
+    return Main.run(List.of(line.split(" ", -1)), quiet);
   }
 
   /**
    * Runs a read-only command. Code that is not run here costs tens of milliseconds at later starts.
    */
-  private static void look(Terminal silent, String... line) throws Failure {
-    int code = Main.run(List.of(line), silent);
+  private static void runReadOnly(Terminal quiet, String... line) throws Failure {
+    int code = Main.run(List.of(line), quiet);
     // The exit code NO is acceptable: "status" returns it, for example, if libvirt uses virtlockd.
     if (code != ExitCode.OK.number() && code != ExitCode.NO.number()) {
       throw new Failure(

@@ -11,7 +11,7 @@ public final class Briefly {
   /** How long the caller waits for one access to a file. */
   public static final Duration LIMIT = Duration.ofSeconds(2);
 
-  private static final TimedCalls LOOKS = new TimedCalls(LIMIT);
+  private static final TimedCalls CALLS = new TimedCalls(LIMIT);
 
   private Briefly() {}
 
@@ -21,9 +21,9 @@ public final class Briefly {
    *
    * @param unseen the result if the access does not finish in time
    */
-  public static <T> T look(Supplier<T> look, T unseen) {
+  public static <T> T call(Supplier<T> access, T unseen) {
     try {
-      return LOOKS.get("a file", look::get);
+      return CALLS.get("a file", access::get);
     } catch (LeaseFailure e) {
       return unseen;
     }

@@ -8,10 +8,10 @@ import org.junit.jupiter.api.Test;
 
 class BrieflyTest {
   @Test
-  void aLookThatHangsIsNotWaitedFor() {
+  void aCallThatHangsIsNotWaitedFor() {
     CountDownLatch answer = new CountDownLatch(1);
     String found =
-        Briefly.look(
+        Briefly.call(
             () -> {
               try {
                 answer.await();
@@ -24,7 +24,7 @@ class BrieflyTest {
     assertThat(found).isEqualTo("as given");
     answer.countDown();
     for (int i = 0; i < 10 && found.equals("as given"); i++) { // a busy machine may be late
-      found = Briefly.look(() -> "at once", "as given");
+      found = Briefly.call(() -> "at once", "as given");
     }
     assertThat(found).isEqualTo("at once");
   }

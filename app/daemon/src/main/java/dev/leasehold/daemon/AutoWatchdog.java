@@ -37,7 +37,7 @@ final class AutoWatchdog implements Watchdog {
     this.device = device;
     this.deviceExists = deviceExists;
     this.told = told;
-    this.chosen = look();
+    this.chosen = detect();
     tell(chosen);
   }
 
@@ -51,7 +51,7 @@ final class AutoWatchdog implements Watchdog {
                 + " hosts may write to one disk");
   }
 
-  private Watchdog look() {
+  private Watchdog detect() {
     return wdmdAnswers.getAsBoolean() ? wdmd : deviceExists.getAsBoolean() ? device : none;
   }
 
@@ -61,7 +61,7 @@ final class AutoWatchdog implements Watchdog {
   }
 
   private synchronized Watchdog choose() {
-    Watchdog now = look();
+    Watchdog now = detect();
     if (!now.equals(chosen)) {
       tell(now);
       chosen = now;

@@ -65,8 +65,8 @@ import java.util.concurrent.TimeoutException;
 final class Daemon {
   private static final int REALTIME_PRIORITY = 1;
   private static final String SANLOCK_VERSION = "3.8.5";
-  private static final Duration LOOK = Duration.ofMillis(20);
-  private static final int LAST_LOOKS = 150;
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
+  private static final int LAST_POLLS = 150;
 
   private static final Duration OWN_DISK = Duration.ofSeconds(2);
 
@@ -215,7 +215,7 @@ final class Daemon {
           ports.engine(engineConfig(restart.hostName()), watchdog, guard.beside(restart.journal()));
       manager.addListener(new LogListener(log));
       events.follow(manager);
-      restart.goOn(manager);
+      restart.recover(manager);
       guard.follow(manager, restart, ports.tasks());
       HeapTrimmer.start(ports.tasks());
       Troubles known = new Troubles(events);
@@ -248,7 +248,7 @@ final class Daemon {
             words -> known.begin("journal", ProblemKind.JOURNAL_LOST.problem().because(words)));
         startServices(context, known);
         kept.closeRest();
-        OrderlyEnd end = new OrderlyEnd(context, directory, known, this::retireDoors);
+        OrderlyEnd end = new OrderlyEnd(context, directory, known, this::retireServices);
         configuration
             .mistake()
             .ifPresent(mistake -> watchConfiguration(context, known, mistake, end));
@@ -322,7 +322,7 @@ final class Daemon {
     EventLog events = new EventLog(clock, log::say);
     CompletableFuture<EventBook> book =
         Threads.supply("leasehold-own-disk", () -> new EventBook(environment.events(), log::warn));
-    soon(book).ifPresent(found -> events.goOn(found.events()));
+    soon(book).ifPresent(found -> events.resume(found.events()));
     events.handTo(
         new SlowQueue<>(
             "leasehold-events",
@@ -444,7 +444,7 @@ final class Daemon {
     Optional<String> told = Optional.empty();
     while (!ended.isDone()) {
       if (environment.ownsState() && restart.isDecided()) {
-        guests.look();
+        guests.poll();
       }
       Optional<String> fault = restart.fault();
       if (!fault.equals(told)) {
@@ -484,15 +484,15 @@ final class Daemon {
 
   /** Waits a few seconds for running commands, so that their clients get an answer. */
   private static void awaitCommands(LeaseManager manager, Tasks tasks) {
-    for (int i = 0; i < LAST_LOOKS; i++) {
+    for (int i = 0; i < LAST_POLLS; i++) {
       if (manager.leases().snapshot().holders().stream().noneMatch(one -> one.commandActive())) {
         return;
       }
-      tasks.sleep(LOOK);
+      tasks.sleep(POLL_INTERVAL);
     }
   }
 
-  private void retireDoors() {
+  private void retireServices() {
     List.copyOf(open).forEach(Service::retire);
   }
 

@@ -24,7 +24,7 @@ import java.util.function.Consumer;
  * That also covers a socket that systemd hands over although its file is gone. Thread-safe.
  */
 final class LastingListener implements StreamListener {
-  private static final Duration LOOK = Duration.ofSeconds(2);
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(2);
 
   private final SocketFile file;
   private final UnixSockets sockets;
@@ -52,12 +52,12 @@ final class LastingListener implements StreamListener {
     this.warning = warning;
     this.current = first;
     this.seen = leadsHere() ? identity(file.path()) : Optional.empty();
-    boolean _ = look();
+    boolean _ = rebindIfLost();
     tasks.start(
         "socket " + file.path(),
         () -> {
-          while (look()) {
-            tasks.sleep(LOOK);
+          while (rebindIfLost()) {
+            tasks.sleep(POLL_INTERVAL);
           }
         });
   }
@@ -103,7 +103,7 @@ final class LastingListener implements StreamListener {
     }
   }
 
-  private synchronized boolean look() {
+  private synchronized boolean rebindIfLost() {
     if (!closed && (seen.isEmpty() || !identity(file.path()).equals(seen))) {
       try {
         StreamListener next = sockets.listen(file);

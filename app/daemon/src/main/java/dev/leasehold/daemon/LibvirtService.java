@@ -64,7 +64,7 @@ public final class LibvirtService implements Service {
   static final String SYSTEMD_NAME = "virtlockd.socket";
   private static final int BACKLOG = 1024;
   private static final int OWNER_ONLY = 0600;
-  private static final Duration LOOK = Duration.ofSeconds(5);
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
 
   /** How often to scan for guests that have never asked for their leases. */
   private static final Duration UNKNOWN_GUESTS = Duration.ofSeconds(1);
@@ -154,9 +154,9 @@ public final class LibvirtService implements Service {
     }
 
     @Override
-    public void removed(StoreAddress place) {
-      Log.super.removed(place);
-      context.restart().removed(Name.of(place.lockspace()));
+    public void removed(StoreAddress store) {
+      Log.super.removed(store);
+      context.restart().removed(Name.of(store.lockspace()));
     }
   }
 
@@ -212,7 +212,7 @@ public final class LibvirtService implements Service {
     while (!closed) {
       storage = cluster.stores().getFirst().storageFindings();
       hidesLeases = hidesLeases();
-      context.tasks().sleep(LOOK);
+      context.tasks().sleep(POLL_INTERVAL);
     }
   }
 

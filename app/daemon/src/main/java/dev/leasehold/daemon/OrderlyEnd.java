@@ -27,7 +27,7 @@ import java.util.stream.Stream;
  * nobody else has ended ({@link HostShutdown}). Thread-safe.
  */
 final class OrderlyEnd {
-  private static final Duration LOOK = Duration.ofSeconds(1);
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
   /**
    * The extension that each poll asks of systemd, which kills a service that does not end in time.
@@ -135,7 +135,7 @@ final class OrderlyEnd {
         break;
       }
       service.extend(MORE_TIME);
-      context.tasks().sleep(LOOK);
+      context.tasks().sleep(POLL_INTERVAL);
     }
     context.end().run();
   }

@@ -130,13 +130,13 @@ record OutageReporter(
 
   private String withoutPromise(OutageStanding standing) {
     List<OutageView.WitnessView> witnesses = standing.view().witnesses();
-    String silent =
+    String unresponsive =
         names(
             standing,
             witnesses.stream()
                 .filter(it -> it.answer().isEmpty())
                 .map(OutageView.WitnessView::hostId));
-    if (silent.isEmpty()) {
+    if (unresponsive.isEmpty()) {
       return names(
               standing,
               witnesses.stream().filter(it -> !it.promises()).map(OutageView.WitnessView::hostId))
@@ -147,7 +147,7 @@ record OutageReporter(
         .fault()
         .orElse(
             "no answer comes from %s; each host must run, have the same cluster key, and be reachable at its UDP port (here %s)"
-                .formatted(silent, config.outages().listen().orElse("")));
+                .formatted(unresponsive, config.outages().listen().orElse("")));
   }
 
   private static String names(OutageStanding standing, Stream<Long> hostIds) {

@@ -39,7 +39,7 @@ record RefusingDaemon(String why, DaemonLog log, LinuxPorts ports) {
    */
   private static final Duration STAYS = Duration.ofSeconds(30);
 
-  private static final Duration LOOK = Duration.ofMillis(500);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
   private static final int MOST_CONNECTIONS = 1000;
 
   /**
@@ -87,7 +87,7 @@ record RefusingDaemon(String why, DaemonLog log, LinuxPorts ports) {
       service.ready("CANNOT START, refuses everything: " + why);
       long end = ports.clock().bootNanos() + STAYS.toNanos();
       while (ports.clock().bootNanos() < end && !over.getAsBoolean()) {
-        ports.tasks().sleep(LOOK);
+        ports.tasks().sleep(POLL_INTERVAL);
       }
     } catch (IOException | LeaseException e) {
       log.warn("clients cannot be told that the daemon cannot start: " + WhyNot.words(e));

@@ -47,7 +47,7 @@ final class RunDirectory implements AutoCloseable {
   private static final String OFFER = "leasehold.ending";
 
   private static final long PATIENCE_NANOS = 10_000_000_000L;
-  private static final long LOOK_NANOS = 50_000_000L;
+  private static final long POLL_NANOS = 50_000_000L;
   private static final String WANTED = "another daemon waits\n";
 
   private static final Set<PosixFilePermission> OF_OTHERS =
@@ -147,7 +147,7 @@ final class RunDirectory implements AutoCloseable {
       Files.writeString(offer, WANTED, StandardOpenOption.WRITE, LinkOption.NOFOLLOW_LINKS);
       long end = System.nanoTime() + PATIENCE_NANOS;
       while (!locked && System.nanoTime() < end) {
-        LockSupport.parkNanos(LOOK_NANOS);
+        LockSupport.parkNanos(POLL_NANOS);
         locked = tryLock(channel);
       }
     }

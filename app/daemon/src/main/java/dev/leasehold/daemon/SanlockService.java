@@ -77,7 +77,7 @@ public final class SanlockService implements Service {
     SanlockServer made =
         new SanlockServer(listener, context.manager(), new Side(), ServerLimits.DEFAULT);
     server = Optional.of(made);
-    goOn(made);
+    resume(made);
     made.start();
     callProcess();
   }
@@ -92,13 +92,13 @@ public final class SanlockService implements Service {
   }
 
   /** Resumes the registered clients of the previous daemon. */
-  private void goOn(SanlockServer made) {
+  private void resume(SanlockServer made) {
     List<HolderSnapshot> holders = context.manager().leases().snapshot().holders();
     Map<HolderId, StreamConnection> connections = context.kept().takeClients(holders);
     for (HolderSnapshot holder : holders) {
       Optional<StreamConnection> connection = Optional.ofNullable(connections.get(holder.id()));
       if (connection.isPresent()) {
-        made.goOn(connection.get(), holder);
+        made.resume(connection.get(), holder);
       } else if (holder.lifetime() == Lifetime.CONNECTION) {
         context.manager().leases().endWithProcess(holder.id());
       }

@@ -53,7 +53,7 @@ final class UnprotectedGuests {
    * Polls the guests and reports changes. A guest is reported only if two polls in a row find it
    * without leases, because it may just be stopping or starting.
    */
-  void look() {
+  void poll() {
     Map<Integer, String> now = withoutLeases();
     SortedMap<Integer, String> sure = new TreeMap<>(now);
     sure.keySet().retainAll(before);

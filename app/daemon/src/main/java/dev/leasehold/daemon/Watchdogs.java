@@ -98,7 +98,7 @@ final class Watchdogs implements Restart.FormerTests {
 
   @Override
   public Optional<Watchdog.Test> ofDevice(String name, long expireSeconds) {
-    return device.map(direct -> direct.goOn(name, expireSeconds));
+    return device.map(direct -> direct.resume(name, expireSeconds));
   }
 
   private boolean wdmdListens() {

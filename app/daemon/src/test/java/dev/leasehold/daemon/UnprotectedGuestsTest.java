@@ -66,13 +66,13 @@ class UnprotectedGuestsTest {
         List.of(new LeaseSnapshot.Share(new HolderId(1), (int) pid, 0, false)));
   }
 
-  private String look(LeaseSnapshot... leases) {
+  private String poll(LeaseSnapshot... leases) {
     UnprotectedGuests guests =
         new UnprotectedGuests(
             libvirt, () -> new ResourceSnapshot(List.of(), List.of(leases)), troubles, events);
-    guests.look();
+    guests.poll();
     assertThat(troubles.problems()).isEmpty(); // it may just be starting
-    guests.look();
+    guests.poll();
     return String.join(
         "\n",
         ProblemText.lines(troubles.problems()).stream().map(ProblemText.Line::labelled).toList());
@@ -84,7 +84,7 @@ class UnprotectedGuestsTest {
     guest("old", "running", pid, DISK);
     guest("paused", "paused", pid, DISK);
     guest("reader", "running", pid, DISK.replace("</disk>", "<readonly/></disk>"));
-    assertThat(look()).startsWith("NOT PROTECTED: guest old runs here without leases");
+    assertThat(poll()).startsWith("NOT PROTECTED: guest old runs here without leases");
     assertThat(events.last())
         .extracting(DaemonEvent::name)
         .containsExactly(EventName.GUEST_UNPROTECTED);
@@ -96,14 +96,14 @@ class UnprotectedGuestsTest {
     long pid = ProcessHandle.current().pid();
     guest("old", "running", pid, DISK + DISK.replace("a.raw", "more.raw"));
     LeaseSnapshot more = lease("/images/more.raw", pid);
-    assertThat(look(more)).startsWith("NOT PROTECTED: guest old runs here without leases");
+    assertThat(poll(more)).startsWith("NOT PROTECTED: guest old runs here without leases");
   }
 
   @Test
   void whoHasALeaseForEachDiskIsProtected() throws Exception {
     long pid = ProcessHandle.current().pid();
     guest("new", "running", pid, DISK + DISK.replace("a.raw", "more.raw"));
-    assertThat(look(lease("/images/more.raw", pid), lease("/images/a.raw", pid))).isEmpty();
+    assertThat(poll(lease("/images/more.raw", pid), lease("/images/a.raw", pid))).isEmpty();
   }
 
   /** As a disk on the network, it has none. */
@@ -112,7 +112,7 @@ class UnprotectedGuestsTest {
     long pid = ProcessHandle.current().pid();
     String vdpa = "<disk type='vhostvdpa'><source dev='/dev/vhost-vdpa-0'/></disk>";
     guest("new", "running", pid, DISK + vdpa);
-    assertThat(look(lease("/images/a.raw", pid))).isEmpty();
+    assertThat(poll(lease("/images/a.raw", pid))).isEmpty();
   }
 
   /** With {@code auto_disk_leases = 0}; a UUID without dashes looks like the name for a disk. */
@@ -121,7 +121,7 @@ class UnprotectedGuestsTest {
     long pid = ProcessHandle.current().pid();
     guest("own", "running", pid, DISK);
     ResourceId key = ResourceId.of("vms", "0f5c3e6a8b1d4c27a9e05b7d3f1c8e42");
-    assertThat(look(lease(key, Optional.empty(), pid))).isEmpty();
+    assertThat(poll(lease(key, Optional.empty(), pid))).isEmpty();
   }
 
   /** As the note of a guest that ends in this moment. */
@@ -164,6 +164,6 @@ class UnprotectedGuestsTest {
     Process ended = new ProcessBuilder("true").start();
     ended.waitFor();
     guest("gone", "running", ended.pid(), DISK);
-    assertThat(look()).isEmpty();
+    assertThat(poll()).isEmpty();
   }
 }

@@ -47,7 +47,7 @@ final class DaemonLeases implements RunLeases {
   /**
    * The holder of a busy lease is looked up only once in this many tries, as that reads the disk.
    */
-  private static final int TRIES_FOR_A_LOOK = 10;
+  private static final int TRIES_PER_HOLDER_LOOKUP = 10;
 
   /**
    * The pauses in milliseconds before each write of the holder note. The note is written twice,
@@ -124,7 +124,7 @@ final class DaemonLeases implements RunLeases {
     }
     long since = clock.wallTime().getEpochSecond();
     run.entry().change(record -> record.holding(daemon.space().hostId(), since));
-    look();
+    poll();
     Threads.start("leases", this::watch);
     Threads.start("notes", () -> note(command, since));
   }
@@ -164,7 +164,7 @@ final class DaemonLeases implements RunLeases {
         if (pause == Pause.NONE || Thread.currentThread().isInterrupted()) {
           return Optional.of(holder.refusal(refused.get()));
         }
-        if (pause == Pause.FOR_HOLDER && waits++ % TRIES_FOR_A_LOOK == 0) {
+        if (pause == Pause.FOR_HOLDER && waits++ % TRIES_PER_HOLDER_LOOKUP == 0) {
           report.waitingForHolder(holder.refusal(refused.get()), end);
         } else if (pause == Pause.FOR_DEAD_HOST
             && tries == CALLS_BEFORE_A_WORD
@@ -245,14 +245,14 @@ final class DaemonLeases implements RunLeases {
       return false;
     }
     if (ask) {
-      look();
+      poll();
     }
     judge();
     return true;
   }
 
   /** Queries the daemon once for the state of the lockspace and of the leases. */
-  private void look() {
+  private void poll() {
     long asked = clock.bootNanos();
     try {
       Optional<DaemonSpace> space = reader.space(directory);

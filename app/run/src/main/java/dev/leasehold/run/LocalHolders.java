@@ -33,7 +33,7 @@ record LocalHolders(RunOptions options, Terminal terminal) {
    * The number of quick attempts. Two runs that start at the same moment see each other, and back
    * off for random times.
    */
-  private static final int LOOKS = 6;
+  private static final int QUICK_ATTEMPTS = 6;
 
   private static final int SHORTEST_MILLIS = 10;
   private static final long POLL_MILLIS = 1000;
@@ -56,7 +56,7 @@ record LocalHolders(RunOptions options, Terminal terminal) {
     Clock clock = HostPorts.clock();
     Duration patience = options.patience();
     long begin = clock.bootNanos();
-    for (int look = 1; ; look++) {
+    for (int attempt = 1; ; attempt++) {
       RunEntry entry = LocalRuns.HERE.enter(own);
       Optional<Use> use;
       try {
@@ -71,16 +71,16 @@ record LocalHolders(RunOptions options, Terminal terminal) {
       entry.close();
       boolean mayBeDying = !use.get().run().isLocal() && !isRenewed(use.get());
       Duration limit = mayBeDying && patience.compareTo(DEATH) < 0 ? DEATH : patience;
-      if (look >= LOOKS && clock.bootNanos() - begin > limit.toNanos()) {
+      if (attempt >= QUICK_ATTEMPTS && clock.bootNanos() - begin > limit.toNanos()) {
         throw new Failure(ExitCode.LEASE_BUSY, words(use.get()) + "\n" + RunLeases.BUSY_REMEDY);
       }
-      if (look == LOOKS && !patience.isZero() && !options.quiet()) {
+      if (attempt == QUICK_ATTEMPTS && !patience.isZero() && !options.quiet()) {
         terminal.say(words(use.get()) + ": waiting until that ends");
       }
       Threads.sleep(
-          look >= LOOKS
+          attempt >= QUICK_ATTEMPTS
               ? ThreadLocalRandom.current().nextLong(POLL_MILLIS / 2, POLL_MILLIS * 2)
-              : ThreadLocalRandom.current().nextLong((long) SHORTEST_MILLIS << look));
+              : ThreadLocalRandom.current().nextLong((long) SHORTEST_MILLIS << attempt));
     }
   }
 

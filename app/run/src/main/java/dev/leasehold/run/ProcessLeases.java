@@ -95,14 +95,14 @@ public final class ProcessLeases {
           ExitCode.USAGE, directory.shown() + " is a device, but named leases need a directory");
     }
     PrintStream nowhere = new PrintStream(OutputStream.nullOutputStream());
-    Terminal silent = new Terminal(nowhere, nowhere, /* showsProgress= */ false);
+    Terminal quiet = new Terminal(nowhere, nowhere, /* showsProgress= */ false);
     if (!files.contains(LeaseDirectory.LOCKSPACE)) {
       RunSession.makeLockspace(options);
     }
     Optional<LeaseSource> daemon =
-        ServingDaemon.find(options, System.getenv(), silent)
+        ServingDaemon.find(options, System.getenv(), quiet)
             .flatMap(found -> DaemonSource.of(options, found));
-    return daemon.isPresent() ? daemon.get() : EngineSource.join(options, silent);
+    return daemon.isPresent() ? daemon.get() : EngineSource.join(options, quiet);
   }
 
   /** Whether this host's daemon holds the leases. */

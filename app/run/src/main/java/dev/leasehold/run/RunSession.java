@@ -103,7 +103,7 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
   private static Disk seen(String path, Set<String> hanging) {
     String directory = path.substring(0, path.lastIndexOf('/') + 1);
     Optional<String> file =
-        hanging.contains(directory) ? HANGS : Briefly.look(() -> Disk.fileAt(path), HANGS);
+        hanging.contains(directory) ? HANGS : Briefly.call(() -> Disk.fileAt(path), HANGS);
     if (file.equals(HANGS)) {
       hanging.add(directory);
     }

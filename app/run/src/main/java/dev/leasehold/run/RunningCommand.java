@@ -30,8 +30,8 @@ final class RunningCommand implements AutoCloseable {
   private static final int SIGKILL = 9;
   private static final int SIGTERM = 15;
   private static final long POLL_MILLIS = 200;
-  private static final long LOOK_MILLIS = 1000;
-  private static final int YOUNG_LOOKS = 15;
+  private static final long SCAN_MILLIS = 1000;
+  private static final int EARLY_SCANS = 15;
   private static final Duration FOR_EVER = Duration.ofDays(3650);
 
   /**
@@ -164,11 +164,11 @@ final class RunningCommand implements AutoCloseable {
    * most of them open their disks.
    */
   private void noteWriters() {
-    for (int look = 0; !nobodyLeft; look++) {
+    for (int scan = 0; !nobodyLeft; scan++) {
       try (RunProcesses.Found found = found()) {
         writes.note(found);
       }
-      Threads.sleep(look < YOUNG_LOOKS ? LOOK_MILLIS : 10 * LOOK_MILLIS);
+      Threads.sleep(scan < EARLY_SCANS ? SCAN_MILLIS : 10 * SCAN_MILLIS);
     }
   }
 

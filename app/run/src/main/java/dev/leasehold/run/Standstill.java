@@ -41,10 +41,10 @@ final class Standstill {
    * @param settled is told of each standstill as soon as it is known whether the leases survived it
    */
   void watch(Consumer<String> settled) {
-    Threads.start("standstill", () -> look(settled));
+    Threads.start("standstill", () -> pollForever(settled));
   }
 
-  private void look(Consumer<String> settled) {
+  private void pollForever(Consumer<String> settled) {
     while (true) {
       Threads.sleep(TICK_MILLIS);
       settled().ifPresent(settled);

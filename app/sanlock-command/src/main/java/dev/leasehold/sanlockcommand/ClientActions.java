@@ -112,7 +112,7 @@ record ClientActions(Line line, SafeOutput out, Caller caller) {
       WireLockspace lockspace = line.lockspace().withFlags(sizes | expiry);
       return ask("init", WireCommand.WRITE_LOCKSPACE, caw, 0, line.number('o', 0), lockspace);
     }
-    if (line.place().isEmpty()) {
+    if (line.location().isEmpty()) {
       return out.done("init", EINVAL);
     }
     // libsanlock puts max_hosts where the daemon looks for num_hosts (docs/spec/wire.md 4.16).

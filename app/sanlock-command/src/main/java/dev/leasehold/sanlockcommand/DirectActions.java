@@ -39,9 +39,9 @@ record DirectActions(Line line, SafeOutput out) {
       case "init_host" -> out.done("init", result(this::initHost));
       case "read_leader" -> new DirectLeader(line, out).read();
       case "write_leader" -> new DirectLeader(line, out).write();
-      case "dump" -> line.target().map(at -> new DirectLook(line, at, out).dump()).orElse(1);
+      case "dump" -> line.target().map(at -> new DirectScan(line, at, out).dump()).orElse(1);
       case "next_free" ->
-          line.target().map(at -> new DirectLook(line, at, out).nextFree()).orElse(1);
+          line.target().map(at -> new DirectScan(line, at, out).nextFree()).orElse(1);
       case "acquire_id" -> out.done("acquire_id", ofLockspace(result(leases::changeHostId)));
       // The original sanlock command prints this misspelling.
       case "renew_id" -> out.done("rewew_id", ofLockspace(result(leases::changeHostId)));
@@ -102,19 +102,19 @@ record DirectActions(Line line, SafeOutput out) {
   }
 
   private int init() {
-    if (line.place().isEmpty() || line.flag('C')) {
+    if (line.location().isEmpty() || line.flag('C')) {
       return ErrorCode.EINVAL.number(); // Leasehold does not create compare-and-write leases
     }
     if (line.sizeBits() != 0 && line.sizes().isEmpty()) {
       return ErrorCode.EPERM.number(); // only one of -Z and -A was given
     }
-    int result = result(() -> format(line.place().orElseThrow()));
+    int result = result(() -> format(line.location().orElseThrow()));
     return line.hasLockspacePath() ? ofLockspace(result) : result;
   }
 
-  private void format(WireDisk place) throws LeaseException {
+  private void format(WireDisk location) throws LeaseException {
     LeaseManager engine = engine();
-    String path = path(place);
+    String path = path(location);
     Optional<Geometry> given = line.sizes();
     Geometry sizes =
         given.isPresent() ? given.get() : engine.resourceIndexes().defaultGeometry(path);
@@ -122,7 +122,7 @@ record DirectActions(Line line, SafeOutput out) {
       Name name = line.lockspace().name();
       int ioTimeout = line.number('o', 0);
       LockspaceFormat format =
-          new LockspaceFormat(name, path, place.offset(), sizes, ioTimeout, line.flag('N'));
+          new LockspaceFormat(name, path, location.offset(), sizes, ioTimeout, line.flag('N'));
       engine.lockspaces().formatLockspace(format);
     } else {
       ResourceLocation where = location(line.resources().getFirst());

@@ -47,7 +47,7 @@ record DirectLeader(Line line, SafeOutput out) {
       Map.of("write_id", "extra1", "write_generation", "extra2", "write_timestamp", "extra3");
 
   int read() {
-    Optional<WireDisk> place = line.place();
+    Optional<WireDisk> place = line.location();
     long hostId = ofHost() ? line.lockspace().hostId() : 1;
     if (place.isEmpty() || hostId < 1) {
       return out.done("read_leader", ErrorCode.EINVAL.number());
@@ -67,14 +67,14 @@ record DirectLeader(Line line, SafeOutput out) {
     return result;
   }
 
-  private void check(WireDisk place) throws LeaseException {
+  private void check(WireDisk location) throws LeaseException {
     LeaseManager engine = DirectActions.engine();
     if (ofHost()) {
       WireLockspace wire = line.lockspace();
       Optional<Name> name = Optional.of(wire.name()).filter(given -> !given.isEmpty());
       engine
           .lockspaces()
-          .readLockspace(DirectActions.path(place), place.offset(), wire.hostId(), name);
+          .readLockspace(DirectActions.path(location), location.offset(), wire.hostId(), name);
     } else {
       engine.leases().readResource(DirectActions.location(line.resources().getFirst()));
     }
@@ -84,9 +84,10 @@ record DirectLeader(Line line, SafeOutput out) {
    * The result for a host record without a magic number. The original sanlock command returns -1 if
    * not even the sizes of the lockspace can be read.
    */
-  private int withoutMagic(WireDisk place) {
-    try (DirectDisk disk = DirectDisk.open(place.path().toString(), line, false)) {
-      boolean sized = disk.leaderAt(place.offset()).flatMap(DirectDisk::smallestArea).isPresent();
+  private int withoutMagic(WireDisk location) {
+    try (DirectDisk disk = DirectDisk.open(location.path().toString(), line, false)) {
+      boolean sized =
+          disk.leaderAt(location.offset()).flatMap(DirectDisk::smallestArea).isPresent();
       return (sized ? ErrorCode.LEADER_MAGIC : ErrorCode.EPERM).number();
     } catch (LeaseException e) {
       return e.code().number();
@@ -109,9 +110,9 @@ record DirectLeader(Line line, SafeOutput out) {
     } catch (IOException e) {
       return unopened(e instanceof NoSuchFileException ? ENOENT : EIO, file.get());
     }
-    WireDisk place = line.place().orElse(WireDisk.NONE);
-    try (DirectDisk disk = DirectDisk.open(place.path().toString(), line, true)) {
-      long offset = ofHost() ? hostOffset(disk, place.offset()) : place.offset();
+    WireDisk location = line.location().orElse(WireDisk.NONE);
+    try (DirectDisk disk = DirectDisk.open(location.path().toString(), line, true)) {
+      long offset = ofHost() ? hostOffset(disk, location.offset()) : location.offset();
       LeaderRecord after = edited(disk.leader(offset), lines);
       Optional<Geometry> sizes = DirectDisk.smallestArea(after);
       if (sizes.isEmpty()) {

@@ -112,7 +112,7 @@ record DirectLeases(Line line) {
         disks.add(new LeaseDisk(open.getLast().store(), disk.offset()));
       }
       LeaderRecord leader = open.getFirst().leader(disks.getFirst().offset());
-      if (!DirectLook.isLease(leader)) {
+      if (!DirectScan.isLease(leader)) {
         throw ErrorCode.EPERM.fault("there is no lease");
       }
       Geometry sizes = leader.geometry().orElse(Geometry.SECTOR_512);

@@ -280,7 +280,7 @@ final class Line {
   /**
    * The path and offset of the lockspace of {@code -s}, or else of the first disk of {@code -r}.
    */
-  Optional<WireDisk> place() {
+  Optional<WireDisk> location() {
     return hasLockspacePath()
         ? Optional.of(lockspace().disk())
         : resource().stream().flatMap(resource -> resource.disks().stream()).findFirst();

@@ -23,7 +23,7 @@ record DeviceCheck(DeviceStore device) {
   private static final String NO_GUEST = "until then no guest can be started on this host";
 
   /** Checks the device, and returns whether the lockspace can be checked next. */
-  boolean look(LeaseholdConfig config, Findings found) {
+  boolean check(LeaseholdConfig config, Findings found) {
     Optional<String> absence = device.absence();
     if (absence.isPresent()) {
       found.warning(Topic.DIRECTORY, absence.get(), "until then no guest can be started");

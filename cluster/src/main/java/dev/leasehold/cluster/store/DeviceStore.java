@@ -365,7 +365,7 @@ final class DeviceStore extends LeaseStore {
 
   @Override
   public boolean check(LeaseholdConfig config, Findings found) {
-    return new DeviceCheck(this).look(config, found);
+    return new DeviceCheck(this).check(config, found);
   }
 
   @Override

@@ -44,7 +44,7 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
   private static final int STICKY = 01000;
 
   /** Checks the directory, and returns whether the lockspace can be checked next. */
-  boolean look() {
+  boolean check() {
     try (OpenDirectory leases = OpenDirectory.onStorage(Path.of(directory))) {
       found.ok(Topic.DIRECTORY, "the lease directory " + directory + " is there");
       fileSystem(directory).forEach(found::add);

@@ -138,7 +138,7 @@ final class DirectoryStore extends LeaseStore {
           "%s cannot be created, since there is no %s: is the storage mounted?"
               .formatted(path(), above));
     }
-    boolean _ = new DirectoryCheck(storage, config, above, found).look();
+    boolean _ = new DirectoryCheck(storage, config, above, found).check();
     return new Plan(
         found.all().stream().filter(it -> it.topic() != Finding.Topic.PERMISSIONS).toList(),
         Optional.of("make " + path()));
@@ -473,7 +473,7 @@ final class DirectoryStore extends LeaseStore {
           Finding.Topic.DIRECTORY, absence().orElse(path()), "until then no guest can be started");
       return false;
     }
-    return new DirectoryCheck(storage, config, path(), found).look();
+    return new DirectoryCheck(storage, config, path(), found).check();
   }
 
   @Override

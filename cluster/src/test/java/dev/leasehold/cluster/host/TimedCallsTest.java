@@ -17,12 +17,12 @@ class TimedCallsTest {
   private static final Duration LONG = Duration.ofMinutes(5);
 
   @Test
-  void aLookIsOnAThreadOfTheSystem() throws Exception {
+  void aCallIsOnAThreadOfTheSystem() throws Exception {
     assertThat(new TimedCalls(LONG).get("it", () -> Thread.currentThread().isVirtual())).isFalse();
   }
 
   @Test
-  void aLookThatHangsIsNotWaitedFor() throws Exception {
+  void aCallThatHangsIsNotWaitedFor() throws Exception {
     CountDownLatch hangs = new CountDownLatch(1);
     try {
       assertThatThrownBy(
@@ -35,7 +35,7 @@ class TimedCallsTest {
   }
 
   @Test
-  void looksThatHangDoNotUseUpTheThreadsOfTheSystem() throws Exception {
+  void callsThatHangDoNotUseUpTheThreadsOfTheSystem() throws Exception {
     CountDownLatch hangs = new CountDownLatch(1);
     CountDownLatch begun = new CountDownLatch(TimedCalls.MOST);
     TimedCalls files = new TimedCalls(Duration.ofSeconds(1));
@@ -76,7 +76,7 @@ class TimedCallsTest {
   }
 
   @Test
-  void whatALookSaysIsSaid() {
+  void whatACallSaysIsSaid() {
     assertThatThrownBy(
             () ->
                 new TimedCalls(LONG)

@@ -180,7 +180,7 @@ class LeaseDeviceTest {
     add("/a");
     byte[] before = content();
 
-    slow.goOn.complete(true);
+    slow.resume.complete(true);
 
     assertThat(late.join()).isEqualTo(GRANTED);
     assertThat(Arrays.mismatch(content(), before)).isNegative();
@@ -366,7 +366,7 @@ class LeaseDeviceTest {
     quick.remove("old");
     quick.replace("new", bytes(3));
 
-    slow.goOn.complete(true);
+    slow.resume.complete(true);
 
     assertThat(late.join()).isEqualTo(GRANTED);
     assertThat(quick.read("new").orElseThrow()).isEqualTo(bytes(3));
@@ -543,7 +543,7 @@ class LeaseDeviceTest {
     assertThat(quick.clean().count(Outcome.REMOVED)).isOne();
     assertThat(quick.take("/a")).isEqualTo(GRANTED);
 
-    ballot.goOn.complete(true);
+    ballot.resume.complete(true);
 
     assertThat(late.join()).contains("in use");
   }
@@ -560,7 +560,7 @@ class LeaseDeviceTest {
     assertThat(quick.clean().count(Outcome.REMOVED)).isOne();
     assertThat(quick.take("/b")).isEqualTo(GRANTED);
 
-    ballot.goOn.complete(true);
+    ballot.resume.complete(true);
 
     assertThat(late.join()).contains("is full");
     assertThat(slow.take("/b")).contains("in use");
@@ -796,7 +796,7 @@ class LeaseDeviceTest {
   }
 
   /** A write that stands still on its way. */
-  private record Stall(CompletableFuture<Boolean> reached, CompletableFuture<Boolean> goOn) {}
+  private record Stall(CompletableFuture<Boolean> reached, CompletableFuture<Boolean> resume) {}
 
   /** Real files, whose writes can be failed or held up. */
   private static final class Gate implements Storage {
@@ -807,7 +807,7 @@ class LeaseDeviceTest {
 
     Stall stallAt(long where) {
       Stall stall = new Stall(new CompletableFuture<>(), new CompletableFuture<>());
-      writes = offset -> offset != where || !stall.reached.complete(true) || stall.goOn.join();
+      writes = offset -> offset != where || !stall.reached.complete(true) || stall.resume.join();
       return stall;
     }
 

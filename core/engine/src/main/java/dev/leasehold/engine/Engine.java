@@ -134,7 +134,7 @@ public final class Engine implements LeaseManager {
   private void resume(Resumption.Joined space, ProcessId program) throws LeaseException {
     Name name = space.spec().name();
     JoinOptions.Former former = new JoinOptions.Former(program, space);
-    if (lockspaces.addLockspace(space.spec(), space.options().goingOnFrom(former)).dead()) {
+    if (lockspaces.addLockspace(space.spec(), space.options().resumingFrom(former)).dead()) {
       throw ErrorCode.ENOSPC.fault(
           "lockspace " + name + " is lost; whoever has leases in it is stopped");
     }

@@ -85,7 +85,7 @@ public record JoinOptions(
   }
 
   /** Returns a copy that resumes the host lease of the previous process. */
-  public JoinOptions goingOnFrom(Former before) {
+  public JoinOptions resumingFrom(Former before) {
     return new JoinOptions(ioTimeout, onLoss, predecessor, Optional.of(before), user);
   }
 

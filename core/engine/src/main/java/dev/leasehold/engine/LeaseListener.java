@@ -119,7 +119,7 @@ public interface LeaseListener {
    *
    * @param who the label of the waiting holder
    */
-  default void ownerSilent(ResourceId lease, OwnerWait owner, HolderLabel who) {}
+  default void ownerUnresponsive(ResourceId lease, OwnerWait owner, HolderLabel who) {}
 
   /**
    * A lease was taken from a host that is gone and had not released it. Called when the lease is

@@ -25,7 +25,7 @@ import dev.leasehold.engine.resource.fake.FakeStorage;
 import dev.leasehold.engine.resource.fake.FakeTime;
 import dev.leasehold.engine.resource.fake.Fault;
 import dev.leasehold.engine.resource.fake.Op;
-import dev.leasehold.engine.rindex.IndexPlace;
+import dev.leasehold.engine.rindex.IndexLocation;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
@@ -316,7 +316,7 @@ class EngineTest {
           LockspaceView joined =
               first.lockspaces().addLockspace(new LockspaceSpec(LS, 1, AREA, 0), N1);
           storage.create("/lease/index", new byte[4 << 20]);
-          IndexPlace index = new IndexPlace(LS, "/lease/index", 0);
+          IndexLocation index = new IndexLocation(LS, "/lease/index", 0);
           first.resourceIndexes().format(index, Geometry.SECTOR_512, 2, AreaCheck.NONE);
           first.resourceIndexes().create(index, Name.of("a"), 0, AreaCheck.NONE);
           assertThat(noted).isEmpty();
@@ -348,7 +348,7 @@ class EngineTest {
     return !indexLease().isFree();
   }
 
-  private static void createIn(LeaseManager manager, IndexPlace index) {
+  private static void createIn(LeaseManager manager, IndexLocation index) {
     try {
       manager.resourceIndexes().create(index, Name.of("b"), 0, AreaCheck.NONE);
     } catch (LeaseException e) {

@@ -116,7 +116,7 @@ final class DeltaAcquire {
       long since =
           rebooted || wasHere
               ? seen
-              : timing.silentSince(own.hostId(), generation, first.record(), seen);
+              : timing.unresponsiveSince(own.hostId(), generation, first.record(), seen);
       Timing ofOwner = timing.provenOf(own.hostId(), since, recorded);
       boolean waited =
           rebooted

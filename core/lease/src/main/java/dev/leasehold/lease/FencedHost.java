@@ -39,7 +39,7 @@ public record FencedHost(
     Clock clock,
     Pause pause) {
 
-  private static final Duration LOOK = Duration.ofSeconds(1);
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
   private static final int MOST_REVIVALS = 5;
 
   /** The time within which a write that a host sent before it lost power has landed or is lost. */
@@ -190,7 +190,7 @@ public record FencedHost(
   }
 
   private boolean sleep() throws LeaseException {
-    if (!pause.sleep(LOOK)) {
+    if (!pause.sleep(POLL_INTERVAL)) {
       throw ErrorCode.ERROR.fault("cancelled");
     }
     return true;

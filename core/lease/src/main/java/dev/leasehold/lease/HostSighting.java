@@ -29,7 +29,7 @@ public record HostSighting(
    * Whether the last read found the record changed, which is taken to mean that the host is alive.
    * The first read of a used record also counts as a change.
    */
-  public boolean changedAtLastLook() {
+  public boolean changedAtLastScan() {
     return lastLive.isPresent() && lastLive.getAsLong() == lastCheck;
   }
 }

@@ -22,7 +22,7 @@ record OwnerLiveness(
     Pause pause,
     OwnerWait.Listener listener) {
 
-  private static final Duration LOOK_EVERY = Duration.ofSeconds(1);
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
   /**
    * The result of {@link #judge}. A live owner is not a result: it is reported by an exception.
@@ -66,17 +66,17 @@ record OwnerLiveness(
         return gone(leader, delta, delta.isFree() ? LostOwner.End.LEFT : LostOwner.End.JOINED_ANEW);
       }
       if (watch.begin(delta)) {
-        if (watch.changed(delta) || cached.filter(HostSighting::changedAtLastLook).isPresent()) {
+        if (watch.changed(delta) || cached.filter(HostSighting::changedAtLastScan).isPresent()) {
           return alive(leader, delta);
         }
         if (watch.isDead(leader, before, delta)) {
           if (delta.hasFlag(LeaderRecord.NO_TIMEOUT)) {
-            return silent(leader, delta, ErrorCode.ACQUIRE_OWNED_NO_TIMEOUT);
+            return refuseUnresponsive(leader, delta, ErrorCode.ACQUIRE_OWNED_NO_TIMEOUT);
           }
           return gone(leader, delta, LostOwner.End.DEAD);
         }
         if (delta.hasFlag(LeaderRecord.NO_TIMEOUT)) {
-          return silent(leader, delta, ErrorCode.ACQUIRE_IDLIVE);
+          return refuseUnresponsive(leader, delta, ErrorCode.ACQUIRE_IDLIVE);
         }
         if (ownerNoWait) {
           listener.waiting(watch.wait(leader, delta));
@@ -87,7 +87,7 @@ record OwnerLiveness(
         }
       }
       listener.waiting(watch.wait(leader, delta));
-      if (pause.calledOff() || !pause.sleep(LOOK_EVERY)) {
+      if (pause.calledOff() || !pause.sleep(POLL_INTERVAL)) {
         throw disks.refused(ErrorCode.EPERM, "the wait for its owner was cancelled", leader);
       }
       if (!disks.readLeader().equals(leader)) {
@@ -138,7 +138,7 @@ record OwnerLiveness(
    * Refuses a lease whose owner does not renew, in a lockspace where leases never expire. Such a
    * host need not have a watchdog, so no wait can prove that it is gone.
    */
-  private Verdict silent(LeaderRecord leader, LeaderRecord delta, ErrorCode code)
+  private Verdict refuseUnresponsive(LeaderRecord leader, LeaderRecord delta, ErrorCode code)
       throws LeaseException {
     if (hasGivenUpUnasked(disks, leader)) {
       return Verdict.GIVEN_BACK;
@@ -185,12 +185,13 @@ record OwnerLiveness(
       return delta.timestamp() != timestamp;
     }
 
-    private long silentSince(LeaderRecord leader, LeaderRecord delta) {
-      return env.timing().silentSince(leader.ownerId(), leader.ownerGeneration(), delta, firstSeen);
+    private long unresponsiveSince(LeaderRecord leader, LeaderRecord delta) {
+      return env.timing()
+          .unresponsiveSince(leader.ownerId(), leader.ownerGeneration(), delta, firstSeen);
     }
 
     boolean isDead(LeaderRecord leader, long before, LeaderRecord delta) {
-      long since = silentSince(leader, delta);
+      long since = unresponsiveSince(leader, delta);
       return env.timing()
           .provenOf(leader.ownerId(), since, ioTimeout(delta))
           .isDead(since, before, ioTimeout(delta));
@@ -204,7 +205,7 @@ record OwnerLiveness(
     }
 
     OwnerWait wait(LeaderRecord leader, LeaderRecord delta) {
-      long since = silentSince(leader, delta);
+      long since = unresponsiveSince(leader, delta);
       return new OwnerWait(
           leader,
           delta,

@@ -33,7 +33,7 @@ record PaxosAcquire(
     BackOff backOff) {
 
   private static final int FOREIGN_LIMIT = 3;
-  private static final int WINNER_LOOKS = 3;
+  private static final int WINNER_POLLS = 3;
 
   /**
    * The result of a successful acquisition.
@@ -72,11 +72,11 @@ record PaxosAcquire(
    * changed meanwhile (the step RESTART of docs/spec/algorithms.md 3.2).
    */
   private Optional<Won> attempt() throws LeaseException {
-    FirstPass look = disks.series(this::look);
-    if (look.tried()) {
-      return look.won();
+    FirstPass pass = disks.series(this::firstPass);
+    if (pass.tried()) {
+      return pass.won();
     }
-    LeaseStart start = look.start();
+    LeaseStart start = pass.start();
     LeaderRecord leader = start.leader();
     Optional<LostOwner> lost = Optional.empty();
     if (!isFresh(leader)) {
@@ -97,7 +97,7 @@ record PaxosAcquire(
   }
 
   /** Reads the lease, and runs the ballots at once if no other host owns it. */
-  private FirstPass look() throws LeaseException {
+  private FirstPass firstPass() throws LeaseException {
     LeaseStart start =
         LeaseStart.read(disks, env.member().hostId(), terms.get(Term.EXPECTED_NUM_HOSTS));
     LeaderRecord leader = start.leader();
@@ -365,7 +365,7 @@ record PaxosAcquire(
      */
     private LeaderRecord leaderByWinner(long tookNanos) throws LeaseException {
       LeaderRecord now = disks.readLeader();
-      for (int looks = 0; looks < WINNER_LOOKS && now.equals(start); looks++) {
+      for (int polls = 0; polls < WINNER_POLLS && now.equals(start); polls++) {
         pause(tookNanos);
         now = disks.readLeader();
       }

@@ -213,7 +213,7 @@ public final class PaxosLease {
    * @return the release that replaces it
    * @throws IllegalStateException if the lease is held
    */
-  public PendingRelease goOnWith(PendingRelease begun) {
+  public PendingRelease continueRelease(PendingRelease begun) {
     requireNotHeld();
     PendingRelease here = begun.on(disks);
     pending = Optional.of(here);

@@ -16,7 +16,7 @@ import java.time.Duration;
  * long enough for it to retry its release.
  */
 record RivalOwner(DiskSet disks, LeaseEnvironment env, Pause pause) {
-  private static final Duration LOOK_EVERY = Duration.ofSeconds(1);
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
   /** After an outage, a transfer that has hung may end this much later than the first renewal. */
   private static final Duration CATCH_UP = Duration.ofSeconds(30);
@@ -53,7 +53,7 @@ record RivalOwner(DiskSet disks, LeaseEnvironment env, Pause pause) {
           Duration retry = env.timing().renewedWithin(delta.ioTimeout());
           until = env.clock().bootNanos() + retry.plus(CATCH_UP).toNanos();
         }
-      } else if (env.clock().bootNanos() >= until || !pause.sleep(LOOK_EVERY)) {
+      } else if (env.clock().bootNanos() >= until || !pause.sleep(POLL_INTERVAL)) {
         return now;
       }
       now = disks.readLeader();

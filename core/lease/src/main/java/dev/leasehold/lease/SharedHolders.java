@@ -73,24 +73,26 @@ record SharedHolders(DiskSet disks, LeaseEnvironment env) {
     long before = env.clock().bootNanos();
     long since =
         env.timing()
-            .silentSince(hostId, generation, last, seen.lastLive().orElse(seen.firstCheck()));
+            .unresponsiveSince(hostId, generation, last, seen.lastLive().orElse(seen.firstCheck()));
     // A late write of an older generation hides the sharer's io timeout, so the longest is assumed.
-    // For a record in Leasehold's format, Timing.silentSince has already allowed for this case.
+    // For a record in Leasehold's format, Timing.unresponsiveSince has already allowed for this
+    // case.
     boolean isHidden = age < 0 && !last.isFree() && !last.hasLeaseholdFormat();
     int ioTimeout = isHidden ? Timing.recorded(Integer.MAX_VALUE) : last.ioTimeout();
     Timing timing = env.timing().provenOf(hostId, since, ioTimeout);
-    boolean silent = !seen.neverExpires() && timing.isDead(since, before, ioTimeout);
-    return (seenLeft || silent || age < 0) && provenOnDisk(hostId, generation, last, silent);
+    boolean unresponsive = !seen.neverExpires() && timing.isDead(since, before, ioTimeout);
+    return (seenLeft || unresponsive || age < 0)
+        && provenOnDisk(hostId, generation, last, unresponsive);
   }
 
-  private boolean provenOnDisk(long hostId, long generation, LeaderRecord last, boolean silent)
-      throws LeaseException {
+  private boolean provenOnDisk(
+      long hostId, long generation, LeaderRecord last, boolean unresponsive) throws LeaseException {
     LeaderRecord delta = env.hosts().readDelta(hostId);
     boolean unchanged =
         delta.timestamp() == last.timestamp()
             && delta.ownerGeneration() == last.ownerGeneration()
             && delta.ownerId() == last.ownerId();
     return OwnerLiveness.isOver(delta, hostId, generation)
-        || (silent && unchanged && !delta.hasFlag(LeaderRecord.NO_TIMEOUT));
+        || (unresponsive && unchanged && !delta.hasFlag(LeaderRecord.NO_TIMEOUT));
   }
 }

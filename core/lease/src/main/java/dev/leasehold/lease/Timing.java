@@ -16,7 +16,7 @@ import java.time.Duration;
  * @param watchdogFire W: seconds from the last ping of this host's watchdog to its reset. It is
  *     assumed for every host that has not published a longer one
  * @param published what other hosts have published, such as their W
- * @param promises what this host has promised to other hosts, for {@link #silentSince}
+ * @param promises what this host has promised to other hosts, for {@link #unresponsiveSince}
  */
 public record Timing(
     int ioTimeout, int watchdogFire, HostPublications published, Promises promises) {
@@ -59,7 +59,8 @@ public record Timing(
    *     content
    * @return boot-time nanoseconds, for {@link #provenOf}, {@link #isDead} and {@link #deadFrom}
    */
-  public long silentSince(long hostId, long generation, LeaderRecord record, long seenBootNanos) {
+  public long unresponsiveSince(
+      long hostId, long generation, LeaderRecord record, long seenBootNanos) {
     Duration usual = Duration.ofSeconds(8L * orOwn(record.ioTimeout()));
     long lost =
         Math.max(

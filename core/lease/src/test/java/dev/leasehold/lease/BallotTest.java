@@ -234,7 +234,7 @@ class BallotTest {
   }
 
   @Test
-  void goesOnAfterAWinnerThatHasGivenUp() throws Exception {
+  void continuesAfterAWinnerThatHasGivenUp() throws Exception {
     // Host 3 proposed itself, retracted, and will never write the leader.
     bench.hosts.alive(3, 1);
     bench.sector(3, accepted(3, 3, 1).released(), ModeBlock.NONE);

@@ -86,7 +86,7 @@ class ChaosTest {
     /** What was in flight never lands, and the others may know that it is gone. */
     void bury(Life life) {
       life.host.store().powerOff();
-      hosts.look(life.id, 1000);
+      hosts.scan(life.id, 1000);
     }
 
     void everybodyCanGetItAgain() throws Exception {

@@ -119,7 +119,7 @@ class DeltaAcquireTest {
   }
 
   @Test
-  void needsTheLookThatDecides() {
+  void needsTheScanThatDecides() {
     lockspace.taken("host-b", 4, 999, 10);
     joiner.store.fates(op -> waited() > 140 ? Fate.fails(5) : Fate.DONE);
     assertThat(refusal(ReacquirePolicy.WAIT)).isEqualTo(ErrorCode.EIO);
@@ -243,7 +243,7 @@ class DeltaAcquireTest {
 
   /** No watchdog need have ended the host that has it: its leases would be given away. */
   @Test
-  void theHostIdOfASilentHostIsNotTakenWhereLeasesNeverExpire() throws Exception {
+  void theHostIdOfAnUnresponsiveHostIsNotTakenWhereLeasesNeverExpire() throws Exception {
     lockspace.taken("host-b", 3, 500, 10);
     lockspace.record(r -> r.version(0x00050000).flags(0x12));
     assertThat(refusal(ReacquirePolicy.WAIT)).isEqualTo(ErrorCode.HOSTID_BUSY);

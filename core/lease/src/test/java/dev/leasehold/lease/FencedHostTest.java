@@ -73,7 +73,7 @@ class FencedHostTest {
   }
 
   @Test
-  void aSilentHostIsFreeAfterTwoIntervals() throws Exception {
+  void anUnresponsiveHostIsFreeAfterTwoIntervals() throws Exception {
     long begun = world.now();
     long[] free = new long[1];
     fenced.run(

@@ -126,7 +126,7 @@ class MajorityTest {
   }
 
   @Test
-  void goesOnWithoutADiskThatHangs() throws Exception {
+  void continuesWithoutADiskThatHangs() throws Exception {
     MemDisk[] disks = disks(3);
     Host host = host(1, disks);
     fail(host, 2, op -> true, Fate.HANGS);

@@ -52,9 +52,9 @@ class OwnerLivenessTest {
   void isDeadOnlyAfterMoreThan8NPlusWWholeSecondsOfTheOwnersN(int ownerN, long limit)
       throws Exception {
     bench.hosts.record(2, 5, 1002, ownerN);
-    bench.hosts.look(2, 0);
+    bench.hosts.scan(2, 0);
     bench.world.sleep(Duration.ofSeconds(limit));
-    bench.hosts.sighting(lookedAgain());
+    bench.hosts.sighting(scannedAgain());
     // Exactly 8N + W: not yet.
     assertThat(refusal(TERMS.with(Term.OWNER_NO_WAIT))).isEqualTo(ErrorCode.ACQUIRE_OWNED_RETRY);
     bench.world.sleep(SECOND.minusNanos(1));
@@ -65,7 +65,7 @@ class OwnerLivenessTest {
   }
 
   /** Host 2 as it was seen first at the beginning, and again just now without a change. */
-  private HostSighting lookedAgain() {
+  private HostSighting scannedAgain() {
     HostSighting seen = bench.hosts.sighting(2).orElseThrow();
     return new HostSighting(
         seen.record(), start, bench.world.now(), java.util.OptionalLong.of(start));
@@ -86,12 +86,12 @@ class OwnerLivenessTest {
   }
 
   @Test
-  void silenceProvesNothingWhereLeasesNeverExpire() {
+  void aMissingHeartbeatProvesNothingWhereLeasesNeverExpire() {
     flagged(5, LeaderRecord.NO_TIMEOUT);
-    bench.hosts.look(2, 100);
+    bench.hosts.scan(2, 100);
     assertThat(refusal(TERMS)).isEqualTo(ErrorCode.ACQUIRE_IDLIVE);
     assertThat(waited()).as("there is nothing to wait for").isZero();
-    bench.hosts.look(2, 100_000);
+    bench.hosts.scan(2, 100_000);
     assertThat(refusal(TERMS)).isEqualTo(ErrorCode.ACQUIRE_OWNED_NO_TIMEOUT);
     assertThat(waited()).isZero();
     assertThat(bench.writes()).isEmpty();
@@ -100,7 +100,7 @@ class OwnerLivenessTest {
   @Test
   void anOwnerThatWasDeclaredDeadIsGoneAtOnce() throws Exception {
     flagged(5, LeaderRecord.NO_TIMEOUT | LeaderRecord.DECLARED_DEAD);
-    bench.hosts.look(2, 1);
+    bench.hosts.scan(2, 1);
     assertThat(bench.acquire(bench.host, TERMS).lver()).isEqualTo(8);
     assertThat(waited()).isZero();
   }
@@ -108,14 +108,14 @@ class OwnerLivenessTest {
   @Test
   void whoWasDeclaredDeadInAnEarlierGenerationMayLive() {
     flagged(4, LeaderRecord.NO_TIMEOUT | LeaderRecord.DECLARED_DEAD);
-    bench.hosts.look(2, 1);
+    bench.hosts.scan(2, 1);
     assertThat(refusal(TERMS.with(Term.OWNER_NO_WAIT))).isEqualTo(ErrorCode.ACQUIRE_IDLIVE);
     assertThat(bench.writes()).isEmpty();
   }
 
   @Test
   void waitsForTheRestOfTheTime() throws Exception {
-    bench.hosts.look(2, 100);
+    bench.hosts.scan(2, 100);
     List<OwnerWait> told = new ArrayList<>();
     PaxosHold hold = bench.host.lease().acquire(TERMS, bench.host.pause(), told::add);
     assertThat(hold.lver()).isEqualTo(8);
@@ -134,7 +134,7 @@ class OwnerLivenessTest {
   }
 
   @Test
-  void countsFromTheEndOfTheFirstLookIfNeverSeenBefore() throws Exception {
+  void countsFromTheEndOfTheFirstScanIfNeverSeenBefore() throws Exception {
     bench.hosts.unseen(2);
     bench.acquire(bench.host, TERMS);
     assertThat(waited()).isEqualTo(141);
@@ -162,7 +162,7 @@ class OwnerLivenessTest {
   @Test
   void takesTheLongerTimeoutIfCacheAndRecordDiffer() throws Exception {
     bench.hosts.record(2, 5, 1002, 20);
-    bench.hosts.look(2, 100);
+    bench.hosts.scan(2, 100);
     bench.hosts.sighting(bench.hosts.sighting(2).orElseThrow());
     // What is not covered by the checksum may be anything.
     bench.hosts.record(2, 5, 1002, 1);
@@ -172,7 +172,7 @@ class OwnerLivenessTest {
 
   @Test
   void doesNotCountASlowLookAsTime() throws Exception {
-    bench.hosts.look(2, 140);
+    bench.hosts.scan(2, 140);
     // The record could have changed after it was sampled and before the answer came.
     boolean[] slow = {true};
     bench.hosts.beforeRead(
@@ -189,22 +189,22 @@ class OwnerLivenessTest {
 
   @Test
   void believesAChangeSeenByTheLastRenewal() {
-    bench.hosts.look(2, 0);
+    bench.hosts.scan(2, 0);
     assertThat(refusal(TERMS)).isEqualTo(ErrorCode.ACQUIRE_IDLIVE);
     assertThat(waited()).isZero();
   }
 
   @Test
   void believesAChangeOnTheDisk() {
-    bench.hosts.look(2, 100);
+    bench.hosts.scan(2, 100);
     bench.hosts.record(2, 5, 1003, 10);
     assertThat(refusal(TERMS)).isEqualTo(ErrorCode.ACQUIRE_IDLIVE);
     assertThat(waited()).isZero();
   }
 
   @Test
-  void noticesThatASilentOwnerIsBackInTheMiddleOfTheWait() {
-    bench.hosts.look(2, 100);
+  void noticesThatAnUnresponsiveOwnerIsBackInTheMiddleOfTheWait() {
+    bench.hosts.scan(2, 100);
     bench
         .host
         .pause()
@@ -220,7 +220,7 @@ class OwnerLivenessTest {
 
   @Test
   void takesOverAtOnceFromAnOwnerThatLeft() throws Exception {
-    bench.hosts.look(2, 1);
+    bench.hosts.scan(2, 1);
     bench.hosts.record(2, 5, 0, 10);
     bench.acquire(bench.host, TERMS);
     assertThat(waited()).isZero();
@@ -228,7 +228,7 @@ class OwnerLivenessTest {
 
   @Test
   void takesOverAtOnceFromAnOwnerThatJoinedAnew() throws Exception {
-    bench.hosts.look(2, 1);
+    bench.hosts.scan(2, 1);
     bench.hosts.record(2, 6, 2002, 10);
     bench.acquire(bench.host, TERMS);
     assertThat(waited()).isZero();
@@ -257,7 +257,7 @@ class OwnerLivenessTest {
   @CsvSource({"5, 1002, DEAD, host-2", "5, 0, LEFT, host-2", "6, 2002, JOINED_ANEW, "})
   void tellsFromWhomItWasTakenOver(long generation, long timestamp, LostOwner.End end, String name)
       throws Exception {
-    bench.hosts.look(2, 100);
+    bench.hosts.scan(2, 100);
     bench.hosts.record(2, generation, timestamp, 10);
     LeaderRecord before = bench.leader();
     assertThat(takenFrom(bench.host.lease()))
@@ -267,7 +267,7 @@ class OwnerLivenessTest {
 
   @Test
   void tellsOfNoTakeOverWhereTheLeaseWasGivenBackOrIsOurs() throws Exception {
-    bench.hosts.look(2, 50);
+    bench.hosts.scan(2, 50);
     bench
         .host
         .pause()
@@ -284,7 +284,7 @@ class OwnerLivenessTest {
 
   @Test
   void doesNotTakeAForeignRecordForProof() throws Exception {
-    bench.hosts.look(2, 1);
+    bench.hosts.scan(2, 1);
     LeaderRecord foreign =
         LeaderRecord.freshDelta(Host.SPACE, Geometry.SECTOR_512, 10).toBuilder()
             .ownerId(3)
@@ -301,14 +301,14 @@ class OwnerLivenessTest {
   void doesNotBelieveASightingOfAnotherGeneration() throws Exception {
     // Seen long ago, silent since: but that was generation 4, and 5 has the lease.
     bench.hosts.record(2, 4, 1002, 10);
-    bench.hosts.look(2, 1000);
+    bench.hosts.scan(2, 1000);
     bench.hosts.record(2, 5, 1002, 10);
     bench.acquire(bench.host, TERMS);
     assertThat(waited()).isEqualTo(141);
   }
 
   @Test
-  void needsTwoLooksBeforeItGivesUpWaiting() {
+  void needsTwoScansBeforeItGivesUpWaiting() {
     bench.hosts.unseen(2);
     assertThat(refusal(TERMS.with(Term.OWNER_NO_WAIT))).isEqualTo(ErrorCode.ACQUIRE_OWNED_RETRY);
     assertThat(waited()).isEqualTo(1);
@@ -326,7 +326,7 @@ class OwnerLivenessTest {
 
   @Test
   void startsAgainWhenTheLeaderChanges() throws Exception {
-    bench.hosts.look(2, 50);
+    bench.hosts.scan(2, 50);
     bench
         .host
         .pause()
@@ -342,7 +342,7 @@ class OwnerLivenessTest {
 
   @Test
   void canBeCalledOff() {
-    bench.hosts.look(2, 50);
+    bench.hosts.scan(2, 50);
     bench
         .host
         .pause()

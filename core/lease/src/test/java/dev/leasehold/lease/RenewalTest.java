@@ -130,7 +130,7 @@ class RenewalTest {
   }
 
   @Test
-  void goesOnIfTheRecordIsItsOwnAgain() {
+  void continuesIfTheRecordIsItsOwnAgain() {
     LeaderRecord mine = lockspace.record();
     lockspace.record(r -> r.ownerId(2));
     corrupt(renew(), ErrorCode.RENEW_OWNER);

@@ -185,10 +185,10 @@ class ResumeTest {
     Bench bench = new Bench();
     long next = bench.acquire(HoldMode.SHARED).leader().lver() + 1;
     bench.hosts.record(2, 1, 1000, 10);
-    LeaderRecord silent =
+    LeaderRecord unresponsive =
         bench.hosts.readDelta(2).inLeaseholdFormat(Optional.of(new OutageTerms(80, 980, Set.of())));
-    bench.hosts.record(2, silent);
-    bench.hosts.look(2, 5);
+    bench.hosts.record(2, unresponsive);
+    bench.hosts.scan(2, 5);
     bench.owned(2, 1, next);
     long begun = bench.world.now();
     FakePause pause = new FakePause(bench.world);
@@ -196,7 +196,7 @@ class ResumeTest {
         () -> {
           long seconds = Duration.ofNanos(bench.world.now() - begun).toSeconds();
           if (seconds >= 300) {
-            bench.hosts.record(2, silent.toBuilder().timestamp(1000 + seconds).build());
+            bench.hosts.record(2, unresponsive.toBuilder().timestamp(1000 + seconds).build());
           }
           if (seconds >= 320 && givesUp) {
             bench.leader(l -> l.timestamp(0));
@@ -222,7 +222,7 @@ class ResumeTest {
   }
 
   @Test
-  void theHostLeaseGoesOnWithItsGeneration() throws Exception {
+  void theHostLeaseResumesItsGeneration() throws Exception {
     DeltaHold noted = joined();
     world.sleep(Duration.ofSeconds(20));
     RenewalResult.Renewed later = (RenewalResult.Renewed) renew(first);

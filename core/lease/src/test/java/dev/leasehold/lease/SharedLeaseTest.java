@@ -65,16 +65,17 @@ class SharedLeaseTest {
     assertThat(bench.sector(2).mode().isShared()).isTrue();
   }
 
-  private HostSighting sighting(long generation, long timestamp, long ioTimeout, long silent) {
+  private HostSighting sighting(
+      long generation, long timestamp, long ioTimeout, long unchangedFor) {
     long now = bench.world.now();
-    long live = now - Duration.ofSeconds(silent).toNanos();
+    long live = now - Duration.ofSeconds(unchangedFor).toNanos();
     LeaderRecord record =
         LeaderRecord.ofHost(2, generation, Name.of("host-2")).toBuilder()
             .timestamp(timestamp)
             .ioTimeout((int) ioTimeout)
             .build();
     return new HostSighting(
-        record, live, now, silent == 0 ? OptionalLong.empty() : OptionalLong.of(live));
+        record, live, now, unchangedFor == 0 ? OptionalLong.empty() : OptionalLong.of(live));
   }
 
   @ParameterizedTest(name = "seen generation {0}, timestamp {1}, silent {2} s; on disk {3}/{4}")
@@ -95,11 +96,11 @@ class SharedLeaseTest {
     "4, 77, 0, 4, 77, false" // never seen alive, first looked at just now
   })
   void countsOnlyWhileItsHostMayBeAlive(
-      long seen, long timestamp, long silent, long onDisk, long timeOnDisk, boolean dead)
+      long seen, long timestamp, long unchangedFor, long onDisk, long timeOnDisk, boolean dead)
       throws Exception {
     sharedBy(2, 4);
     bench.hosts.record(2, onDisk, timeOnDisk, 10);
-    bench.hosts.sighting(sighting(seen, timestamp, 10, silent));
+    bench.hosts.sighting(sighting(seen, timestamp, 10, unchangedFor));
     if (dead) {
       HostSector before = bench.sector(2);
       bench.acquire(HoldMode.EXCLUSIVE);
@@ -241,7 +242,7 @@ class SharedLeaseTest {
   void becomesExclusiveDespiteDeadSharersAndLeavesTheirSectors() throws Exception {
     sharedBy(2, 4);
     bench.hosts.record(2, 5, 77, 10);
-    bench.hosts.look(2, 1);
+    bench.hosts.scan(2, 1);
     PaxosLease lease = shared();
     assertThat(toExclusive(lease).mode()).isEqualTo(HoldMode.EXCLUSIVE);
     assertThat(bench.sector(2).mode()).isEqualTo(ModeBlock.shared(4));

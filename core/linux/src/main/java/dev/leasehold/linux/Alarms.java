@@ -18,23 +18,23 @@ import java.util.function.LongSupplier;
  * (docs/decisions/0020-io-threads-with-deadlines.md).
  *
  * <p>Deadlines may use any clock. The scanning thread sleeps by a clock that stops while the host
- * is suspended, so it scans at least every {@link #LOOK}: no alarm is later than that after the
- * host has resumed.
+ * is suspended, so it scans at least every {@link #SCAN_INTERVAL}: no alarm is later than that
+ * after the host has resumed.
  */
 public final class Alarms {
-  private static final long LOOK = Duration.ofSeconds(1).toNanos();
+  private static final long SCAN_INTERVAL = Duration.ofSeconds(1).toNanos();
   private static final long NEVER = Long.MAX_VALUE;
 
   private static final Set<Alarm> ALARMS = ConcurrentHashMap.newKeySet();
 
-  /** Whether {@link #nextLook} is valid. If not, setting an alarm wakes the scanning thread. */
+  /** Whether {@link #nextScan} is valid. If not, setting an alarm wakes the scanning thread. */
   private static volatile boolean planned;
 
-  private static volatile long nextLook;
+  private static volatile long nextScan;
 
   /** The scanning thread. It lives as long as the program, so every wait can rely on it. */
-  private static final Thread LOOKING =
-      Thread.ofPlatform().daemon().name("leasehold-deadlines").start(Alarms::look);
+  private static final Thread SCANNER =
+      Thread.ofPlatform().daemon().name("leasehold-deadlines").start(Alarms::scan);
 
   private Alarms() {}
 
@@ -87,8 +87,8 @@ public final class Alarms {
     }
     Alarm alarm = new Alarm(left);
     ALARMS.add(alarm);
-    if (!planned || System.nanoTime() + left.getAsLong() - nextLook < 0) {
-      LockSupport.unpark(LOOKING);
+    if (!planned || System.nanoTime() + left.getAsLong() - nextScan < 0) {
+      LockSupport.unpark(SCANNER);
     }
     try {
       while (!holds.getAsBoolean() && !alarm.rung) {
@@ -103,7 +103,7 @@ public final class Alarms {
     return holds.getAsBoolean();
   }
 
-  private static void look() {
+  private static void scan() {
     while (true) {
       try {
         planned = false; // An alarm that this scan misses wakes this thread again.
@@ -111,9 +111,9 @@ public final class Alarms {
         // Read the clock first, because this thread may have to wait for a processor.
         long now = System.nanoTime();
         long next = ringDue();
-        nextLook = now + next;
+        nextScan = now + next;
         planned = next != NEVER;
-        LockSupport.parkNanos(nextLook - System.nanoTime());
+        LockSupport.parkNanos(nextScan - System.nanoTime());
       } catch (Throwable _) {
         // Deadlines must be kept whatever happens, even after an OutOfMemoryError.
       }
@@ -129,7 +129,7 @@ public final class Alarms {
         alarm.rung = true;
         LockSupport.unpark(alarm.waiter);
       } else {
-        next = Math.min(next, Math.min(left, LOOK));
+        next = Math.min(next, Math.min(left, SCAN_INTERVAL));
       }
     }
     return next;

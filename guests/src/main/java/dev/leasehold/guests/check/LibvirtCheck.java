@@ -35,7 +35,7 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
   /** The inaccuracy of the start time that the kernel reports for a process. */
   private static final Duration INEXACT = Duration.ofSeconds(2);
 
-  void look() {
+  void check() {
     if (!Files.exists(host.file(QEMU))) {
       found.warning(
           Topic.LIBVIRT,

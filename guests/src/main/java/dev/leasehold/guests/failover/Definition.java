@@ -20,7 +20,7 @@ import java.util.Optional;
  * record.
  *
  * @param autostart whether the guest has autostart enabled, on whichever host that was done
- * @param isMarkedThere whether libvirt had autostart enabled on the host of the recorded run
+ * @param hasAutostartThere whether libvirt had autostart enabled on the host of the recorded run
  * @param hardware the newest hardware that the guest was given
  * @param edited when an administrator last changed that hardware; the epoch if no host has seen a
  *     change
@@ -29,7 +29,7 @@ import java.util.Optional;
  */
 public record Definition(
     boolean autostart,
-    boolean isMarkedThere,
+    boolean hasAutostartThere,
     Hardware hardware,
     Instant edited,
     List<String> unplugged) {
@@ -71,20 +71,21 @@ public record Definition(
    * gives the guest less memory. That does not count as an edit. Only a definition that was written
    * after the recorded run began counts.
    *
-   * @param isMarked whether libvirt has autostart enabled on this host
+   * @param hasAutostartHere whether libvirt has autostart enabled on this host
    * @param stays whether the recorded run was on this host, too
    * @param arrived when the guest came to the host of the recorded run
    */
-  public Definition next(Optional<Local> local, boolean isMarked, boolean stays, Instant arrived) {
-    boolean wasUnmarked = stays && isMarkedThere && local.isPresent();
-    boolean enabled = isMarked || (autostart && !wasUnmarked);
+  public Definition next(
+      Optional<Local> local, boolean hasAutostartHere, boolean stays, Instant arrived) {
+    boolean wasDisabled = stays && hasAutostartThere && local.isPresent();
+    boolean enabled = hasAutostartHere || (autostart && !wasDisabled);
     if (local.isEmpty() || isOlder(local.get()) || local.get().hardware().equals(hardware)) {
-      return new Definition(enabled, isMarked, hardware, edited, unplugged);
+      return new Definition(enabled, hasAutostartHere, hardware, edited, unplugged);
     }
     Local here = local.get();
     boolean isEdit = !hardware.equals(Hardware.UNKNOWN) && here.written().isAfter(arrived);
     return new Definition(
-        enabled, isMarked, here.hardware(), isEdit ? here.written() : edited, unplugged);
+        enabled, hasAutostartHere, here.hardware(), isEdit ? here.written() : edited, unplugged);
   }
 
   /**
@@ -118,7 +119,7 @@ public record Definition(
   }
 
   Definition withUnplugged(List<String> disks) {
-    return new Definition(autostart, isMarkedThere, hardware, edited, disks);
+    return new Definition(autostart, hasAutostartThere, hardware, edited, disks);
   }
 
   /** Whether a definition lacks a change of the hardware that was made on another host. */
@@ -129,7 +130,7 @@ public record Definition(
   void putInto(Fields fields) {
     fields
         .put("autostart", autostart)
-        .put("marked", isMarkedThere)
+        .put("marked", hasAutostartThere)
         .putAll("hardware", hardware.parts())
         .put("edited", edited)
         .putAll("unplugged", unplugged);

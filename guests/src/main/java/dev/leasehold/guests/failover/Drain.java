@@ -106,7 +106,7 @@ public final class Drain {
   }
 
   /** Tells where each guest would go, and returns the names of the guests that would stay. */
-  public List<String> rehearse() throws IOException {
+  public List<String> dryRun() throws IOException {
     List<String> staying = new ArrayList<>();
     for (Move move : plan(site.guests(), Set.of())) {
       site.tell(

@@ -124,11 +124,11 @@ public record GuestFiles(String name, DomainStatus status) {
 
   /** Whether the guest has autostart enabled. */
   public boolean autostart() {
-    return isMarked(name);
+    return hasAutostart(name);
   }
 
   /** Whether the named guest, which need not be running, has autostart enabled. */
-  public static boolean isMarked(String name) {
+  public static boolean hasAutostart(String name) {
     return Files.exists(AUTOSTART.resolve(name + XML), LinkOption.NOFOLLOW_LINKS);
   }
 

@@ -96,7 +96,7 @@ public final class HostLives {
     Heartbeat heartbeat = Heartbeat.of(host, ioTimeout, begun);
     Liveness liveness = heartbeat.liveness();
     if (liveness == Liveness.ALIVE) {
-      lastHeartbeat.put(member, clock.wallTime().minus(heartbeat.silence()));
+      lastHeartbeat.put(member, clock.wallTime().minus(heartbeat.age()));
     }
     return switch (liveness) {
       case ALIVE, UNKNOWN -> Life.LIVES;
@@ -106,7 +106,7 @@ public final class HostLives {
       case FENCED -> Life.OFF;
       case LATE, UNRESPONSIVE, DEAD -> {
         Duration deadAfter = heartbeat.deadAfter().orElse(heartbeat.timing().hostDead(0));
-        freeAt.put(member, begun + deadAfter.minus(heartbeat.silence()).toNanos());
+        freeAt.put(member, begun + deadAfter.minus(heartbeat.age()).toNanos());
         yield host.state() == HostState.DEAD ? Life.DEAD : confirmed(host, liveness);
       }
     };
@@ -123,16 +123,16 @@ public final class HostLives {
               .lockspaces()
               .readLockspace(store.lockspacePath(), 0, host.hostId(), Optional.of(lockspace));
       if (record.generation() != host.generation()) {
-        return Life.SILENT;
+        return Life.UNRESPONSIVE;
       }
       if (record.timestamp() == 0) {
         return Life.LEFT;
       }
       return record.timestamp() == host.timestamp() && ifUnchanged == Liveness.DEAD
           ? Life.DEAD
-          : Life.SILENT;
+          : Life.UNRESPONSIVE;
     } catch (LeaseException e) {
-      return Life.SILENT;
+      return Life.UNRESPONSIVE;
     }
   }
 

@@ -26,12 +26,12 @@ public final class Hypervisor {
   private static final Duration NO = Duration.ofMinutes(1);
 
   /** How long libvirt is not asked again after it has given no answer. */
-  private static final Duration SILENCE = Duration.ofSeconds(5);
+  private static final Duration BACKOFF = Duration.ofSeconds(5);
 
   /** For this long a result serves all guests with the same needs. */
   private static final Duration RECENT = Duration.ofSeconds(1);
 
-  private static final FailoverObstacle SILENT =
+  private static final FailoverObstacle UNRESPONSIVE =
       new FailoverObstacle("libvirt does not answer", "see why \"virsh list\" fails there");
 
   /** The port to libvirt. */
@@ -67,7 +67,7 @@ public final class Hypervisor {
   private final Libvirt libvirt;
   private final LongSupplier nanos;
   private final Map<Question, Known> known = new HashMap<>();
-  private long silentUntil;
+  private long backoffUntil;
 
   /** The results of {@link #lacks(Emulation)}, which a round of checks needs for each guest. */
   private final Map<Emulation, Optional<FailoverObstacle>> recent = new HashMap<>();
@@ -82,8 +82,8 @@ public final class Hypervisor {
   public Hypervisor(Libvirt libvirt, LongSupplier nanos) {
     this.libvirt = libvirt;
     this.nanos = nanos;
-    this.silentUntil = nanos.getAsLong();
-    this.recentSince = silentUntil;
+    this.backoffUntil = nanos.getAsLong();
+    this.recentSince = backoffUntil;
   }
 
   /** Says why libvirt would refuse the machine type, the CPU or the displays of a guest. */
@@ -202,15 +202,15 @@ public final class Hypervisor {
       Question question, Function<Known, Optional<FailoverObstacle>> verdict) {
     long now = nanos.getAsLong();
     Known last = known.get(question);
-    if ((last == null || now - last.until() >= 0) && now - silentUntil >= 0) {
+    if ((last == null || now - last.until() >= 0) && now - backoffUntil >= 0) {
       Optional<Answer> answer = libvirt.ask(question.command(), question.input());
       if (answer.isPresent()) {
         last = keep(question, answer.get());
       } else {
-        silentUntil = nanos.getAsLong() + SILENCE.toNanos();
+        backoffUntil = nanos.getAsLong() + BACKOFF.toNanos();
       }
     }
-    return last == null ? Optional.of(SILENT) : verdict.apply(last);
+    return last == null ? Optional.of(UNRESPONSIVE) : verdict.apply(last);
   }
 
   private Known keep(Question question, Answer answer) {

@@ -30,7 +30,7 @@ public record OfflineEdit(Definition.Local local, boolean hasAutostart) {
 
   /** Reads the definition of the named guest; empty if the guest has none on this host. */
   public static Optional<OfflineEdit> read(String name) {
-    return Definition.Local.of(name).map(it -> new OfflineEdit(it, GuestFiles.isMarked(name)));
+    return Definition.Local.of(name).map(it -> new OfflineEdit(it, GuestFiles.hasAutostart(name)));
   }
 
   /**

@@ -40,7 +40,7 @@ import java.util.stream.Stream;
  * restart that guest. It passes over a guest that does not fit its {@link FailoverPlan}.
  *
  * <p>This class does not prevent split brain. The leases of the disks do that, and libvirt asks for
- * them as at any start. One task calls {@link #look}, and a separate task for each guest calls
+ * them as at any start. One task calls {@link #poll}, and a separate task for each guest calls
  * {@link #attempt}.
  */
 public final class Restarter {
@@ -80,7 +80,7 @@ public final class Restarter {
     /** The host renews its lease, or nothing is known about it. */
     LIVES,
     /** The host has missed a renewal, and may still write. */
-    SILENT,
+    UNRESPONSIVE,
     /**
      * The host's lease has expired, so it has stopped its guests, or its watchdog, if any, has
      * reset it.
@@ -98,7 +98,7 @@ public final class Restarter {
 
     /** Whether this generation of the host has ended. */
     public boolean isOver() {
-      return this != LIVES && this != SILENT;
+      return this != LIVES && this != UNRESPONSIVE;
     }
   }
 
@@ -197,7 +197,7 @@ public final class Restarter {
     long room();
 
     /** Reports that guests of an unresponsive host wait, so {@code fence_command} may fence it. */
-    void wanted(String lockspace, Member silent);
+    void wanted(String lockspace, Member unresponsive);
 
     /** Acquires the claim to start a guest; empty if another host has it. */
     Optional<Start> claim(GuestRecord guest) throws IOException;
@@ -238,7 +238,7 @@ public final class Restarter {
   public record Cluster(Member me, Map<Member, Life> all, Map<String, Cluster> additional) {
     /** The states by what they prove about the end of a guest, the weakest first. */
     private static final List<Life> BY_PROOF =
-        List.of(Life.LIVES, Life.SILENT, Life.DEAD, Life.REPLACED, Life.LEFT, Life.OFF);
+        List.of(Life.LIVES, Life.UNRESPONSIVE, Life.DEAD, Life.REPLACED, Life.LEFT, Life.OFF);
 
     /** The hosts of one store. */
     public Cluster(Member me, Map<Member, Life> all) {
@@ -361,7 +361,7 @@ public final class Restarter {
    *
    * @return the guests for which {@link #attempt} must be called now
    */
-  public List<GuestRecord> look(Cluster hosts) throws IOException {
+  public List<GuestRecord> poll(Cluster hosts) throws IOException {
     long now = site.nanos();
     if (isOutdated || !cluster.equals(Optional.of(hosts)) || now - readAt > READ_ALL.toNanos()) {
       if (takeRecords(site.records()) || !cluster.equals(Optional.of(hosts))) {
@@ -447,7 +447,7 @@ public final class Restarter {
       Map.Entry<String, Member> owner = Map.entry(lease.lockspace(), record.ownerOf(lease));
       if (hosts
               .in(owner.getKey())
-              .filter(it -> it.life(owner.getValue()) == Life.SILENT)
+              .filter(it -> it.life(owner.getValue()) == Life.UNRESPONSIVE)
               .isPresent()
           && !wanted.contains(owner)
           && isWaitedFor(record)) {
@@ -785,7 +785,7 @@ public final class Restarter {
   }
 
   /**
-   * Starts a guest that {@link #look} has chosen, unless another host does. Blocks until the
+   * Starts a guest that {@link #poll} has chosen, unless another host does. Blocks until the
    * attempt has ended.
    */
   public void attempt(GuestRecord chosen) {
@@ -943,7 +943,7 @@ public final class Restarter {
   /**
    * Returns the state of a guest's restart; empty if the guest is not lost. A guest that is lost
    * according to its record counts as lost until a poll has found that its leases say otherwise.
-   * Only the task that calls {@link #look} may call this.
+   * Only the task that calls {@link #poll} may call this.
    */
   public Optional<Lost> lost(GuestRecord record, Cluster hosts) {
     boolean seemsLost =

@@ -29,13 +29,13 @@ import java.util.stream.Collectors;
  */
 public final class DiskLeases implements AutoCloseable {
   /** How long an image's storage may take to answer one file access. */
-  private static final Duration LOOK = Duration.ofSeconds(30);
+  private static final Duration ACCESS_TIMEOUT = Duration.ofSeconds(30);
 
   private final LeaseManager manager;
   private final LeaseholdConfig config;
   private final Cluster cluster;
   private final Planner planner;
-  private final TimedCalls files = new TimedCalls(LOOK);
+  private final TimedCalls files = new TimedCalls(ACCESS_TIMEOUT);
   private final GuestHolders holders;
   private final GuestFollower follower;
   private final World world;

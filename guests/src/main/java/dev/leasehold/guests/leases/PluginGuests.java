@@ -47,7 +47,7 @@ import java.util.Set;
  */
 public final class PluginGuests {
   /** How long the lease directory may take to answer one file access. */
-  private static final Duration LOOK = Duration.ofSeconds(30);
+  private static final Duration ACCESS_TIMEOUT = Duration.ofSeconds(30);
 
   /** For how long to wait for the leases of a process of this guest that has just ended. */
   private static final Duration PREDECESSOR = Duration.ofMillis(500);
@@ -56,7 +56,7 @@ public final class PluginGuests {
   private final DiskLeases.World world;
   private final Path pluginConfig;
   private final Log log;
-  private final TimedCalls files = new TimedCalls(LOOK);
+  private final TimedCalls files = new TimedCalls(ACCESS_TIMEOUT);
 
   /**
    * @param pluginConfig the plugin's {@code qemu-sanlock.conf}; it is read at each start

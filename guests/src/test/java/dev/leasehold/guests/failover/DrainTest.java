@@ -55,7 +55,7 @@ class DrainTest implements Drain.Site {
     runs("c", 60);
     runsWithoutLeases("d", 30);
     runsWithoutLeases("e", 30);
-    assertThat(drain(false).rehearse()).containsExactly("c", "e");
+    assertThat(drain(false).dryRun()).containsExactly("c", "e");
     assertThat(told)
         .contains("a would migrate to kvm2", "b would migrate to kvm3", "d would migrate to kvm2");
     assertThat(done).isEmpty();

@@ -53,13 +53,13 @@ class RestarterTest implements Restarter.Site {
     record.leases().forEach(it -> leases.put(it.name(), new Leader(KVM1, it.lver(), false)));
   }
 
-  private List<GuestRecord> look(Life kvm1) throws IOException {
-    return restarter.look(new Restarter.Cluster(KVM2, Map.of(KVM1, kvm1, KVM2, Life.LIVES)));
+  private List<GuestRecord> poll(Life kvm1) throws IOException {
+    return restarter.poll(new Restarter.Cluster(KVM2, Map.of(KVM1, kvm1, KVM2, Life.LIVES)));
   }
 
   private void pass(int seconds, Life kvm1) throws IOException {
     for (int i = 0; i < seconds; i++, second++) {
-      look(kvm1).forEach(restarter::attempt);
+      poll(kvm1).forEach(restarter::attempt);
     }
   }
 
@@ -76,11 +76,11 @@ class RestarterTest implements Restarter.Site {
   void aFewAtATimeInTheOrderThatIsSet() throws IOException {
     List.of("app", "db2", "web", "dns", "db1").forEach(name -> ran(SampleRecords.of(name)));
     IntStream.range(0, Restarter.AT_ONCE).forEach(i -> ran(SampleRecords.of("worker" + i)));
-    assertThat(look(Life.OFF))
+    assertThat(poll(Life.OFF))
         .extracting(it -> it.guest().name())
         .hasSize(Restarter.AT_ONCE)
         .startsWith("dns", "db1", "db2", "app", "web");
-    assertThat(look(Life.OFF)).isEmpty();
+    assertThat(poll(Life.OFF)).isEmpty();
   }
 
   @Test
@@ -122,7 +122,7 @@ class RestarterTest implements Restarter.Site {
   void aCrashedGuestIsRestartedByItsOwnHostAtOnceAndByOthersAfterAMinute() throws IOException {
     crashed("web");
     Restarter home = new Restarter(this, "m1", _ -> 0);
-    assertThat(home.look(new Restarter.Cluster(KVM1, Map.of(KVM1, Life.LIVES)))).hasSize(1);
+    assertThat(home.poll(new Restarter.Cluster(KVM1, Map.of(KVM1, Life.LIVES)))).hasSize(1);
     pass(60, Life.LIVES);
     assertThat(told).isEmpty();
     pass(1, Life.LIVES);
@@ -163,13 +163,13 @@ class RestarterTest implements Restarter.Site {
     GuestRecord web = stoppedFor(End.HOST_SHUTDOWN, "web");
     policies.put("m1", Policy.USUAL.withDrained(true).withPause(now().plusSeconds(3600)));
     Restarter home = new Restarter(this, "m1", _ -> 0);
-    assertThat(home.look(new Restarter.Cluster(KVM1, Map.of(KVM1, Life.LIVES)))).isEmpty();
+    assertThat(home.poll(new Restarter.Cluster(KVM1, Map.of(KVM1, Life.LIVES)))).isEmpty();
 
     Member again = new Member(1, 2);
     Restarter.Cluster hosts = new Restarter.Cluster(again, Map.of(again, Life.LIVES));
     Restarter booted = new Restarter(this, "m1", _ -> 0);
     assertThat(booted.atBoot(web, hosts)).isEqualTo(Restarter.AtBoot.LOST);
-    booted.look(hosts).forEach(booted::attempt);
+    booted.poll(hosts).forEach(booted::attempt);
     assertThat(told).containsExactly("web runs");
   }
 
@@ -177,7 +177,7 @@ class RestarterTest implements Restarter.Site {
   void aDrainedHostTakesNoGuestAndFencesNobody() throws IOException {
     ran(SampleRecords.of("web"));
     policies.put("m2", Policy.USUAL.withDrained(true));
-    pass(10, Life.SILENT);
+    pass(10, Life.UNRESPONSIVE);
     pass(30, Life.OFF);
     assertThat(told).singleElement().asString().contains("leasehold drain --end");
     policies.clear();
@@ -190,7 +190,7 @@ class RestarterTest implements Restarter.Site {
     GuestRecord web = stoppedFor(End.DRAINED, "web");
     policies.put(web.uuid().toString(), Policy.USUAL.withHa(Optional.of(false)));
     Restarter home = new Restarter(this, "m1", _ -> 0);
-    assertThat(home.look(new Restarter.Cluster(KVM1, Map.of(KVM1, Life.LIVES)))).isEmpty();
+    assertThat(home.poll(new Restarter.Cluster(KVM1, Map.of(KVM1, Life.LIVES)))).isEmpty();
     pass(1, Life.LIVES);
     assertThat(told).containsExactly("web runs");
   }
@@ -199,7 +199,7 @@ class RestarterTest implements Restarter.Site {
   void switchingHaOffCancelsAFailoverForGood() throws IOException {
     ran(SampleRecords.of("web"));
     policies.put(SampleRecords.uuid("web").toString(), Policy.USUAL.withHa(Optional.of(false)));
-    pass(5, Life.SILENT);
+    pass(5, Life.UNRESPONSIVE);
     pass(5, Life.OFF);
     policies.clear();
     pass(100, Life.OFF);
@@ -307,7 +307,7 @@ class RestarterTest implements Restarter.Site {
   void aHostThatIsBackUnderAnotherIdHasItsMinuteToo() throws IOException {
     ran(SampleRecords.of("web"));
     kvm1IsNow = new Member(3, 1);
-    pass(140, Life.SILENT);
+    pass(140, Life.UNRESPONSIVE);
     told.clear();
     pass(60, Life.DEAD);
     assertThat(told).isEmpty();
@@ -331,9 +331,9 @@ class RestarterTest implements Restarter.Site {
     ran(SampleRecords.of("web"));
     Restarter home = new Restarter(this, "m1", _ -> 0);
     Restarter.Cluster hosts = new Restarter.Cluster(new Member(3, 1), Map.of(KVM1, Life.DEAD));
-    assertThat(home.look(hosts)).isEmpty(); // its watchdog had 30 s more
+    assertThat(home.poll(hosts)).isEmpty(); // its watchdog had 30 s more
     second += 30;
-    assertThat(home.look(hosts)).hasSize(1);
+    assertThat(home.poll(hosts)).hasSize(1);
   }
 
   @Test
@@ -349,7 +349,7 @@ class RestarterTest implements Restarter.Site {
   @Test
   void peopleAreToldIfLibvirtHangs() throws IOException {
     IntStream.rangeClosed(0, Restarter.AT_ONCE).forEach(i -> ran(SampleRecords.of("web" + i)));
-    assertThat(look(Life.OFF)).hasSize(Restarter.AT_ONCE);
+    assertThat(poll(Life.OFF)).hasSize(Restarter.AT_ONCE);
     pass(140, Life.OFF);
     assertThat(told)
         .hasSize(Restarter.AT_ONCE + 1)
@@ -357,13 +357,13 @@ class RestarterTest implements Restarter.Site {
   }
 
   @Test
-  void aSilentHostIsWantedOnlyForAGuestThatRanThere() throws IOException {
+  void anUnresponsiveHostIsWantedOnlyForAGuestThatRanThere() throws IOException {
     ran(SampleRecords.of("web"));
     leases.put("/web", new Leader(KVM1, 5, true));
-    pass(10, Life.SILENT);
+    pass(10, Life.UNRESPONSIVE);
     assertThat(told).isEmpty();
     ran(SampleRecords.of("web"));
-    pass(3, Life.SILENT);
+    pass(3, Life.UNRESPONSIVE);
     assertThat(told).containsExactly("host 1 is wanted");
   }
 
@@ -453,7 +453,7 @@ class RestarterTest implements Restarter.Site {
   void aCloneDoesNotTakeTheGuestsOfItsTwinForItsOwn() throws IOException {
     ran(SampleRecords.of("tpm", 1, "a TPM", 0));
     Restarter clone = new Restarter(this, "m1", _ -> 0);
-    assertThat(clone.look(new Restarter.Cluster(KVM2, Map.of(KVM1, Life.OFF)))).isEmpty();
+    assertThat(clone.poll(new Restarter.Cluster(KVM2, Map.of(KVM1, Life.OFF)))).isEmpty();
   }
 
   @Test
@@ -503,18 +503,18 @@ class RestarterTest implements Restarter.Site {
 
   private void pass(int seconds, Life inPrimary, Life inFar) throws IOException {
     for (int i = 0; i < seconds; i++, second++) {
-      restarter.look(stores(inPrimary, inFar)).forEach(restarter::attempt);
+      restarter.poll(stores(inPrimary, inFar)).forEach(restarter::attempt);
     }
   }
 
   @Test
   void aGuestIsLostOnlyWithAStoreOfItsOwn() throws IOException {
     ranOn(true, End.NONE, "/far");
-    pass(10, Life.SILENT, Life.LIVES);
+    pass(10, Life.UNRESPONSIVE, Life.LIVES);
     pass(300, Life.DEAD, Life.LIVES);
     assertThat(told).isEmpty();
 
-    pass(1, Life.DEAD, Life.SILENT);
+    pass(1, Life.DEAD, Life.UNRESPONSIVE);
     pass(90, Life.DEAD, Life.DEAD);
     assertThat(told).endsWith("web runs");
   }
@@ -522,9 +522,9 @@ class RestarterTest implements Restarter.Site {
   @Test
   void aGuestWaitsForItsLeasesInAllStoresAndItsHostIsWantedInEach() throws IOException {
     ranOn(true, End.NONE, "/near", "/far");
-    pass(4, Life.SILENT, Life.SILENT);
+    pass(4, Life.UNRESPONSIVE, Life.UNRESPONSIVE);
     assertThat(told).containsExactly("host 1 is wanted", "host 2 is wanted far");
-    pass(90, Life.OFF, Life.SILENT);
+    pass(90, Life.OFF, Life.UNRESPONSIVE);
     assertThat(told).doesNotContain("web runs");
 
     pass(4, Life.OFF, Life.OFF);
@@ -692,8 +692,9 @@ class RestarterTest implements Restarter.Site {
   }
 
   @Override
-  public void wanted(String lockspace, Member silent) {
-    told.add("host " + silent.hostId() + " is wanted" + (lockspace.equals(FAR) ? " far" : ""));
+  public void wanted(String lockspace, Member unresponsive) {
+    told.add(
+        "host " + unresponsive.hostId() + " is wanted" + (lockspace.equals(FAR) ? " far" : ""));
   }
 
   @Override

@@ -48,8 +48,8 @@ final class SocketUsageBench {
       double leases) {}
 
   void run() throws Exception {
-    Found ours = look("o", true);
-    Found theirs = look("c", false);
+    Found ours = measure("o", true);
+    Found theirs = measure("c", false);
     report.line("");
     report.line("%-44s %12s %12s %8s", "Daemon", "ours", "C", "ours/C");
     row("start until the socket answers, s", ours.start, theirs.start);
@@ -75,7 +75,7 @@ final class SocketUsageBench {
         : workshop.daemon(name + "-usage");
   }
 
-  private Found look(String name, boolean our) throws Exception {
+  private Found measure(String name, boolean our) throws Exception {
     if (our) {
       start(name + "-first", true).close(); // lets the launcher build, outside the measured time
     }

@@ -27,7 +27,7 @@ class NeverExpiresTest {
   private static final String SPACE = "LS0";
   private static final int IO_TIMEOUT = 3;
   private static final int HELD_BY_LIVE_HOST = -243;
-  private static final int HELD_BY_SILENT_HOST = -249;
+  private static final int HELD_BY_UNRESPONSIVE_HOST = -249;
   private static final Eventually SOON = Eventually.within(Duration.ofMinutes(5));
 
   private Lab lab;
@@ -95,7 +95,7 @@ class NeverExpiresTest {
     LeaseFile lease = heldBy(victim);
     victim.daemon().crash();
     assertThat(Refused.codeOf(() -> heir.acquire(lease, false)))
-        .isIn(HELD_BY_LIVE_HOST, HELD_BY_SILENT_HOST);
+        .isIn(HELD_BY_LIVE_HOST, HELD_BY_UNRESPONSIVE_HOST);
     assertThat(declareDead(heir, heirId, victimId)).contains("set_host done 0");
     SOON.holds(
         heir.name() + " has it", () -> Refused.codeOf(() -> heir.acquire(lease, false)) == 0);

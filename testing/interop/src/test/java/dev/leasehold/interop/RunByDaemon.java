@@ -272,10 +272,11 @@ abstract class RunByDaemon {
     SOON.holds(
         "both are shown",
         () -> {
-          List<String> look = List.of("status", "--no-wait", "--lease-dir", leases.toString());
-          Run looked = leasehold("one", look);
-          SOON.holds("it has ended", () -> !looked.process().isAlive());
-          String status = looked.text();
+          List<String> statusLine =
+              List.of("status", "--no-wait", "--lease-dir", leases.toString());
+          Run shown = leasehold("one", statusLine);
+          SOON.holds("it has ended", () -> !shown.process().isAlive());
+          String status = shown.text();
           Optional<String> byDaemon = row(status, disk);
           Optional<String> byItself = row(status, other);
           return byDaemon.filter(row -> row.matches("exclusive +5 here .*sleep 300.*")).isPresent()

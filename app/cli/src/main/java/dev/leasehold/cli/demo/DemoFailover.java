@@ -42,7 +42,7 @@ final class DemoFailover implements Restarter.Site {
   void poll() throws IOException {
     Optional<Restarter.Cluster> hosts = lives.cluster();
     if (hosts.isPresent()) {
-      restarter.look(hosts.get()).forEach(restarter::attempt);
+      restarter.poll(hosts.get()).forEach(restarter::attempt);
     }
   }
 
@@ -76,7 +76,7 @@ final class DemoFailover implements Restarter.Site {
   }
 
   @Override
-  public void wanted(String lockspace, Member silent) {
+  public void wanted(String lockspace, Member unresponsive) {
     // The demo has no fence command, and waits until the leases expire.
   }
 

@@ -96,7 +96,7 @@ public final class DrainCommand implements Command {
       ThisHost host = new ThisHost(config, machine, terminal);
       Drain drain = new Drain(host, machine.id(), target, arguments.flag("cold"));
       if (arguments.flag("dry-run")) {
-        return host.rehearse(drain);
+        return host.dryRun(drain);
       }
       Path lock = StateDirectory.path().resolve("failover").resolve("drain.lock");
       try (FileChannel file =
@@ -140,8 +140,8 @@ public final class DrainCommand implements Command {
           config.restarts().isOn() ? Optional.of(WritableGuests.of(config)) : Optional.empty();
     }
 
-    int rehearse(Drain drain) throws IOException {
-      List<String> staying = drain.rehearse();
+    int dryRun(Drain drain) throws IOException {
+      List<String> staying = drain.dryRun();
       say(
           staying.isEmpty()
               ? "Host %s would be empty, unless libvirt refuses a migration. Nothing was changed."

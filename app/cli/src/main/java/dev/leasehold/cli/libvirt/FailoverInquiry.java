@@ -73,8 +73,9 @@ final class FailoverInquiry {
     if (seen == null || seen.generation() != host.generation()) {
       return seen == null || seen.generation() < host.generation();
     }
-    Duration silence = seen.changedAgo().minus(seen.lookedAgo());
-    return seen.timestamp() != 0 && silence.compareTo(Timing.longestPause(config.ioTimeout())) <= 0;
+    Duration heartbeatAge = seen.changedAgo().minus(seen.readAgo());
+    return seen.timestamp() != 0
+        && heartbeatAge.compareTo(Timing.longestPause(config.ioTimeout())) <= 0;
   }
 
   /**

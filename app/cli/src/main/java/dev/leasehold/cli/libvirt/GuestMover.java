@@ -274,7 +274,7 @@ final class GuestMover {
     }
     String there = config.maintenance().uriOf(host);
     Optional<String> failure =
-        GuestFiles.isMarked(name)
+        GuestFiles.hasAutostart(name)
             ? VirshRun.failureOf(there, "autostart", uuid.toString())
             : VirshRun.failureOf(there, "autostart", "--disable", uuid.toString());
     if (failure.isPresent()) {
@@ -287,7 +287,7 @@ final class GuestMover {
   }
 
   private void disableAutostart() throws IOException {
-    if (GuestFiles.isMarked(name)) {
+    if (GuestFiles.hasAutostart(name)) {
       VirshRun.failureOf(here, "autostart", "--disable", uuid.toString())
           .ifPresent(
               failure -> terminal.say("guest " + name + " keeps autostart here: " + failure));

@@ -117,10 +117,10 @@ public final class MaintenanceCommand implements Command {
           "NOT CONFIRMED by %s: an outage of %s would stop the guests there. \"leasehold status\" on that host says why.\n"
               .formatted(Printable.line(OutagePreparation.names(left.live())), path));
     }
-    if (!left.silent().isEmpty()) {
+    if (!left.unresponsive().isEmpty()) {
       terminal.print(
           "No heartbeat comes from "
-              + Printable.line(OutagePreparation.names(left.silent()))
+              + Printable.line(OutagePreparation.names(left.unresponsive()))
               + ".\n");
     }
     return left.live().isEmpty();

@@ -151,8 +151,9 @@ public final class SetupCommand implements Command {
       requireTogether(config, directory, terminal);
       List<String> hosts = hosts(leases);
       terminal.print(inWords(hosts, leases));
-      for (LeaseDirectory place : LeaseDirectories.additional(leases, true)) {
-        terminal.print(place.shown() + " is an additional store of that cluster; mount it, too.\n");
+      for (LeaseDirectory additional : LeaseDirectories.additional(leases, true)) {
+        terminal.print(
+            additional.shown() + " is an additional store of that cluster; mount it, too.\n");
       }
       for (Finding note : LocalDirectoriesCheck.of(host, config, leases.path())) {
         terminal.print("Note: " + Printable.line(note.words() + "; " + note.remedy()) + ".\n");

@@ -46,7 +46,7 @@ final class MeetingDirectory {
   private static final int LARGEST_SECTOR = 4096;
   private static final int MOST_FILES = 10_000;
   private static final long PARTING_NANOS = 30_000_000_000L;
-  private static final int LOOK_MILLIS = 200;
+  private static final int POLL_MILLIS = 200;
 
   /** The files whose sectors are written directly. */
   enum SectorFile {
@@ -164,7 +164,7 @@ final class MeetingDirectory {
         directory) {
       while (isInUse() && System.nanoTime() < limit) {
         terminal.progress("waiting for the other hosts to finish");
-        Thread.sleep(LOOK_MILLIS);
+        Thread.sleep(POLL_MILLIS);
       }
       removeFiles();
       if (!checked.removeIfEmpty(NAME)) {

@@ -55,7 +55,7 @@ final class Participant implements AutoCloseable {
   private volatile Optional<SectionLog> proof = Optional.empty();
 
   /** The last stamp of a host, and how often its stamp was seen to change. */
-  private record Seen(Stamp last, long looks, ClockRate clock) {}
+  private record Seen(Stamp last, long changes, ClockRate clock) {}
 
   /** Joins the lockspace, which takes two io timeouts. */
   Participant(MeetingDirectory session, int ioTimeout, Results results) throws Failure {
@@ -127,7 +127,7 @@ final class Participant implements AutoCloseable {
 
   /** The number of hosts whose sectors were seen to change, including this one. */
   int hosts() {
-    return (int) seen.values().stream().filter(host -> host.looks() > 1).count();
+    return (int) seen.values().stream().filter(host -> host.changes() > 1).count();
   }
 
   /**
@@ -156,7 +156,7 @@ final class Participant implements AutoCloseable {
     }
     if (stamp.number() != last.number()) {
       host.clock().seen(stamp.nanos(), at);
-      seen.put(stamp.owner(), new Seen(stamp, host.looks() + 1, host.clock()));
+      seen.put(stamp.owner(), new Seen(stamp, host.changes() + 1, host.clock()));
     }
   }
 

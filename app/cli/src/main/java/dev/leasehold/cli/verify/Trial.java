@@ -31,7 +31,7 @@ record Trial(
   private static final int MARGIN = 8;
 
   private static final int MEETING_SECONDS = 120;
-  private static final int LOOK_MILLIS = 200;
+  private static final int POLL_MILLIS = 200;
 
   void run() throws Failure {
     MeetingDirectory session = MeetingDirectory.in(directory);
@@ -83,7 +83,7 @@ record Trial(
         return false;
       }
       terminal.progress(first.hosts() + " of " + wanted + " hosts are here");
-      Thread.sleep(LOOK_MILLIS);
+      Thread.sleep(POLL_MILLIS);
     }
     results.ok(Check.MEETING, wanted + " hosts");
     return true;
@@ -99,7 +99,7 @@ record Trial(
                   participants.getFirst().hosts(),
                   participants.stream().mapToLong(Participant::sections).max().orElse(0),
                   Latencies.millis(results.writes.quantileNanos(0.99))));
-      Thread.sleep(LOOK_MILLIS);
+      Thread.sleep(POLL_MILLIS);
     }
   }
 

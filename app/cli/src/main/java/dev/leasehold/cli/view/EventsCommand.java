@@ -35,7 +35,7 @@ import java.util.Map;
 public final class EventsCommand implements Command {
   private static final String SINCE = "since";
   private static final long LONGEST_AGO = 100L * 365 * 86_400;
-  private static final long LOOK_MILLIS = 500;
+  private static final long POLL_MILLIS = 500;
 
   @Override
   public CommandSpec spec() {
@@ -113,7 +113,7 @@ public final class EventsCommand implements Command {
     List<DaemonEvent> before = seen;
     while (!terminal.out().checkError()) {
       try {
-        Thread.sleep(LOOK_MILLIS);
+        Thread.sleep(POLL_MILLIS);
       } catch (InterruptedException e) {
         return;
       }

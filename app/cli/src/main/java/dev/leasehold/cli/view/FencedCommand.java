@@ -65,7 +65,7 @@ public final class FencedCommand implements Command {
             "A host that is itself a virtual machine may name the host id that it had before it was"
                 + " reset. You then confirm that no other copy of this machine runs anywhere.")
         .with(
-            LeaseDirectories.LOOK_OPTION,
+            LeaseDirectories.READ_ONLY_OPTION,
             Option.flag("yes", "Do not ask whether the host is powered off. For scripts."))
         .taking("HOST")
         .example(
@@ -78,16 +78,16 @@ public final class FencedCommand implements Command {
     String wanted = arguments.operands().getFirst();
     LeaseDirectory directory = LeaseDirectories.withHosts(arguments, DaemonInquiry::uses);
     try (View first = View.open(LocalHost.ask(directory), terminal)) {
-      List<StoreStatus> places = StoreStatus.all(first.host(), terminal, false);
+      List<StoreStatus> stores = StoreStatus.all(first.host(), terminal, false);
       try {
         List<View> views = new ArrayList<>(List.of(first));
-        for (StoreStatus place : places) {
-          place.fault().ifPresent(why -> terminal.say(why + ": leases there stay as they are"));
-          place.view().ifPresent(views::add);
+        for (StoreStatus store : stores) {
+          store.fault().ifPresent(why -> terminal.say(why + ": leases there stay as they are"));
+          store.view().ifPresent(views::add);
         }
         fence(views, wanted, arguments.flag("yes"), terminal);
       } finally {
-        places.forEach(StoreStatus::close);
+        stores.forEach(StoreStatus::close);
       }
     }
     return ExitCode.OK.number();
@@ -107,11 +107,11 @@ public final class FencedCommand implements Command {
     List<SeenHost> named = named(view, wanted);
     view.observe(seen -> named.stream().anyMatch(host -> host.hostId() == seen.hostId()));
     List<SeenHost> hosts = named(view, wanted);
-    requireSilent(view, hosts);
+    requireUnresponsive(view, hosts);
     String name = hosts.getFirst().name();
     Map<View, List<SeenHost>> all = new LinkedHashMap<>();
-    for (View place : views) {
-      all.put(place, place.equals(view) ? hosts : silent(place, hosts));
+    for (View storeView : views) {
+      all.put(storeView, storeView.equals(view) ? hosts : unresponsiveIn(storeView, hosts));
     }
     for (Map.Entry<View, List<SeenHost>> store : all.entrySet()) {
       store.setValue(withoutClaims(store.getKey(), store.getValue(), terminal));
@@ -154,15 +154,16 @@ public final class FencedCommand implements Command {
    * Finds the same host in another store, where it has another host id. Fails if the host renews
    * there: then it has only lost one storage, and is not off.
    */
-  private static List<SeenHost> silent(View place, List<SeenHost> first) throws Failure {
+  private static List<SeenHost> unresponsiveIn(View storeView, List<SeenHost> first)
+      throws Failure {
     Predicate<SeenHost> isSame =
         host ->
             host.state() != SeenHost.State.LEFT
                 && HostNames.fencer(Name.of(host.signed())).isEmpty()
                 && first.stream().anyMatch(one -> one.signed().equals(host.signed()));
-    place.observe(isSame);
-    List<SeenHost> found = place.hosts().stream().filter(isSame).toList();
-    requireSilent(place, found);
+    storeView.observe(isSame);
+    List<SeenHost> found = storeView.hosts().stream().filter(isSame).toList();
+    requireUnresponsive(storeView, found);
     // with two matches it is unclear which host is powered off
     return found.size() == 1 ? found : List.of();
   }
@@ -211,7 +212,7 @@ public final class FencedCommand implements Command {
         || (!marked && (wanted.equalsIgnoreCase(host.name()) || wanted.equals(host.signed())));
   }
 
-  private static void requireSilent(View view, List<SeenHost> hosts) throws Failure {
+  private static void requireUnresponsive(View view, List<SeenHost> hosts) throws Failure {
     for (SeenHost host : hosts) {
       String which = described(host);
       if (view.run(host).isPresent()

@@ -153,7 +153,8 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
   private String ofHost(SeenHost seen, View view) {
     return switch (seen.state()) {
       case ALIVE -> "the host is alive (last renewal " + seen.renewed("") + ")";
-      case SILENT, DEAD -> StatusVerdict.warning(silence(seen, view), remedy(seen, view)).line();
+      case SILENT, DEAD ->
+          StatusVerdict.warning(describeUnresponsive(seen, view), remedy(seen, view)).line();
       case UNKNOWN -> "the host's heartbeat was not checked";
       case DAMAGED ->
           "the host's record is damaged (%s): nobody can take the lease"
@@ -162,8 +163,8 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
     };
   }
 
-  private String silence(SeenHost seen, View view) {
-    return "the host " + seen.silence("its disks are free", view.hosts(), now);
+  private String describeUnresponsive(SeenHost seen, View view) {
+    return "the host " + seen.describeUnresponsive("its disks are free", view.hosts(), now);
   }
 
   /**
@@ -182,12 +183,12 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
    * @param start the advice on how to start the guest that wants the disk
    */
   StatusVerdict inTheWay(String disk, String start, View view) {
-    if (host.isEmpty() || !host.get().isSilent()) {
+    if (host.isEmpty() || !host.get().isUnresponsive()) {
       boolean isGuest = label().filter(HolderLabel::guest).isPresent();
       return StatusVerdict.critical(
           use(disk), isGuest ? "shut that guest down first" : "stop that process first");
     }
-    String words = use(disk) + "; " + silence(host.get(), view);
+    String words = use(disk) + "; " + describeUnresponsive(host.get(), view);
     if (host.get().state() != State.DEAD) {
       return StatusVerdict.critical(words, remedy(host.get(), view));
     }

@@ -132,14 +132,14 @@ final class HostVerdict {
   }
 
   /** Adds to a verdict what the additional stores say. */
-  static StatusVerdict with(StatusVerdict verdict, List<StoreStatus> places) {
+  static StatusVerdict with(StatusVerdict verdict, List<StoreStatus> stores) {
     List<StatusVerdict> matters = new ArrayList<>();
-    for (StoreStatus place : places) {
-      if (place.fault().isPresent()) {
-        matters.add(StatusVerdict.warning(place.fault().get(), "check that storage"));
+    for (StoreStatus store : stores) {
+      if (store.fault().isPresent()) {
+        matters.add(StatusVerdict.warning(store.fault().get(), "check that storage"));
       }
     }
-    places.forEach(place -> place.view().ifPresent(view -> matters.addAll(guestsDown(view))));
+    stores.forEach(store -> store.view().ifPresent(view -> matters.addAll(guestsDown(view))));
     return verdict.isAlarming() || matters.isEmpty() ? verdict : verdict.amid(matters);
   }
 
@@ -147,7 +147,7 @@ final class HostVerdict {
   private static List<StatusVerdict> guestsDown(View view) {
     Instant now = HostPorts.clock().wallTime();
     if (!HostStanding.hasNews(view.host().lossesHere(), now)
-        && view.hosts().stream().noneMatch(SeenHost::isSilent)) {
+        && view.hosts().stream().noneMatch(SeenHost::isUnresponsive)) {
       return List.of(); // no guest can be down, so the leases need not be read
     }
     // The guests, by the id of the host that holds their leases.
@@ -218,13 +218,13 @@ final class HostVerdict {
         view.hosts().stream()
             .filter(host -> view.run(host).filter(HostVerdict::lives).isPresent())
             .toList();
-    Optional<SeenHost> silent =
-        runs.stream().filter(SeenHost::isSilent).max(Comparator.comparing(SeenHost::state));
-    if (silent.isPresent()) {
-      HostAge age = silent.get().age();
+    Optional<SeenHost> unresponsive =
+        runs.stream().filter(SeenHost::isUnresponsive).max(Comparator.comparing(SeenHost::state));
+    if (unresponsive.isPresent()) {
+      HostAge age = unresponsive.get().age();
       String run =
           "\"leasehold run\" (pid %d) on this host"
-              .formatted(view.run(silent.get()).orElseThrow().supervisor().pid());
+              .formatted(view.run(unresponsive.get()).orElseThrow().supervisor().pid());
       String remedy = "check the storage, and whether that process is stopped";
       return age.isLost()
           ? StatusVerdict.critical(

@@ -41,7 +41,7 @@ final class HostWatch {
    * @param fireTimeout this host's watchdog timeout (W) in seconds; a longer one that the other
    *     host has published counts instead
    */
-  SeenHost look(Slot slot, boolean isOwn, Optional<DaemonReport> daemon, int fireTimeout) {
+  SeenHost judge(Slot slot, boolean isOwn, Optional<DaemonReport> daemon, int fireTimeout) {
     Seen now = seen.merge(slot.hostId(), first(slot, daemon), this::follow);
     Instant wallTime = clock.wallTime();
     Duration unchanged =
@@ -97,7 +97,7 @@ final class HostWatch {
       return new Seen(record, Duration.ofSeconds(second + 1).toNanos(), known);
     }
     // The host renewed after the daemon's last read. If that read is old, the renewal may be too.
-    Duration since = Duration.ofNanos(now - asked).plus(last.lookedAgo());
+    Duration since = Duration.ofNanos(now - asked).plus(last.readAgo());
     boolean isNew = since.compareTo(Timing.longestPause(record.ioTimeout())) <= 0;
     return new Seen(record, now, isNew ? Known.SEEN : Known.AT_LEAST);
   }

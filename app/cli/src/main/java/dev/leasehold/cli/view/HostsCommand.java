@@ -31,7 +31,7 @@ public final class HostsCommand implements Command {
                 + " \"leasehold run\" that joins by itself. A host is alive while it writes"
                 + " heartbeats, unresponsive when they are overdue, and dead when its leases have"
                 + " expired. The command changes nothing.")
-        .with(LeaseDirectories.LOOK_OPTION, ViewOptions.ALL, ViewOptions.NO_WAIT, Option.JSON)
+        .with(LeaseDirectories.READ_ONLY_OPTION, ViewOptions.ALL, ViewOptions.NO_WAIT, Option.JSON)
         .example(
             "leasehold hosts --lease-dir /mnt/share/leases",
             "Watches the hosts for some seconds and says which are alive.");

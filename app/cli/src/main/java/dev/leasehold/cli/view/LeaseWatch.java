@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
-import dev.leasehold.cli.view.TopLook.Change;
-import dev.leasehold.cli.view.TopLook.Counts;
-import dev.leasehold.cli.view.TopLook.Kind;
+import dev.leasehold.cli.view.TopSnapshot.Change;
+import dev.leasehold.cli.view.TopSnapshot.Counts;
+import dev.leasehold.cli.view.TopSnapshot.Kind;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
@@ -26,7 +26,7 @@ import java.util.stream.Stream;
  * with a thousand leases on shared storage is not read whole again and again. Not thread-safe.
  */
 final class LeaseWatch {
-  private final int filesPerLook;
+  private final int filesPerPoll;
   private final Runnable pause;
 
   /** The leases by name, the least recently read first. */
@@ -41,11 +41,11 @@ final class LeaseWatch {
   private record Known(LeaseLine line, List<String> holds) {}
 
   /**
-   * @param filesPerLook the most files that one poll reads; at least 1
+   * @param filesPerPoll the most files that one poll reads; at least 1
    * @param pause waits long enough for a new holder to write its note
    */
-  LeaseWatch(int filesPerLook, Runnable pause) {
-    this.filesPerLook = filesPerLook;
+  LeaseWatch(int filesPerPoll, Runnable pause) {
+    this.filesPerPoll = filesPerPoll;
     this.pause = pause;
   }
 
@@ -57,7 +57,7 @@ final class LeaseWatch {
    * @param holdings pairs a holder with the current state of its host
    * @return the changes; the holders that the first pass over all leases finds do not count
    */
-  List<Change> look(
+  List<Change> poll(
       List<String> files,
       Function<String, LeaseLine> read,
       Function<HolderLine, Holding> holdings,
@@ -73,7 +73,7 @@ final class LeaseWatch {
     }
     Map<String, LeaseLine> due = new LinkedHashMap<>();
     Stream.concat(names.stream().filter(name -> !known.containsKey(name)), known.keySet().stream())
-        .limit(filesPerLook)
+        .limit(filesPerPoll)
         .forEach(name -> due.put(name, read.apply(name)));
     List<String> nameless =
         due.values().stream()
@@ -124,12 +124,13 @@ final class LeaseWatch {
   }
 
   /** The holders of the leases that were read so far, sorted by disk. */
-  List<TopLook.ShownLease> held(Function<HolderLine, Holding> holdings) {
+  List<TopSnapshot.ShownLease> held(Function<HolderLine, Holding> holdings) {
     return known.values().stream()
         .map(Known::line)
         .sorted(Comparator.comparing(LeaseLine::title))
         .flatMap(
-            line -> holders(line, holdings).map(one -> new TopLook.ShownLease(line.title(), one)))
+            line ->
+                holders(line, holdings).map(one -> new TopSnapshot.ShownLease(line.title(), one)))
         .toList();
   }
 

@@ -128,7 +128,7 @@ final class LeasesHere {
         here.generation(),
         HostPorts.clock().monotonicSeconds() - here.unrenewed().toSeconds(),
         here.ioTimeout(),
-        age.isSilent() ? State.SILENT : State.ALIVE,
+        age.isUnresponsive() ? State.SILENT : State.ALIVE,
         age,
         Optional.empty());
   }

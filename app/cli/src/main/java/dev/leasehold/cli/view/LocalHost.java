@@ -132,11 +132,12 @@ public record LocalHost(
    * directory cannot see.
    */
   public HolderNames elsewhere() {
-    List<String> further = additional().stream().map(LeaseDirectory::lockspacePath).toList();
+    List<String> additionalPaths =
+        additional().stream().map(LeaseDirectory::lockspacePath).toList();
     return HolderNames.of(
         notedPaths()
             .filter(path -> path.endsWith("/" + LeaseDirectory.LOCKSPACE))
-            .filter(path -> !path.equals(lockspacePath()) && !further.contains(path))
+            .filter(path -> !path.equals(lockspacePath()) && !additionalPaths.contains(path))
             .flatMap(path -> living(path).stream())
             .toList());
   }

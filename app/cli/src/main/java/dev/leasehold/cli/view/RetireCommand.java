@@ -59,7 +59,7 @@ public final class RetireCommand implements Command {
                 + " HOST. If the daemon of a retired host is started again, that host joins as"
                 + " usual.")
         .with(
-            LeaseDirectories.LOOK_OPTION,
+            LeaseDirectories.READ_ONLY_OPTION,
             Option.flag(
                 "force",
                 "Retire HOST although guests ran last there. They stay down, and \"leasehold guests"

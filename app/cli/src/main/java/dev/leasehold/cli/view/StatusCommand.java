@@ -33,7 +33,7 @@ public final class StatusCommand implements Command {
                 + " --monitor there is one line, and the codes are those of Nagios: 0 OK, 1"
                 + " WARNING, 2 CRITICAL, 3 UNKNOWN.")
         .with(
-            LeaseDirectories.LOOK_OPTION,
+            LeaseDirectories.READ_ONLY_OPTION,
             ViewOptions.ALL,
             ViewOptions.NO_WAIT,
             Option.flag("monitor", "Print one line for a monitoring system, without waiting."),
@@ -47,7 +47,7 @@ public final class StatusCommand implements Command {
 
   @Override
   public int run(Arguments arguments, Terminal terminal) throws Failure {
-    LeaseDirectory directory = LeaseDirectories.lookedAt(arguments, DaemonInquiry::uses);
+    LeaseDirectory directory = LeaseDirectories.toInspect(arguments, DaemonInquiry::uses);
     LocalHost host = LocalHost.ask(directory);
     if (arguments.flag("monitor")) {
       return monitor(host, terminal);
@@ -58,11 +58,11 @@ public final class StatusCommand implements Command {
       terminal.tell(verdict.lines() + "\n" + StatusText.head(host));
       terminal.out().flush();
     }
-    List<StoreStatus> places = StoreStatus.all(host, terminal, !arguments.flag("no-wait"));
+    List<StoreStatus> stores = StoreStatus.all(host, terminal, !arguments.flag("no-wait"));
     try {
-      return answer(host, verdict, new Answer(arguments, terminal, isUrgent, places));
+      return answer(host, verdict, new Answer(arguments, terminal, isUrgent, stores));
     } finally {
-      places.forEach(StoreStatus::close);
+      stores.forEach(StoreStatus::close);
     }
   }
 
@@ -75,7 +75,7 @@ public final class StatusCommand implements Command {
       if (!answer.arguments().flag("no-wait")) {
         view.observe(_ -> true);
       }
-      StatusVerdict all = HostVerdict.with(HostVerdict.with(verdict, view), answer.places());
+      StatusVerdict all = HostVerdict.with(HostVerdict.with(verdict, view), answer.stores());
       return answer.print(view, all, Optional.empty());
     } catch (Failure e) {
       if (verdict.isAlarming() || host.daemon().joined().isPresent()) {
@@ -92,7 +92,7 @@ public final class StatusCommand implements Command {
    * @param isTold whether the first lines are already printed
    */
   private record Answer(
-      Arguments arguments, Terminal terminal, boolean isTold, List<StoreStatus> places) {
+      Arguments arguments, Terminal terminal, boolean isTold, List<StoreStatus> stores) {
     /**
      * Prints the status. If {@code fault} says why the directory cannot be read, the view is that
      * of the daemon.
@@ -103,15 +103,15 @@ public final class StatusCommand implements Command {
       boolean all = arguments.flag("all");
       if (arguments.flag("json")) {
         Json status = ViewJson.status(view, verdict, all, fault);
-        if (!places.isEmpty()) {
-          status.put("additional_stores", places, place -> place.json(all));
+        if (!stores.isEmpty()) {
+          status.put("additional_stores", stores, store -> store.json(all));
         }
         terminal.print(status);
       } else {
         terminal.tell(
             (isTold ? "" : verdict.lines() + "\n" + StatusText.head(view.host()))
                 + (fault.isPresent() ? StatusText.ofDaemon(view) : StatusText.text(view, all)));
-        places.forEach(place -> terminal.tell(place.text(all)));
+        stores.forEach(store -> terminal.tell(store.text(all)));
       }
       return (verdict.isAlarming() ? ExitCode.NO : ExitCode.OK).number();
     }
@@ -126,9 +126,9 @@ public final class StatusCommand implements Command {
       } catch (Failure e) {
         told = HostVerdict.unreadable(told, e);
       }
-      List<StoreStatus> places = StoreStatus.all(host, terminal, false);
-      told = HostVerdict.with(told, places);
-      places.forEach(StoreStatus::close);
+      List<StoreStatus> stores = StoreStatus.all(host, terminal, false);
+      told = HostVerdict.with(told, stores);
+      stores.forEach(StoreStatus::close);
     }
     return told(terminal, told);
   }

@@ -346,6 +346,6 @@ final class StatusText {
         case JOINING, WELL, MISSING, FAILING, OUTAGE, LEAVING -> " here";
       };
     }
-    return host.isSilent() ? " " + host.state().words() : "";
+    return host.isUnresponsive() ? " " + host.state().words() : "";
   }
 }

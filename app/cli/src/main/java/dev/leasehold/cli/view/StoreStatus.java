@@ -14,37 +14,37 @@ import java.util.Optional;
  * @param view empty if the store cannot be read
  * @param fault why it cannot be read
  */
-record StoreStatus(LeaseDirectory place, Optional<View> view, Optional<String> fault) {
+record StoreStatus(LeaseDirectory store, Optional<View> view, Optional<String> fault) {
   /**
    * Opens all additional stores. The caller must close them.
    *
    * @param wait whether hosts are watched until it is known which are alive
    */
   static List<StoreStatus> all(LocalHost first, Terminal terminal, boolean wait) {
-    return first.additional().stream().map(place -> of(place, terminal, wait)).toList();
+    return first.additional().stream().map(store -> of(store, terminal, wait)).toList();
   }
 
-  private static StoreStatus of(LeaseDirectory place, Terminal terminal, boolean wait) {
+  private static StoreStatus of(LeaseDirectory store, Terminal terminal, boolean wait) {
     Optional<View> view = Optional.empty();
     try {
-      view = Optional.of(View.ofStore(place, terminal));
+      view = Optional.of(View.ofStore(store, terminal));
       if (wait) {
         view.get().observe(_ -> true);
       }
-      return new StoreStatus(place, view, Optional.empty());
+      return new StoreStatus(store, view, Optional.empty());
     } catch (Failure e) {
       view.ifPresent(View::close);
-      return new StoreStatus(place, Optional.empty(), e.words().lines().findFirst());
+      return new StoreStatus(store, Optional.empty(), e.words().lines().findFirst());
     }
   }
 
   /** This store's part of the text of {@code status}. */
   String text(boolean all) {
     return "\n"
-        + StatusText.line("additional store", place.shown())
+        + StatusText.line("additional store", store.shown())
         + view.map(
                 known ->
-                    StatusText.line("this host", StatusText.daemon(known.daemon(), place))
+                    StatusText.line("this host", StatusText.daemon(known.daemon(), store))
                         + StatusText.text(known, all))
             .orElseGet(() -> StatusText.line("lockspace", "NOT READ: " + fault.orElse("")));
   }
@@ -52,8 +52,8 @@ record StoreStatus(LeaseDirectory place, Optional<View> view, Optional<String> f
   /** This store's part of the JSON of {@code status} (docs/reference/cli.md). */
   Json json(boolean all) {
     return new Json()
-        .put("lease_dir", place.path())
-        .put("lockspace", place.lockspace())
+        .put("lease_dir", store.path())
+        .put("lockspace", store.lockspace())
         .put("hosts", view.map(known -> ViewJson.hosts(known, all)).orElse(List.of()))
         .put("leases", view.map(known -> ViewJson.leases(known, all)).orElse(List.of()))
         .put("fault", fault);

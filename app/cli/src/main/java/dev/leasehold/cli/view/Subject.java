@@ -68,7 +68,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
    */
   private static List<Subject> all(Arguments arguments) throws Failure {
     String operand = arguments.operands().getFirst();
-    LeaseDirectory named = LeaseDirectories.lookedAt(arguments, DaemonInquiry::uses);
+    LeaseDirectory named = LeaseDirectories.toInspect(arguments, DaemonInquiry::uses);
     if (GuestLease.is(operand)) {
       return List.of(ofDisk(named, operand, operand));
     }
@@ -80,7 +80,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     if (LeaseName.is(file) && hasLockspace(directory)) {
       return List.of(new Subject(in(directory, named), operand, file, Optional.empty()));
     }
-    Optional<String> target = Briefly.look(() -> Disk.fileAt(path), Optional.empty());
+    Optional<String> target = Briefly.call(() -> Disk.fileAt(path), Optional.empty());
     Disk disk = new Disk(path, DiskMode.EXCLUSIVE, target);
     List<Subject> all = new ArrayList<>();
     for (RunRecord run : LocalRuns.HERE.all()) {
@@ -126,15 +126,15 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
    * @param unread is told of each store that cannot be read, and so may have a lease
    */
   List<Subject> inStores(LocalHost host, Terminal terminal, Consumer<Failure> unread) {
-    List<LeaseDirectory> further = host.additional();
-    if (further.isEmpty()) {
+    List<LeaseDirectory> additional = host.additional();
+    if (additional.isEmpty()) {
       return List.of(this);
     }
     List<Subject> found = new ArrayList<>();
     List<Failure> failures = new ArrayList<>();
-    for (LeaseDirectory place : Stream.concat(Stream.of(directory), further.stream()).toList()) {
-      Subject there = new Subject(place, operand, lease, disk);
-      try (View view = View.ofStore(place, terminal)) {
+    for (LeaseDirectory store : Stream.concat(Stream.of(directory), additional.stream()).toList()) {
+      Subject there = new Subject(store, operand, lease, disk);
+      try (View view = View.ofStore(store, terminal)) {
         Optional<LeaseLine> line = view.lease(lease).filter(it -> !it.forwarded());
         if (line.isPresent()) {
           return List.of(there);

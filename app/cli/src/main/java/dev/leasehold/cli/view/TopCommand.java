@@ -22,7 +22,7 @@ import java.util.Optional;
 public final class TopCommand implements Command {
   private static final int USUAL_SECONDS = 2;
   private static final int MOST_SECONDS = 3600;
-  private static final int MOST_LOOKS = 1_000_000;
+  private static final int MOST_POLLS = 1_000_000;
 
   /** The width in columns if the output is not a terminal. */
   private static final int WIDTH = 100;
@@ -41,7 +41,7 @@ public final class TopCommand implements Command {
             "If the output is no terminal, it is one screen of plain text, or with --json one line"
                 + " for each poll.")
         .with(
-            LeaseDirectories.LOOK_OPTION,
+            LeaseDirectories.READ_ONLY_OPTION,
             Option.value(
                 "interval",
                 "SECONDS",
@@ -66,18 +66,18 @@ public final class TopCommand implements Command {
     boolean json = arguments.flag("json");
     Optional<LiveTerminal.Size> size = json ? Optional.empty() : screen();
     long usual = json || size.isPresent() ? Long.MAX_VALUE : 1;
-    long looks = arguments.number("count", 1, MOST_LOOKS, "a number").orElse(usual);
+    long polls = arguments.number("count", 1, MOST_POLLS, "a number").orElse(usual);
     TopSampler sampler = new TopSampler(directory, terminal);
-    TopLook first = sampler.look(); // a faulty directory ends the command here
+    TopSnapshot first = sampler.poll(); // a faulty directory ends the command here
     if (size.isPresent()) {
-      new TopLive(sampler, first, terminal.out(), interval, looks).show();
+      new TopLive(sampler, first, terminal.out(), interval, polls).show();
     } else {
-      TopLook look = first;
-      for (long left = looks; left > 0 && !terminal.out().checkError(); left--) {
-        terminal.print(text(look, json, terminal.out()));
+      TopSnapshot snapshot = first;
+      for (long left = polls; left > 0 && !terminal.out().checkError(); left--) {
+        terminal.print(text(snapshot, json, terminal.out()));
         terminal.out().flush();
         if (left > 1 && HostPorts.pause().sleep(interval)) {
-          look = sampler.lookAgain();
+          snapshot = sampler.pollAgain();
         }
       }
     }
@@ -89,12 +89,12 @@ public final class TopCommand implements Command {
     return "dumb".equals(System.getenv("TERM")) ? Optional.empty() : LiveTerminal.size();
   }
 
-  private static String text(TopLook look, boolean json, PrintStream out) {
+  private static String text(TopSnapshot snapshot, boolean json, PrintStream out) {
     if (json) {
-      return JsonWriter.line(look.json(HostPorts.clock().monotonicSeconds())) + "\n";
+      return JsonWriter.line(snapshot.json(HostPorts.clock().monotonicSeconds())) + "\n";
     }
     TopScreen screen = new TopScreen(Integer.MAX_VALUE, WIDTH, false, isUnicode(out));
-    return String.join("\n", screen.render(look, look.changes(), look.at(), "")) + "\n";
+    return String.join("\n", screen.render(snapshot, snapshot.changes(), snapshot.at(), "")) + "\n";
   }
 
   static boolean isUnicode(PrintStream out) {

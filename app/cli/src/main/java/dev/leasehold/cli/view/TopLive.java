@@ -36,23 +36,23 @@ final class TopLive {
   private final TopSampler sampler;
   private final PrintStream out;
   private final Duration interval;
-  private final long looks;
+  private final long polls;
   private final Instant since;
   private final boolean colours = System.getenv("NO_COLOR") == null;
-  private final Deque<TopLook.Change> recent = new ArrayDeque<>();
-  private TopLook last;
+  private final Deque<TopSnapshot.Change> recent = new ArrayDeque<>();
+  private TopSnapshot last;
   private volatile boolean ended;
 
   /**
-   * @param looks the number of polls after which the screen ends
+   * @param polls the number of polls after which the screen ends
    */
-  TopLive(TopSampler sampler, TopLook first, PrintStream out, Duration interval, long looks) {
+  TopLive(TopSampler sampler, TopSnapshot first, PrintStream out, Duration interval, long polls) {
     this.sampler = sampler;
     this.last = first;
     this.since = first.at();
     this.out = out;
     this.interval = interval;
-    this.looks = looks;
+    this.polls = polls;
   }
 
   /** Shows the screen until the user quits or the last poll is done. */
@@ -65,7 +65,7 @@ final class TopLive {
       if (terminal.hasKeys()) {
         Thread.ofPlatform().daemon().start(this::readKeys);
       }
-      Thread.ofPlatform().daemon().start(this::look);
+      Thread.ofPlatform().daemon().start(this::poll);
       draw();
     } catch (InterruptedException e) {
       // Nothing interrupts this thread.
@@ -84,7 +84,7 @@ final class TopLive {
 
   /** Redraws after each poll and each change of the screen's size, until the end. */
   private void draw() throws InterruptedException {
-    Optional<TopLook> drawn = Optional.empty();
+    Optional<TopSnapshot> drawn = Optional.empty();
     Optional<LiveTerminal.Size> size = Optional.empty();
     boolean isLast = false;
     while (!isLast) {
@@ -112,14 +112,14 @@ final class TopLive {
     }
   }
 
-  private void look() {
+  private void poll() {
     try {
-      for (long number = 1; number < looks; number++) {
+      for (long number = 1; number < polls; number++) {
         Thread.sleep(interval);
-        TopLook look = sampler.lookAgain();
+        TopSnapshot snapshot = sampler.pollAgain();
         synchronized (this) {
-          last = look;
-          look.changes().forEach(recent::addFirst);
+          last = snapshot;
+          snapshot.changes().forEach(recent::addFirst);
           while (recent.size() > REMEMBERED) {
             recent.removeLast();
           }

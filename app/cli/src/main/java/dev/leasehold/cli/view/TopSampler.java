@@ -17,7 +17,7 @@ import java.util.Optional;
 
 /** Polls a lease directory and this host's daemon. Not thread-safe. */
 final class TopSampler {
-  private static final int FILES_PER_LOOK = 64;
+  private static final int FILES_PER_POLL = 64;
   private static final int REMEMBERED = 240;
   private static final Duration LIMIT = Duration.ofSeconds(2);
   private static final Duration NOTE_FOLLOWS = Duration.ofMillis(300);
@@ -26,9 +26,9 @@ final class TopSampler {
   private final Terminal terminal;
   private final HostWatch hosts = new HostWatch(HostPorts.clock());
   private final LeaseWatch leases =
-      new LeaseWatch(FILES_PER_LOOK, () -> HostPorts.pause().sleep(NOTE_FOLLOWS));
+      new LeaseWatch(FILES_PER_POLL, () -> HostPorts.pause().sleep(NOTE_FOLLOWS));
   private final Deque<Duration> reads = new ArrayDeque<>();
-  private Optional<TopLook> last = Optional.empty();
+  private Optional<TopSnapshot> last = Optional.empty();
 
   TopSampler(LeaseDirectory directory, Terminal terminal) {
     this.directory = directory;
@@ -40,7 +40,7 @@ final class TopSampler {
    *
    * @throws Failure if the directory or its lockspace cannot be read
    */
-  TopLook look() throws Failure {
+  TopSnapshot poll() throws Failure {
     LocalHost host = LocalHost.ask(directory);
     try (View view = View.open(host, terminal, hosts)) {
       if (last.isPresent()) { // the first read also loads classes, so it is not timed
@@ -50,9 +50,9 @@ final class TopSampler {
         reads.removeFirst();
       }
       Instant now = HostPorts.clock().wallTime();
-      List<TopLook.Change> changes = leases.look(view.files(), view::read, view::holding, now);
-      TopLook look =
-          new TopLook(
+      List<TopSnapshot.Change> changes = leases.poll(view.files(), view::read, view::holding, now);
+      TopSnapshot snapshot =
+          new TopSnapshot(
               now,
               directory.shown(),
               view.hosts(false),
@@ -60,27 +60,29 @@ final class TopSampler {
               leases.held(view::holding),
               leases.counts(view::holding),
               changes,
-              host.daemon().here().map(space -> new TopLook.Daemon(space.hostId(), renewals(host))),
+              host.daemon()
+                  .here()
+                  .map(space -> new TopSnapshot.Daemon(space.hostId(), renewals(host))),
               List.copyOf(reads),
               Optional.empty());
-      last = Optional.of(look);
-      return look;
+      last = Optional.of(snapshot);
+      return snapshot;
     }
   }
 
-  /** Like {@link #look}, but a failure becomes part of the result. Requires an earlier poll. */
-  TopLook lookAgain() {
+  /** Like {@link #poll}, but a failure becomes part of the result. Requires an earlier poll. */
+  TopSnapshot pollAgain() {
     try {
-      return look();
+      return poll();
     } catch (Failure e) {
       return last.orElseThrow().failed(HostPorts.clock().wallTime(), e.words());
     }
   }
 
-  private static List<TopLook.Renewal> renewals(LocalHost host) {
+  private static List<TopSnapshot.Renewal> renewals(LocalHost host) {
     try {
       DaemonReader reader = new DaemonReader(host.daemon().socket(), LIMIT);
-      return reader.renewals().stream().map(TopLook.Renewal::of).toList();
+      return reader.renewals().stream().map(TopSnapshot.Renewal::of).toList();
     } catch (IOException | SanlockException e) {
       return List.of();
     }

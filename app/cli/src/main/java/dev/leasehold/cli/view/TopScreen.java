@@ -60,11 +60,11 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     }
   }
 
-  private record Line(String text, Style look) {}
+  private record Line(String text, Style style) {}
 
   /** A value of the plot. It is {@code bad} if a renewal failed after it. */
   private record Point(double millis, boolean bad) {
-    static Point of(TopLook.Renewal renewal) {
+    static Point of(TopSnapshot.Renewal renewal) {
       return new Point(renewal.readMillis() + renewal.writeMillis(), renewal.failures() > 0);
     }
   }
@@ -75,20 +75,21 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
    * @param recent the changes since {@code since}, newest first
    * @param hint text for the end of the first line
    */
-  List<String> render(TopLook look, List<TopLook.Change> recent, Instant since, String hint) {
+  List<String> render(
+      TopSnapshot snapshot, List<TopSnapshot.Change> recent, Instant since, String hint) {
     List<Line> lines = new ArrayList<>();
-    String left = " leasehold top  " + look.directory() + " ";
-    String right = ClockTime.of(look.at(), look.at()) + hint + " ";
+    String left = " leasehold top  " + snapshot.directory() + " ";
+    String right = ClockTime.of(snapshot.at(), snapshot.at()) + hint + " ";
     String space = " ".repeat(Math.max(0, columns - left.length() - right.length()));
     lines.add(new Line(left + space + right, Style.TITLE));
-    summary(look, lines);
-    look.fault().ifPresent(words -> lines.add(new Line(words, Style.BAD)));
-    plot(look, lines);
+    summary(snapshot, lines);
+    snapshot.fault().ifPresent(words -> lines.add(new Line(words, Style.BAD)));
+    plot(snapshot, lines);
     lines.add(new Line("", Style.PLAIN));
-    hosts(look, lines);
+    hosts(snapshot, lines);
     lines.add(new Line("", Style.PLAIN));
-    held(look, lines, recent);
-    changes(look, recent, since, lines);
+    held(snapshot, lines, recent);
+    changes(snapshot, recent, since, lines);
     return lines.stream().limit(rows).map(this::render).toList();
   }
 
@@ -101,8 +102,8 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
       }
     }
     String cut = fitted(text);
-    return colours && !line.look().sgr.isEmpty()
-        ? "\033[" + line.look().sgr + "m" + cut + "\033[0m"
+    return colours && !line.style().sgr.isEmpty()
+        ? "\033[" + line.style().sgr + "m" + cut + "\033[0m"
         : cut.stripTrailing();
   }
 
@@ -120,44 +121,48 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
   }
 
   /** Adds the numbers of hosts and leases, in two lines if one is too short for them. */
-  private void summary(TopLook look, List<Line> lines) {
+  private void summary(TopSnapshot snapshot, List<Line> lines) {
     String hosts =
         Stream.of(State.ALIVE, State.UNKNOWN, State.SILENT, State.DEAD, State.DAMAGED)
-            .filter(state -> state == State.ALIVE || count(look, state) > 0)
-            .map(state -> count(look, state) + " " + state.words())
+            .filter(state -> state == State.ALIVE || count(snapshot, state) > 0)
+            .map(state -> count(snapshot, state) + " " + state.words())
             .collect(Collectors.joining(", "));
-    TopLook.Counts counts = look.counts();
+    TopSnapshot.Counts counts = snapshot.counts();
     String leases =
         "leases %s held, %s free".formatted(counts.held(), counts.free())
             + (counts.damaged() > 0 ? ", " + counts.damaged() + " damaged" : "")
             + (counts.unread() > 0 ? ", " + counts.unread() + " not read yet" : "")
-            + look.daemon().map(one -> "   daemon host id " + one.hostId()).orElse("   no daemon");
+            + snapshot
+                .daemon()
+                .map(one -> "   daemon host id " + one.hostId())
+                .orElse("   no daemon");
     Style style =
-        count(look, State.DEAD) + count(look, State.DAMAGED) + counts.damaged() > 0
+        count(snapshot, State.DEAD) + count(snapshot, State.DAMAGED) + counts.damaged() > 0
             ? Style.BAD
-            : count(look, State.SILENT) > 0 ? Style.WARNING : Style.PLAIN;
+            : count(snapshot, State.SILENT) > 0 ? Style.WARNING : Style.PLAIN;
     String both = "hosts " + hosts + "   " + leases;
     (both.length() <= columns ? List.of(both) : List.of("hosts " + hosts, leases))
         .forEach(text -> lines.add(new Line(text, style)));
   }
 
-  private static long count(TopLook look, State state) {
-    return look.hosts().stream().filter(host -> host.state() == state).count();
+  private static long count(TopSnapshot snapshot, State state) {
+    return snapshot.hosts().stream().filter(host -> host.state() == state).count();
   }
 
   /** Adds the plot, as high as the screen allows. A very low screen gets none. */
-  private void plot(TopLook look, List<Line> lines) {
+  private void plot(TopSnapshot snapshot, List<Line> lines) {
     int height = rows >= 24 ? 4 : rows >= 16 ? 2 : rows >= 11 ? 1 : 0;
-    if (height == 0 || (look.daemon().isEmpty() && look.reads().size() < 2)) {
+    if (height == 0 || (snapshot.daemon().isEmpty() && snapshot.reads().size() < 2)) {
       return;
     }
-    List<TopLook.Renewal> renewals = look.daemon().map(TopLook.Daemon::renewals).orElse(List.of());
+    List<TopSnapshot.Renewal> renewals =
+        snapshot.daemon().map(TopSnapshot.Daemon::renewals).orElse(List.of());
     List<Point> points =
-        look.daemon().isPresent()
+        snapshot.daemon().isPresent()
             ? renewals.stream().map(Point::of).toList()
-            : look.reads().stream().map(one -> new Point(one.toNanos() / 1e6, false)).toList();
+            : snapshot.reads().stream().map(one -> new Point(one.toNanos() / 1e6, false)).toList();
     double worst = points.stream().mapToDouble(Point::millis).max().orElse(0);
-    String title = look.daemon().isPresent() ? renewals(renewals, worst) : reads(points, worst);
+    String title = snapshot.daemon().isPresent() ? renewals(renewals, worst) : reads(points, worst);
     lines.add(new Line("", Style.PLAIN));
     lines.add(new Line(title, Style.STRONG));
     double top = Math.max(10, worst);
@@ -183,7 +188,7 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
         Locale.ROOT, "READS OF THE LOCKSPACE  %.1f ms, worst %.1f ms", last, worst);
   }
 
-  private static String renewals(List<TopLook.Renewal> renewals, double worst) {
+  private static String renewals(List<TopSnapshot.Renewal> renewals, double worst) {
     if (renewals.isEmpty()) {
       return "RENEWALS OF THIS HOST  none yet";
     }
@@ -192,25 +197,25 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
             millis(renewals.getLast().readMillis()),
             millis(renewals.getLast().writeMillis()),
             millis((long) worst),
-            renewals.stream().mapToLong(TopLook.Renewal::failures).sum());
+            renewals.stream().mapToLong(TopSnapshot.Renewal::failures).sum());
   }
 
   private static String millis(long number) {
     return number == 0 ? "< 1 ms" : number + " ms";
   }
 
-  private void hosts(TopLook look, List<Line> lines) {
+  private void hosts(TopSnapshot snapshot, List<Line> lines) {
     int left = rows - lines.size() - 4;
     int bar = columns < NARROW ? 0 : Math.clamp((columns - HOST_WIDTH) * 2L / 3, 8, 40);
     Table table = new Table("HOST", "STATE", "AGE", "DEADLINE", "NAME");
     // The hosts in the worst state come first, so that only healthy hosts are cut off.
     List<SeenHost> hosts =
-        look.hosts().stream()
+        snapshot.hosts().stream()
             .sorted(Comparator.comparingInt(TopScreen::urgency).thenComparingLong(SeenHost::hostId))
-            .limit(fitting(look.hosts().size(), look.held().isEmpty() ? left : left / 2))
+            .limit(fitting(snapshot.hosts().size(), snapshot.held().isEmpty() ? left : left / 2))
             .toList();
-    hosts.forEach(host -> row(table, host, look, bar));
-    add(lines, table, hosts.stream().map(TopScreen::look).toList(), look.hosts().size());
+    hosts.forEach(host -> row(table, host, snapshot, bar));
+    add(lines, table, hosts.stream().map(TopScreen::styleOf).toList(), snapshot.hosts().size());
     if (hosts.isEmpty()) {
       lines.add(new Line("no host uses this directory", Style.FAINT));
     }
@@ -221,14 +226,14 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     return all <= Math.max(1, room) ? all : Math.max(1, room - 1);
   }
 
-  private static void add(List<Line> lines, Table table, List<Style> looks, int all) {
+  private static void add(List<Line> lines, Table table, List<Style> styles, int all) {
     List<String> text = table.lines();
     lines.add(new Line(text.getFirst(), Style.STRONG));
-    for (int i = 0; i < looks.size(); i++) {
-      lines.add(new Line(text.get(i + 1), looks.get(i)));
+    for (int i = 0; i < styles.size(); i++) {
+      lines.add(new Line(text.get(i + 1), styles.get(i)));
     }
-    if (looks.size() < all) {
-      lines.add(new Line("and " + (all - looks.size()) + " more", Style.FAINT));
+    if (styles.size() < all) {
+      lines.add(new Line("and " + (all - styles.size()) + " more", Style.FAINT));
     }
   }
 
@@ -242,21 +247,21 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     };
   }
 
-  private static void row(Table table, SeenHost host, TopLook look, int bar) {
+  private static void row(Table table, SeenHost host, TopSnapshot snapshot, int bar) {
     HostAge age = host.age();
     boolean damaged = host.state() == State.DAMAGED;
     table.row(
         Long.toString(host.hostId()),
         host.state().words(),
         damaged ? "-" : (age.known() == Known.AT_LEAST ? "≥ " : "") + age.age() + " s",
-        damaged ? "cannot be taken" : bar(age, bar) + age.words(look.at()),
+        damaged ? "cannot be taken" : bar(age, bar) + age.words(snapshot.at()),
         host.name()
-            + View.run(host.signed(), look.runs())
+            + View.run(host.signed(), snapshot.runs())
                 .map(run -> " (" + run.commandLine() + ")")
                 .orElse(""));
   }
 
-  private static Style look(SeenHost host) {
+  private static Style styleOf(SeenHost host) {
     return switch (host.state()) {
       case ALIVE -> Style.GOOD;
       case UNKNOWN, LEFT -> Style.FAINT;
@@ -283,14 +288,15 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
   }
 
   /** Adds the table of held leases, and leaves some lines for the list of changes. */
-  private void held(TopLook look, List<Line> lines, List<TopLook.Change> recent) {
+  private void held(TopSnapshot snapshot, List<Line> lines, List<TopSnapshot.Change> recent) {
     int room = rows - lines.size() - 3 - Math.min(4, Math.max(1, recent.size()));
-    if (look.held().isEmpty() || room < 1) {
+    if (snapshot.held().isEmpty() || room < 1) {
       return;
     }
     Table table = new Table("LEASE", "HOST", "PID", "SINCE", "DISK AND HOLDER");
-    List<TopLook.ShownLease> shown = look.held().subList(0, fitting(look.held().size(), room));
-    for (TopLook.ShownLease one : shown) {
+    List<TopSnapshot.ShownLease> shown =
+        snapshot.held().subList(0, fitting(snapshot.held().size(), room));
+    for (TopSnapshot.ShownLease one : shown) {
       Holding holding = one.holding();
       table.row(
           holding.holder().shared() ? "shared" : "exclusive",
@@ -299,24 +305,24 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
           holding.sinceText(),
           one.title() + "  " + holding.who().orElse(""));
     }
-    List<Style> looks =
+    List<Style> styles =
         shown.stream()
-            .map(one -> one.holding().host().map(TopScreen::look).orElse(Style.PLAIN))
+            .map(one -> one.holding().host().map(TopScreen::styleOf).orElse(Style.PLAIN))
             .map(of -> of == Style.BAD || of == Style.WARNING ? of : Style.PLAIN)
             .toList();
-    add(lines, table, looks, look.held().size());
+    add(lines, table, styles, snapshot.held().size());
     lines.add(new Line("", Style.PLAIN));
   }
 
   private static void changes(
-      TopLook look, List<TopLook.Change> recent, Instant since, List<Line> lines) {
+      TopSnapshot snapshot, List<TopSnapshot.Change> recent, Instant since, List<Line> lines) {
     lines.add(new Line("LEASES COMING AND GOING", Style.STRONG));
     if (recent.isEmpty()) {
-      lines.add(new Line("nothing since " + ClockTime.of(since, look.at()), Style.FAINT));
+      lines.add(new Line("nothing since " + ClockTime.of(since, snapshot.at()), Style.FAINT));
     }
-    for (TopLook.Change change : recent) {
+    for (TopSnapshot.Change change : recent) {
       String disk = change.disk().orElse(change.lease());
-      String what = ClockTime.of(change.at(), look.at()) + "  " + disk + "  ";
+      String what = ClockTime.of(change.at(), snapshot.at()) + "  " + disk + "  ";
       lines.add(
           switch (change.kind()) {
             case TAKEN -> new Line("+ " + what + change.who().orElse(""), Style.GOOD);

@@ -40,7 +40,7 @@ import java.util.stream.Stream;
 
 /** A lease directory, open for reading, together with what is known of this host. */
 final class View implements AutoCloseable {
-  private static final long LOOK_MILLIS = 500;
+  private static final long POLL_MILLIS = 500;
 
   /**
    * How long the creation lease of a device must be held to count as stuck. Creating or removing a
@@ -135,7 +135,7 @@ final class View implements AutoCloseable {
     List<RunRecord> runs = directory.isDefault() ? List.of() : LocalRuns.HERE.in(directory);
     View view = new View(host, terminal, locals, files, runs, watch);
     try {
-      view.look();
+      view.scan();
       return view;
     } catch (Failure e) {
       view.close();
@@ -144,20 +144,20 @@ final class View implements AutoCloseable {
   }
 
   /** Opens an additional store, and fails instead of waiting if its storage answers late. */
-  static View ofStore(LeaseDirectory place, Terminal terminal) throws Failure {
-    LocalHost host = LocalHost.ask(place);
+  static View ofStore(LeaseDirectory store, Terminal terminal) throws Failure {
+    LocalHost host = LocalHost.ask(store);
     if (host.storage() != DaemonInquiry.Answering.SOON) {
-      throw new Failure(ExitCode.IO_ERROR, "the storage of " + place.shown() + " does not answer");
+      throw new Failure(ExitCode.IO_ERROR, "the storage of " + store.shown() + " does not answer");
     }
     View view = open(host, terminal);
     if (view.lockspace.isEmpty()) {
       throw new Failure(
-          ExitCode.NO_INPUT, "the cluster's lockspace is not in " + place.shown() + "; mount it");
+          ExitCode.NO_INPUT, "the cluster's lockspace is not in " + store.shown() + "; mount it");
     }
     return view;
   }
 
-  private void look() throws Failure {
+  private void scan() throws Failure {
     if (lockspace.isPresent()) {
       long start = HostPorts.clock().bootNanos();
       LockspaceImage image = lockspace.get().read();
@@ -165,15 +165,15 @@ final class View implements AutoCloseable {
       List<Slot> shown = image.notRetired(directory().store().records());
       cluster = image.cluster(shown, HostPorts.clock().wallTime());
       shownIds = shown.stream().map(Slot::hostId).collect(Collectors.toSet());
-      hosts = image.used().stream().map(this::look).toList();
+      hosts = image.used().stream().map(this::scan).toList();
     }
   }
 
-  private SeenHost look(Slot slot) {
+  private SeenHost scan(Slot slot) {
     boolean isOwn =
         run(slot.record().resourceName().toString(), runs).isPresent()
             || host.hasWritten(new Member(slot.hostId(), slot.record().ownerGeneration()));
-    return watch.look(slot, isOwn, daemon().joined(), daemon().fireTimeout());
+    return watch.judge(slot, isOwn, daemon().joined(), daemon().fireTimeout());
   }
 
   /** Finds the {@code leasehold run} whose delta lease has the owner name {@code signed}. */
@@ -276,7 +276,7 @@ final class View implements AutoCloseable {
       LongSummaryStatistics left =
           hosts.stream()
               .filter(seen -> seen.state() == State.UNKNOWN && which.test(seen))
-              .mapToLong(seen -> seen.age().silentAfter() + 1 - seen.age().age())
+              .mapToLong(seen -> seen.age().unresponsiveAfter() + 1 - seen.age().age())
               .summaryStatistics();
       if (left.getCount() == 0) {
         terminal.endProgress();
@@ -284,8 +284,8 @@ final class View implements AutoCloseable {
       }
       terminal.progress(
           "at most " + left.getMax() + " s left: watching whether the hosts renew their leases");
-      HostPorts.pause().sleep(Duration.ofMillis(LOOK_MILLIS));
-      look();
+      HostPorts.pause().sleep(Duration.ofMillis(POLL_MILLIS));
+      scan();
     }
   }
 

@@ -32,7 +32,7 @@ public final class WhoCommand implements Command {
             "Shows who holds the lease of DISK, which is the path of a disk or of a lease file; or"
                 + " where the guest of that name runs. Exits with 0 if somebody holds it, with 1 if"
                 + " nobody does. The command changes nothing.")
-        .with(LeaseDirectories.LOOK_OPTION, ViewOptions.NO_WAIT, Option.JSON)
+        .with(LeaseDirectories.READ_ONLY_OPTION, ViewOptions.NO_WAIT, Option.JSON)
         .taking(Subject.OPERAND)
         .example("leasehold who vm.qcow2", "Says which process on which host uses vm.qcow2.")
         .example("leasehold who web1", "Says on which host guest web1 runs.");
@@ -50,7 +50,7 @@ public final class WhoCommand implements Command {
     Answer answer =
         Subject.ask(
             arguments,
-            subject -> inAllPlaces(subject, arguments, terminal),
+            subject -> inAllStores(subject, arguments, terminal),
             told -> told.code() != ExitCode.NO);
     if (arguments.flag("json")) {
       terminal.print(answer.text());
@@ -60,7 +60,7 @@ public final class WhoCommand implements Command {
     return answer.code().number();
   }
 
-  private static Answer inAllPlaces(Subject asked, Arguments arguments, Terminal terminal)
+  private static Answer inAllStores(Subject asked, Arguments arguments, Terminal terminal)
       throws Failure {
     LocalHost first = LocalHost.ask(asked.directory());
     List<Failure> unread = new ArrayList<>();

@@ -41,7 +41,7 @@ public final class WhyCommand implements Command {
                 + " \"leasehold who\".",
             "The exit code is 0 if the guest can start, and 1 if it cannot, or if you must check"
                 + " something first. The command changes nothing.")
-        .with(LeaseDirectories.LOOK_OPTION, ViewOptions.NO_WAIT, Option.JSON)
+        .with(LeaseDirectories.READ_ONLY_OPTION, ViewOptions.NO_WAIT, Option.JSON)
         .taking(Subject.OPERAND)
         .example("leasehold why web1", "Says why guest web1 does not run, and what to do.");
   }
@@ -50,7 +50,7 @@ public final class WhyCommand implements Command {
   public int run(Arguments arguments, Terminal terminal) throws Failure {
     StatusVerdict answer =
         Subject.ask(
-            arguments, subject -> inAllPlaces(subject, arguments, terminal), one -> !one.isOk());
+            arguments, subject -> inAllStores(subject, arguments, terminal), one -> !one.isOk());
     if (arguments.flag("json")) {
       terminal.print(answer.json());
     } else {
@@ -60,7 +60,7 @@ public final class WhyCommand implements Command {
   }
 
   /** The worst verdict of all stores. A store that shows the guest as running takes precedence. */
-  private static StatusVerdict inAllPlaces(Subject asked, Arguments arguments, Terminal terminal)
+  private static StatusVerdict inAllStores(Subject asked, Arguments arguments, Terminal terminal)
       throws Failure {
     LocalHost first = LocalHost.ask(asked.directory());
     List<Failure> unread = new ArrayList<>();
@@ -68,7 +68,7 @@ public final class WhyCommand implements Command {
     for (Subject subject : asked.inStores(first, terminal, unread::add)) {
       LocalHost host = subject.equals(asked) ? first : LocalHost.ask(subject.directory());
       try {
-        all.add(looked(subject, host, arguments, terminal));
+        all.add(inOneStore(subject, host, arguments, terminal));
       } catch (Failure e) {
         if (unread.isEmpty()) {
           throw e;
@@ -93,7 +93,7 @@ public final class WhyCommand implements Command {
     return reasons.isEmpty() ? all.getFirst() : StatusVerdict.worstFirst(reasons);
   }
 
-  private static StatusVerdict looked(
+  private static StatusVerdict inOneStore(
       Subject subject, LocalHost host, Arguments arguments, Terminal terminal) throws Failure {
     if (host.storageHangs()) {
       return ofHost(subject, host);
@@ -165,7 +165,7 @@ public final class WhyCommand implements Command {
         leases.stream()
             .flatMap(lease -> view.holders(lease).stream())
             .filter(holding -> isGuest && holding.isGuest(subject.operand()))
-            .filter(holding -> holding.host().filter(SeenHost::isSilent).isEmpty())
+            .filter(holding -> holding.host().filter(SeenHost::isUnresponsive).isEmpty())
             .findFirst();
     // If the guest runs, or its recorded state explains why it is down, then its leftover leases on
     // a host that is gone are no reason to advise a start.

@@ -59,7 +59,7 @@ class AlwaysThereTest {
   }
 
   @Test
-  void aSilentHostIsDeadAtTheSameTimeAfterARestartOfTheDaemon() throws Exception {
+  void anUnresponsiveHostIsDeadAtTheSameTimeAfterARestartOfTheDaemon() throws Exception {
     try (Sandbox box = Sandbox.create()) {
       String patient = "watchdog_fire_timeout = 60"; // a busy machine looks seldom
       GuestHost one = GuestHost.of(box, NO_WATCHDOG, patient, "host_name = \"kvm1\"");
@@ -83,7 +83,7 @@ class AlwaysThereTest {
   private static LocalTime free(Sandbox machine) throws Exception {
     Pattern words = Pattern.compile("web1 are free (?:at|since) .*?(\\d\\d:\\d\\d:\\d\\d)");
     String[] status = {"status", "--no-wait", "--lease-dir", "" + machine.leases()};
-    Matcher found = words.matcher(machine.lookUntil(out -> words.matcher(out).find(), status));
+    Matcher found = words.matcher(machine.pollUntil(out -> words.matcher(out).find(), status));
     assertThat(found.find()).isTrue();
     return LocalTime.parse(found.group(1));
   }
@@ -140,7 +140,7 @@ class AlwaysThereTest {
 
   /** Other hosts see the old one still, and could take the disks of the guests here. */
   @Test
-  void aRestartedDaemonDoesNotGoOnInACopyOfTheLeaseDirectory() throws Exception {
+  void aRestartedDaemonDoesNotResumeInACopyOfTheLeaseDirectory() throws Exception {
     try (Sandbox box = Sandbox.create()) {
       GuestHost host = GuestHost.of(box, NO_WATCHDOG, "io_timeout = 5");
       Cli daemon = host.daemon();

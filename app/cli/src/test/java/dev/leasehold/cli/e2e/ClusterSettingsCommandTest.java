@@ -22,10 +22,10 @@ class ClusterSettingsCommandTest {
       Cli daemon = two.daemon();
       String config = one.configuration().toString();
       String[] show = {"settings", "--config", config};
-      box.lookUntil(out -> out.matches("(?s).*\ntwo .* path .*"), show);
+      box.pollUntil(out -> out.matches("(?s).*\ntwo .* path .*"), show);
 
       box.start("settings", "--config", config, "lease_identity", "canonical").expect(0);
-      other.lookUntil(
+      other.pollUntil(
           out -> out.contains("the cluster's lease_identity has changed"),
           "status",
           "--lease-dir",
@@ -33,12 +33,12 @@ class ClusterSettingsCommandTest {
       daemon.signal("TERM");
       daemon.code();
       two.daemon();
-      assertThat(box.lookUntil(out -> out.matches("(?s).*\ntwo .* canonical .*"), show))
+      assertThat(box.pollUntil(out -> out.matches("(?s).*\ntwo .* canonical .*"), show))
           .containsPattern("one .* path");
 
       Path record = box.leases().resolve(".leasehold/settings");
       Files.delete(record);
-      box.lookUntil(out -> out.lines().anyMatch(it -> it.matches(".cluster.*canonical.*")), show);
+      box.pollUntil(out -> out.lines().anyMatch(it -> it.matches(".cluster.*canonical.*")), show);
     }
   }
 }

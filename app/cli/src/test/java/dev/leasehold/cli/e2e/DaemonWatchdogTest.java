@@ -64,7 +64,7 @@ class DaemonWatchdogTest {
   private static Map<String, Object> watchdog(Sandbox box, String daemonState) throws Exception {
     String[] status = {"status", "--no-wait", "--json", "--lease-dir", box.leases().toString()};
     String state = "\"state\": \"" + daemonState + "\"";
-    String text = box.lookUntil(out -> out.contains(state), status);
+    String text = box.pollUntil(out -> out.contains(state), status);
     return (Map<String, Object>) ((Map<String, Object>) JsonReader.read(text)).get("watchdog");
   }
 
@@ -130,7 +130,7 @@ class DaemonWatchdogTest {
 
         String dir = box.leases().toString();
         String armed = "armed and protects";
-        assertThat(box.lookUntil(out -> out.contains(armed), "status", "--lease-dir", dir))
+        assertThat(box.pollUntil(out -> out.contains(armed), "status", "--lease-dir", dir))
             .contains("armed and protects: a reset at most 60 s after leases are lost\n")
             .contains("no watchdog      for the run of \"leasehold run\" on this host\n");
         assertThat(watchdog(box, "joined"))

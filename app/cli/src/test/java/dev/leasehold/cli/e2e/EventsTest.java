@@ -94,7 +94,7 @@ class EventsTest {
       // The next daemon adds to them.
       host.daemon().awaitErr("event=");
       String more =
-          box.lookUntil(text -> text.lines().count() > out.lines().count(), "events", "--json");
+          box.pollUntil(text -> text.lines().count() > out.lines().count(), "events", "--json");
       Map<?, ?> first = (Map<?, ?>) JsonReader.read(more.lines().findFirst().orElseThrow());
       assertThat(first.get("event")).isEqualTo("lockspace_joined");
       assertThat(first.get("facts")).isEqualTo(Map.of("host_id", 1L, "generation", 1L));

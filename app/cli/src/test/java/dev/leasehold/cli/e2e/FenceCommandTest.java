@@ -35,7 +35,7 @@ class FenceCommandTest {
 
   /** Only a host that was seen to renew is ever switched off. */
   private static void awaitRenewal(Sandbox machine, int hostId) throws Exception {
-    machine.lookUntil(
+    machine.pollUntil(
         text -> text.lines().anyMatch(line -> line.matches("h " + hostId + " .* LIVE")),
         "sanlock",
         "client",
@@ -67,7 +67,7 @@ class FenceCommandTest {
       box.run("--disk", disk.toString(), "--", "true").expect(0);
       Cli victim = box.daemon(List.of(), 7, Sandbox.IO_TIMEOUT, "-w", "0", "-e", "kvm7");
       Cli guest = box.holder(disk);
-      box.lookUntil(
+      box.pollUntil(
           text -> text.contains("exclusive"), "status", "--lease-dir", box.leases().toString());
       Path asked = box.newFile("asked");
       // The power switch of that machine, which fails at the first try.
@@ -109,7 +109,7 @@ class FenceCommandTest {
       box.run("--disk", disk.toString(), "--", "true").expect(0);
       Cli stranger = box.daemon(List.of(), 7, Sandbox.IO_TIMEOUT, "-w", "0", "-e", "mailserver");
       box.holder(disk);
-      box.lookUntil(
+      box.pollUntil(
           text -> text.contains("exclusive"), "status", "--lease-dir", box.leases().toString());
       Path asked = box.newFile("asked");
       Sandbox two = box.otherMachine("two");
@@ -125,13 +125,13 @@ class FenceCommandTest {
 
   /** Its record may be years old, and a machine of that name may do something else by now. */
   @Test
-  void aHostThatWasSilentBeforeTheDaemonStartedIsLeftAlone() throws Exception {
+  void aHostThatWasUnresponsiveBeforeTheDaemonStartedIsLeftAlone() throws Exception {
     try (Sandbox box = Sandbox.create()) {
       Path disk = box.disk("a.img");
       box.run("--disk", disk.toString(), "--", "true").expect(0);
       Cli old = box.daemon(List.of(), 7, Sandbox.IO_TIMEOUT, "-w", "0", "-e", "kvm7");
       box.holder(disk);
-      box.lookUntil(
+      box.pollUntil(
           text -> text.contains("exclusive"), "status", "--lease-dir", box.leases().toString());
       old.signal("STOP");
       Path asked = box.newFile("asked");

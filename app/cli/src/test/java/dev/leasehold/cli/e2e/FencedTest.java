@@ -30,7 +30,7 @@ class FencedTest {
       Cli daemon = box.daemon(List.of(), 7, Sandbox.IO_TIMEOUT, "-w", "0", "-e", "kvm7");
       Cli guest = box.holder(disk);
       Sandbox other = box.otherMachine("two");
-      other.lookUntil(text -> text.contains("exclusive"), "status", "--lease-dir", dir);
+      other.pollUntil(text -> text.contains("exclusive"), "status", "--lease-dir", dir);
 
       Cli early = other.start("fenced", "kvm7", "--yes", "--lease-dir", dir).expect(75);
       assertThat(early.err()).contains("host kvm7 (host id 7) is alive", "Nothing was changed");
@@ -63,7 +63,7 @@ class FencedTest {
       String dir = box.leases().toString();
       Path disk = box.disk("a.img");
       Cli run = box.run("--disk", disk.toString(), "--", "sleep", "300");
-      box.lookUntil(text -> text.contains("sleep 300"), "status", "--lease-dir", dir);
+      box.pollUntil(text -> text.contains("sleep 300"), "status", "--lease-dir", dir);
       Cli refused =
           box.otherMachine("two")
               .start("fenced", HostName.current(), "--yes", "--lease-dir", dir)

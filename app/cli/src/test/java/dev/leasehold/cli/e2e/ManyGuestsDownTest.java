@@ -69,7 +69,7 @@ class ManyGuestsDownTest {
       box.daemon(List.of(), 5, 2, "-w", "0");
       String dir = box.leases().toString();
       String[] json = {"status", "--no-wait", "--json", "--lease-dir", dir};
-      Json real = JsonParser.parse(box.lookUntil(out -> out.contains("\"problems\""), json));
+      Json real = JsonParser.parse(box.pollUntil(out -> out.contains("\"problems\""), json));
       assertThat(ReportJson.parse(JsonWriter.line(real.get("report", Json.class))).problems())
           .isEmpty();
 
@@ -80,17 +80,17 @@ class ManyGuestsDownTest {
           replacement, replacement.resolveSibling("report.sock"), StandardCopyOption.ATOMIC_MOVE);
 
       String status =
-          box.lookUntil(out -> out.contains("DOWN"), "status", "--no-wait", "--lease-dir", dir);
+          box.pollUntil(out -> out.contains("DOWN"), "status", "--no-wait", "--lease-dir", dir);
       for (int i = 0; i < GUESTS; i++) {
         assertThat(status).contains(sentence(i) + "\n");
       }
-      Json all = JsonParser.parse(box.lookUntil(out -> out.contains("DOWN"), json));
+      Json all = JsonParser.parse(box.pollUntil(out -> out.contains("DOWN"), json));
       assertThat(ReportJson.parse(JsonWriter.line(all.get("report", Json.class))))
           .isEqualTo(report());
       // RecordedGuestsTest asks for all guests, without a process for each.
       for (int i : List.of(0, GUESTS - 1)) {
         assertThat(
-                box.lookUntil(
+                box.pollUntil(
                     out -> out.contains("DOWN"), "why", "--no-wait", "--lease-dir", dir, "web" + i))
             .startsWith(sentence(i) + "\n");
       }

@@ -44,7 +44,7 @@ record Outlets(Sandbox box, String leases, Path configuration, Path page) {
     // On a busy machine another host may seem silent for a moment.
     String level = "LEASEHOLD " + List.of("OK", "WARNING", "CRITICAL").get(monitor) + " - ";
     Cli line =
-        box.lookedUntil(
+        box.pollUntilResult(
             out -> out.startsWith(level) && out.contains(words),
             "status",
             "--monitor",
@@ -67,7 +67,7 @@ record Outlets(Sandbox box, String leases, Path configuration, Path page) {
         command.equals("check")
             ? List.of("--config", configuration.toString())
             : command.equals("events") ? List.of() : List.of("--lease-dir", leases));
-    return box.lookedUntil(out -> out.contains(words), line.toArray(String[]::new));
+    return box.pollUntilResult(out -> out.contains(words), line.toArray(String[]::new));
   }
 
   /** Waits until what the page shows is so. */

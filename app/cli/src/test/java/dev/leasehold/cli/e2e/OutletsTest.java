@@ -179,13 +179,13 @@ class OutletsTest {
             .flatMap(space -> ((List<?>) ((Map<?, ?>) space).get("hosts")).stream())
             .map(host -> (Map<?, ?>) host)
             .filter(host -> host.get("host_id").equals(1L))
-            .peek(OutletsTest::isSilentInTime)
+            .peek(OutletsTest::isUnresponsiveInTime)
             .map(host -> (String) host.get("state"))
             .findFirst()
             .orElse("");
   }
 
-  private static void isSilentInTime(Map<?, ?> host) {
+  private static void isUnresponsiveInTime(Map<?, ?> host) {
     long longest = Timing.longestPause(Sandbox.IO_TIMEOUT).toSeconds();
     if (host.get("state").equals("silent")) {
       assertThat((Long) host.get("silent_seconds")).isGreaterThan(longest);

@@ -58,7 +58,7 @@ class RestartedDaemonTest {
       assertThat(one.start("web1", guest, plugged)).isEmpty();
       daemon = killedAndStarted(one, daemon);
       for (Path its : new Path[] {disk, plugged}) {
-        box.lookUntil(
+        box.pollUntil(
             out -> out.contains("web1"), "who", "" + its, "--lease-dir", "" + box.leases());
         assertThat(two.start("web1", two.process(), its)).contains("in use by guest web1");
       }
@@ -92,7 +92,7 @@ class RestartedDaemonTest {
       assertThat(daemon.err()).contains("watchdog_fire_timeout stays 90 s");
       assertThat(fireTimeoutOf(box)).isEqualTo("90");
       String[] status = {"status", "--no-wait", "--lease-dir", "" + box.leases()};
-      assertThat(box.lookUntil(out -> out.contains("the new host_id"), status))
+      assertThat(box.pollUntil(out -> out.contains("the new host_id"), status))
           .contains(
               "the new watchdog_fire_timeout is not in effect, and the daemon still uses 90;",
               "the new io_timeout is not in effect, and the daemon still uses 5;",
@@ -131,7 +131,7 @@ class RestartedDaemonTest {
       Files.writeString(file, wrong);
       daemon = killedAndStarted(host, daemon);
       String[] status = {"status", "--lease-dir", "" + box.leases()};
-      assertThat(box.lookUntil(out -> out.contains("is ignored"), status))
+      assertThat(box.pollUntil(out -> out.contains("is ignored"), status))
           .startsWith("protected, but the configuration is ignored since ")
           .contains(mistake);
       assertThat(daemon.err()).contains("event=configuration_ignored").contains(mistake);
@@ -142,7 +142,7 @@ class RestartedDaemonTest {
         Files.writeString(file, right + "metrics_listen = \"" + address + "\"\n");
         daemon.awaitErr("the configuration is valid again: restart the daemon");
         daemon = killedAndStarted(host, daemon);
-        assertThat(box.lookUntil(out -> out.contains("runs without http"), status))
+        assertThat(box.pollUntil(out -> out.contains("runs without http"), status))
             .contains(address);
       }
       daemon.awaitErr("event=configuration_used");
@@ -165,7 +165,7 @@ class RestartedDaemonTest {
       host.daemon("--metrics-listen", address);
       assertThat(host.start("web1", host.process(), box.disk("a.img"))).isEmpty();
       String[] status = {"status", "--lease-dir", "" + box.leases()};
-      assertThat(box.lookUntil(out -> out.contains("runs without http"), status)).contains(address);
+      assertThat(box.pollUntil(out -> out.contains("runs without http"), status)).contains(address);
     }
   }
 
@@ -221,7 +221,7 @@ class RestartedDaemonTest {
       assertThat(one.start("web1", guest, disk)).isEmpty();
       assertThat(one.startSharing("web1", guest, shared)).isEmpty();
       for (Path its : new Path[] {disk, shared}) {
-        box.lookUntil(
+        box.pollUntil(
             out -> out.contains("guest web1"), "who", "--lease-dir", "" + box.leases(), "" + its);
       }
       daemon.signal("KILL");
@@ -265,7 +265,7 @@ class RestartedDaemonTest {
         }
       }
       String[] status = {"status", "--lease-dir", "" + box.leases()};
-      assertThat(box.lookUntil(out -> out.startsWith("NOT PROTECTED"), status))
+      assertThat(box.pollUntil(out -> out.startsWith("NOT PROTECTED"), status))
           .contains("NOT THERE ANY MORE")
           .doesNotContain("creates it");
       assertThat(box.run("--disk", "" + box.disk("b.img"), "--", "true").expect(78).err())

@@ -19,21 +19,21 @@ class RetireTest {
       Cli daemon = two.daemon();
       String[] status = {"status", "--all", "--lease-dir", dir};
       String both = "(?s).*cluster of (one and two|two and one) since.*";
-      box.lookUntil(out -> out.matches(both), status);
+      box.pollUntil(out -> out.matches(both), status);
       assertThat(box.start("retire", "two", "--yes", "--lease-dir", dir).expect(75).err())
           .contains("host two is alive");
 
       daemon.signal("KILL");
-      box.lookUntil(out -> out.matches("(?s).*(unresponsive|dead).*"), "hosts", "--lease-dir", dir);
+      box.pollUntil(out -> out.matches("(?s).*(unresponsive|dead).*"), "hosts", "--lease-dir", dir);
       assertThat(box.start("retire", "two", "--yes", "--lease-dir", dir).expect(0).out())
           .contains("the leases of two are free", "Host two is retired");
-      assertThat(box.lookUntil(out -> out.contains("cluster of one since"), status))
+      assertThat(box.pollUntil(out -> out.contains("cluster of one since"), status))
           .doesNotContain("fenced by");
       assertThat(box.start("hosts", "--all", "--lease-dir", dir).expect(0).out()).hasLineCount(2);
       box.start("retire", "two", "--lease-dir", dir).expect(66);
 
       two.daemon();
-      box.lookUntil(out -> out.matches(both), status);
+      box.pollUntil(out -> out.matches(both), status);
     }
   }
 }

@@ -165,14 +165,14 @@ final class Sandbox implements AutoCloseable {
     line.addAll(List.of("-l", "0", "-U", "" + us.uid(), "-G", "" + us.gid()));
     line.addAll(Arrays.asList(options));
     Cli daemon = add(Cli.start(this, by, line)).awaitErr("ready");
-    WireDisk place = WireDisk.of(lockspace().toString(), 0);
+    WireDisk location = WireDisk.of(lockspace().toString(), 0);
     SanlockClient.at(sanlockSocket())
         .ask(
             WireCommand.ADD_LOCKSPACE,
             0,
             ioTimeout,
             0,
-            List.of(new WireLockspace(NAME, hostId, 0, place)));
+            List.of(new WireLockspace(NAME, hostId, 0, location)));
     Waiting.until("the note of the join", Cli.PATIENCE, this::isJoinNoted);
     return daemon;
   }
@@ -232,24 +232,24 @@ final class Sandbox implements AutoCloseable {
    * What a command prints that looks, once that is what is waited for. On a busy machine a daemon
    * may not be heard at the first look.
    */
-  String lookUntil(Predicate<String> condition, String... args)
+  String pollUntil(Predicate<String> condition, String... args)
       throws IOException, InterruptedException {
-    return lookedUntil(condition, args).out();
+    return pollUntilResult(condition, args).out();
   }
 
   /** The same; the command that printed it. */
-  Cli lookedUntil(Predicate<String> condition, String... args)
+  Cli pollUntilResult(Predicate<String> condition, String... args)
       throws IOException, InterruptedException {
     long end = System.nanoTime() + Cli.PATIENCE.toNanos();
     Polling polling = new Polling(20);
     while (true) {
-      Cli look = start(args);
-      look.code();
-      if (condition.test(look.out())) {
-        return look;
+      Cli command = start(args);
+      command.code();
+      if (condition.test(command.out())) {
+        return command;
       }
       if (System.nanoTime() > end) {
-        throw new AssertionError("waited in vain, last it said\n" + look.out() + look.err());
+        throw new AssertionError("waited in vain, last it said\n" + command.out() + command.err());
       }
       polling.pause();
     }

@@ -50,7 +50,7 @@ class StatusBesideDaemonTest {
   private static Map<String, Object> until(
       Sandbox box, Predicate<Map<String, Object>> condition, String... command) throws Exception {
     String text =
-        box.lookUntil(
+        box.pollUntil(
             out -> !out.isEmpty() && condition.test(object(JsonReader.read(out))), command);
     return object(JsonReader.read(text));
   }
@@ -90,7 +90,7 @@ class StatusBesideDaemonTest {
       assertThat(host(seen, 5).get("renewed_seconds_ago")).isNotNull();
 
       // Between two looks of the daemon a host may have renewed twice: then it is watched.
-      assertThat(box.lookUntil(out -> ALIVE.matcher(out).find(), "status", "--lease-dir", dir))
+      assertThat(box.pollUntil(out -> ALIVE.matcher(out).find(), "status", "--lease-dir", dir))
           .containsPattern("this host        host id 5, renewed [0-9]+ s ago, its leases are good")
           .contains("watchdog         NONE (-w 0): nothing resets this host\n")
           .containsPattern("\n5 +alive +[0-9]+ s ago +1 +2 s +\\S+ \\(here\\)\n")
@@ -99,7 +99,7 @@ class StatusBesideDaemonTest {
       there.signal("STOP");
       until(box, all -> "silent".equals(host(all, 9).get("state")), hosts);
       String[] who = {"who", "--no-wait", "--lease-dir", dir, "a.img"};
-      assertThat(box.lookUntil(out -> out.contains("unresponsive"), who))
+      assertThat(box.pollUntil(out -> out.contains("unresponsive"), who))
           .containsPattern(
               "the host is unresponsive since "
                   + CLOCK
@@ -133,7 +133,7 @@ class StatusBesideDaemonTest {
       assertThat(well).containsEntry("fault", null);
       String[] text = {"status", "--no-wait", "--lease-dir", dir};
       String held = "exclusive +5 here +" + holder.pid() + " ";
-      box.lookUntil(out -> Pattern.compile(held).matcher(out).find(), text);
+      box.pollUntil(out -> Pattern.compile(held).matcher(out).find(), text);
 
       try (FileChannel file = FileChannel.open(box.lockspace(), StandardOpenOption.WRITE)) {
         file.truncate(0);
@@ -148,7 +148,7 @@ class StatusBesideDaemonTest {
       assertThat(object(list(lease.get("holders")).getFirst()))
           .containsEntry("host_id", 5L)
           .containsEntry("pid", holder.pid());
-      assertThat(box.lookUntil(out -> out.contains("this host"), text))
+      assertThat(box.pollUntil(out -> out.contains("this host"), text))
           .containsPattern(
               "^(AT RISK: no renewal has succeeded for [0-9]+ s; process "
                   + holder.pid()

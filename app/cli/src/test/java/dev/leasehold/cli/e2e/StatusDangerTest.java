@@ -19,7 +19,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 class StatusDangerTest {
   private static String status(Sandbox box, String words) throws Exception {
     String out =
-        box.lookUntil(
+        box.pollUntil(
             all -> all.lines().findFirst().orElse("").contains(words),
             "status",
             "--no-wait",
@@ -29,12 +29,12 @@ class StatusDangerTest {
   }
 
   /** The command, once it says this: on a busy machine a daemon may not be heard at first. */
-  private static Cli look(Sandbox box, String words, String... line) throws Exception {
+  private static Cli pollFor(Sandbox box, String words, String... line) throws Exception {
     String[] all = new String[line.length + 2];
     System.arraycopy(line, 0, all, 0, line.length);
     all[line.length] = "--lease-dir";
     all[line.length + 1] = "" + box.leases();
-    return box.lookedUntil(out -> out.contains(words), all);
+    return box.pollUntilResult(out -> out.contains(words), all);
   }
 
   private static void cutOff(Path file) throws Exception {
@@ -55,9 +55,9 @@ class StatusDangerTest {
       cutOff(box.lockspace());
       assertThat(status(box, "LOST since"))
           .endsWith("; guest web1 STILL RUNS; do not start it on another host before it has ended");
-      assertThat(look(box, "web1 STILL RUNS", "status", "--monitor").expect(2).out())
+      assertThat(pollFor(box, "web1 STILL RUNS", "status", "--monitor").expect(2).out())
           .hasLineCount(1);
-      look(box, "web1 STILL RUNS", "why", "web1").expect(1);
+      pollFor(box, "web1 STILL RUNS", "why", "web1").expect(1);
       guest.destroyForcibly();
       assertThat(status(box, "guest web1 was stopped")).doesNotContain("RUNS");
     }
@@ -82,7 +82,7 @@ class StatusDangerTest {
       Files.write(box.lockspace(), lockspace, StandardOpenOption.WRITE);
       assertThat(status(box, "protected, but guest web1 is paused since "))
           .contains("; resume it: virsh resume");
-      look(box, "guest web1 is paused since ", "why", "web1");
+      pollFor(box, "guest web1 is paused since ", "why", "web1");
     }
   }
 
@@ -103,8 +103,8 @@ class StatusDangerTest {
       guest.destroyForcibly().waitFor();
       String used = " is in use by guest web1";
       machine.start("who", "" + disk, "--no-wait", "--lease-dir", "" + box.leases()).expect(0);
-      look(machine, used, "who", "" + disk, "--no-wait").expect(0);
-      look(machine, used, "why", "" + disk, "--no-wait").expect(1);
+      pollFor(machine, used, "who", "" + disk, "--no-wait").expect(0);
+      pollFor(machine, used, "why", "" + disk, "--no-wait").expect(1);
     }
   }
 
@@ -116,12 +116,12 @@ class StatusDangerTest {
       status(box, "protected");
       Files.createDirectories(box.libvirt());
       Files.writeString(box.libvirt().resolve("qemu.conf"), "# lock_manager = \"lockd\"\n");
-      assertThat(look(box, "NOT PROTECTED", "status", "--monitor").expect(2).out())
+      assertThat(pollFor(box, "NOT PROTECTED", "status", "--monitor").expect(2).out())
           .startsWith("LEASEHOLD CRITICAL - NOT PROTECTED: libvirt is not configured to ask for")
           .contains("; run \"leasehold setup DIRECTORY\"")
           .endsWith(" or set lock_manager = \"lockd\" there and restart libvirt\n");
       assertThat(host.start("web1", host.process(), box.disk("a.img"))).isEmpty();
-      look(box, "protected, but libvirt is not configured", "status", "--monitor").expect(1);
+      pollFor(box, "protected, but libvirt is not configured", "status", "--monitor").expect(1);
     }
   }
 
@@ -159,9 +159,9 @@ class StatusDangerTest {
       assertThat(status(box, "the daemon hangs"))
           .startsWith("NOT PROTECTED: the daemon hangs, but guest web1 runs: ")
           .endsWith(": systemctl restart leasehold");
-      look(box, "the daemon hangs", "status", "--no-wait").expect(1);
-      look(box, "the daemon hangs", "status", "--monitor").expect(2);
-      look(box, "the daemon hangs", "why", "" + box.disk("b.img")).expect(1);
+      pollFor(box, "the daemon hangs", "status", "--no-wait").expect(1);
+      pollFor(box, "the daemon hangs", "status", "--monitor").expect(2);
+      pollFor(box, "the daemon hangs", "why", "" + box.disk("b.img")).expect(1);
     }
   }
 
@@ -175,7 +175,7 @@ class StatusDangerTest {
       Process guest = host.process();
       assertThat(host.start("web1", guest, former)).isEmpty();
       guest.destroyForcibly().waitFor();
-      box.lookUntil(
+      box.pollUntil(
           out -> out.contains("is free"), "who", "" + former, "--lease-dir", "" + box.leases());
       assertThat(host.start("db2", host.process(), former)).isEmpty();
       assertThat(host.startSharing("db3", host.process(), disk)).isEmpty();
@@ -187,9 +187,9 @@ class StatusDangerTest {
               + "'/>";
       Files.writeString(
           guests.resolve("web1.xml"), source + "<shareable/></disk></devices></domain>");
-      look(box, "guest web1 can start", "why", "web1").expect(0);
+      pollFor(box, "guest web1 can start", "why", "web1").expect(0);
       Files.writeString(guests.resolve("web1.xml"), source + "</disk></devices></domain>");
-      look(box, "is in shared use by guest db3", "why", "web1").expect(1);
+      pollFor(box, "is in shared use by guest db3", "why", "web1").expect(1);
     }
   }
 }

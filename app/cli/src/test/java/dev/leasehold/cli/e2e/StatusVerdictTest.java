@@ -34,7 +34,7 @@ class StatusVerdictTest {
 
   /** The first line, once it says this. */
   private static String verdict(Sandbox box, String words) throws Exception {
-    return box.lookUntil(out -> first(out).contains(words), status(box, "--no-wait"));
+    return box.pollUntil(out -> first(out).contains(words), status(box, "--no-wait"));
   }
 
   private static String first(String out) {
@@ -50,8 +50,8 @@ class StatusVerdictTest {
       assertThat(host.start("db2", host.process(), box.disk("b.img"))).isEmpty();
       assertThat(first(verdict(box, "protected: guests")))
           .isEqualTo("protected: guests db2 and web1");
-      box.lookedUntil(out -> out.startsWith("protected: "), status(box)).expect(0);
-      Cli well = box.lookedUntil(out -> out.contains("OK"), status(box, "--monitor")).expect(0);
+      box.pollUntilResult(out -> out.startsWith("protected: "), status(box)).expect(0);
+      Cli well = box.pollUntilResult(out -> out.contains("OK"), status(box, "--monitor")).expect(0);
       assertThat(well.out()).isEqualTo("LEASEHOLD OK - protected: guests db2 and web1\n");
 
       Processes.killWithGuard(daemon.pid());
@@ -91,14 +91,14 @@ class StatusVerdictTest {
       assertThat(first(verdict(machine, what)))
           .startsWith("NOT PROTECTED: no guest can be started: ")
           .endsWith("; give this host another host id, or stop the other host");
-      machine.lookUntil(
+      machine.pollUntil(
           out -> out.contains("warning  daemon: ") && out.contains(what),
           "check",
           "--config",
           "" + two.configuration());
       assertThat(two.start("web1", two.process(), box.disk("a.img"))).contains(what);
       Path other = Files.createDirectory(box.directory().resolve("other"));
-      machine.lookUntil(
+      machine.pollUntil(
           out -> out.startsWith("nothing of this host uses this directory now"),
           "status",
           "--lease-dir",
@@ -115,8 +115,8 @@ class StatusVerdictTest {
       assertThat(first(verdict(box, "WATCHDOG")))
           .startsWith("protected, but NO WATCHDOG resets this host if ")
           .endsWith("; load a driver: modprobe softdog");
-      box.lookedUntil(out -> out.startsWith("protected, but"), status(box)).expect(0);
-      box.lookedUntil(out -> out.contains("WARNING"), status(box, "--monitor")).expect(1);
+      box.pollUntilResult(out -> out.startsWith("protected, but"), status(box)).expect(0);
+      box.pollUntilResult(out -> out.contains("WARNING"), status(box, "--monitor")).expect(1);
     }
   }
 
@@ -149,11 +149,11 @@ class StatusVerdictTest {
       assertThat(first(verdict(box, "guest web1 was stopped")))
           .containsPattern("^LOST since " + CLOCK + ": no renewal has succeeded");
       // Why it cannot join again is known a moment later.
-      box.lookUntil(out -> isOnPage(all, first(out)), status(box, "--no-wait"));
+      box.pollUntil(out -> isOnPage(all, first(out)), status(box, "--no-wait"));
       String pid = "(pid " + guest.pid() + ")";
       // The daemon may forget its lease a moment later.
       assertThat(
-              box.lookUntil(
+              box.pollUntil(
                   out -> out.contains("ended at") && !out.contains("exclusive"),
                   status(box, "--no-wait")))
           .containsPattern("\nstopped +guest web1 " + Pattern.quote(pid) + ", ended at " + CLOCK);
@@ -166,7 +166,7 @@ class StatusVerdictTest {
           .containsPattern("protected, but guest web1 was stopped at " + CLOCK)
           .endsWith("; start it again");
       String[] ask = {"why", "web1", "--lease-dir", "" + box.leases()};
-      Cli why = box.lookedUntil(out -> out.startsWith("guest web1 was stopped"), ask).expect(0);
+      Cli why = box.pollUntilResult(out -> out.startsWith("guest web1 was stopped"), ask).expect(0);
       assertThat(why.out())
           .containsPattern("guest web1 was stopped at " + CLOCK + ": no renewal has succeeded for ")
           .endsWith("; start it on a host where it is defined\n");
@@ -174,7 +174,7 @@ class StatusVerdictTest {
       assertThat(host.start("web1", again, disk)).isEmpty();
       verdict(box, "protected: guest web1");
       again.destroyForcibly(); // on purpose: that is no news
-      box.lookUntil(out -> first(out).equals("protected"), status(box, "--no-wait"));
+      box.pollUntil(out -> first(out).equals("protected"), status(box, "--no-wait"));
     }
   }
 
@@ -198,23 +198,23 @@ class StatusVerdictTest {
       assertThat(machine.start("who", "db9", "--lease-dir", dir).expect(1).out())
           .contains("no guest and no disk here is called db9");
       String[] why = {"why", "web1", "--lease-dir", dir};
-      assertThat(machine.lookedUntil(out -> out.contains(" runs on "), why).expect(0).out())
+      assertThat(machine.pollUntilResult(out -> out.contains(" runs on "), why).expect(0).out())
           .containsPattern("^guest web1 runs on host kvm1 \\(host id 1\\) since " + CLOCK);
       String first = "; shut that guest down first\n"; // unless a renewal is late
       machine
-          .lookedUntil(out -> out.contains(first), "why", disk.toString(), "--lease-dir", dir)
+          .pollUntilResult(out -> out.contains(first), "why", disk.toString(), "--lease-dir", dir)
           .expect(1);
       String[] stranger = {"why", "db9", "--lease-dir", dir};
-      assertThat(machine.lookedUntil(out -> !out.contains("NOT"), stranger).expect(66).err())
+      assertThat(machine.pollUntilResult(out -> !out.contains("NOT"), stranger).expect(66).err())
           .contains("guest db9 is not known");
 
       Processes.killWithGuard(daemon.pid());
       guest.destroyForcibly();
-      assertThat(machine.lookUntil(out -> out.contains("is unresponsive since"), why))
+      assertThat(machine.pollUntil(out -> out.contains("is unresponsive since"), why))
           .containsPattern(
               "the host is unresponsive since " + CLOCK + "; its disks are free at " + CLOCK)
           .endsWith("; if you know that it is off: leasehold fenced kvm1\n");
-      assertThat(machine.lookUntil(out -> out.contains("dead"), why))
+      assertThat(machine.pollUntil(out -> out.contains("dead"), why))
           .containsPattern("the host is dead; its disks are free since " + CLOCK)
           .endsWith(" may still run), then start it on a host where it is defined\n");
       machine.start(why).expect(1);

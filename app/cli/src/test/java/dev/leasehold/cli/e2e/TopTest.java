@@ -39,7 +39,7 @@ class TopTest {
   }
 
   @Test
-  void aLineForEachLookWithTheDaemonsRenewals() throws Exception {
+  void aLineForEachPollWithTheDaemonsRenewals() throws Exception {
     try (Sandbox box = Sandbox.create()) {
       Path disk = box.disk("a.img");
       box.run("--disk", disk.toString(), "--", "true").expect(0);
@@ -91,7 +91,7 @@ class TopTest {
       assertThat(change).containsEntry("change", "taken").containsEntry("disk", disk.toString());
 
       Cli once =
-          box.lookedUntil(text -> text.contains("daemon host id 5"), "top", "--lease-dir", dir)
+          box.pollUntilResult(text -> text.contains("daemon host id 5"), "top", "--lease-dir", dir)
               .expect(0);
       assertThat(once.out())
           .startsWith(" leasehold top  " + dir)
@@ -115,13 +115,13 @@ class TopTest {
 
   /** Whether a line has the daemon, and its host alive. */
   private static boolean isWell(String line) {
-    Map<String, Object> look = object(JsonReader.read(line));
-    return look.get("daemon") != null
-        && own(look).filter(host -> "alive".equals(host.get("state"))).isPresent();
+    Map<String, Object> snapshot = object(JsonReader.read(line));
+    return snapshot.get("daemon") != null
+        && own(snapshot).filter(host -> "alive".equals(host.get("state"))).isPresent();
   }
 
-  private static Optional<Map<String, Object>> own(Map<String, Object> look) {
-    return list(look.get("hosts")).stream()
+  private static Optional<Map<String, Object>> own(Map<String, Object> snapshot) {
+    return list(snapshot.get("hosts")).stream()
         .map(TopTest::object)
         .filter(host -> host.get("host_id").equals(5L))
         .findFirst();

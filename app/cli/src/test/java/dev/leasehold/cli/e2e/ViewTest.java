@@ -201,7 +201,7 @@ class ViewTest {
   }
 
   @Test
-  void aHostThatFellSilent() throws Exception {
+  void aHostThatBecameUnresponsive() throws Exception {
     try (Sandbox box = Sandbox.create()) {
       Path a = box.disk("a.img");
       Cli run = box.run(command("--disk", a.toString())).awaitOut("started");
@@ -223,7 +223,7 @@ class ViewTest {
   }
 
   @Test
-  void lookingChangesNothing() throws Exception {
+  void viewingChangesNothing() throws Exception {
     try (Sandbox box = Sandbox.create()) {
       Path a = box.disk("a.img");
       box.run("--disk", a.toString(), "--", "true").expect(0);

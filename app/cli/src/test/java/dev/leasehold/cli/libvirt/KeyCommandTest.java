@@ -12,7 +12,7 @@ import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** When {@code key retire} refuses. GuestsRunAgainTest changes the key of real hosts. */
+/** When {@code key retire} refuses. GuestFailoverTest changes the key of real hosts. */
 class KeyCommandTest {
   private static final Instant NOW = Instant.parse("2026-05-03T10:00:00Z");
 

@@ -167,7 +167,7 @@ class SanlockDaemonTest {
   }
 
   @Test
-  void theNextDaemonGoesOnWithTheLeasesOfAKilledOne() throws Exception {
+  void theNextDaemonResumesTheLeasesOfAKilledOne() throws Exception {
     Process holder;
     try (TestDaemon killed = TestDaemon.start(dir, "-e", "first")) {
       join(killed);

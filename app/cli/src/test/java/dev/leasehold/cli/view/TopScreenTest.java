@@ -3,10 +3,10 @@ package dev.leasehold.cli.view;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.cli.view.TopLook.Change;
-import dev.leasehold.cli.view.TopLook.Counts;
-import dev.leasehold.cli.view.TopLook.Kind;
-import dev.leasehold.cli.view.TopLook.Renewal;
+import dev.leasehold.cli.view.TopSnapshot.Change;
+import dev.leasehold.cli.view.TopSnapshot.Counts;
+import dev.leasehold.cli.view.TopSnapshot.Kind;
+import dev.leasehold.cli.view.TopSnapshot.Renewal;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.daemon.verdict.HostAge;
 import dev.leasehold.daemon.verdict.HostAge.Known;
@@ -33,8 +33,8 @@ class TopScreenTest {
     return new SeenHost(id, "kvm" + id, 1, 1000, 10, state, time, Optional.empty());
   }
 
-  private static TopLook look(List<SeenHost> hosts, List<Renewal> renewals) {
-    return new TopLook(
+  private static TopSnapshot snapshot(List<SeenHost> hosts, List<Renewal> renewals) {
+    return new TopSnapshot(
         NOW,
         "/mnt/leases",
         hosts,
@@ -42,19 +42,20 @@ class TopScreenTest {
         List.of(),
         new Counts(12, 9, 2, 1, 0),
         List.of(),
-        renewals.isEmpty() ? Optional.empty() : Optional.of(new TopLook.Daemon(3, renewals)),
+        renewals.isEmpty() ? Optional.empty() : Optional.of(new TopSnapshot.Daemon(3, renewals)),
         List.of(Duration.ofMillis(3), Duration.ofMillis(7)),
         Optional.empty());
   }
 
-  private static List<String> plain(TopLook look, List<Change> recent, int rows, int columns) {
-    return new TopScreen(rows, columns, false, true).render(look, recent, NOW, "  q quits");
+  private static List<String> plain(
+      TopSnapshot snapshot, List<Change> recent, int rows, int columns) {
+    return new TopScreen(rows, columns, false, true).render(snapshot, recent, NOW, "  q quits");
   }
 
   @Test
   void everyHostHasItsAgeAgainstItsDeadline() {
-    TopLook look =
-        look(
+    TopSnapshot snapshot =
+        snapshot(
             List.of(
                 host(1, State.ALIVE, 3, true),
                 host(2, State.SILENT, 95, true),
@@ -62,7 +63,7 @@ class TopScreenTest {
                 host(4, State.UNKNOWN, 12, false),
                 host(5, State.SILENT, 40, true)),
             List.of());
-    List<String> lines = plain(look, List.of(), 30, 80);
+    List<String> lines = plain(snapshot, List.of(), 30, 80);
     assertThat(lines)
         .anyMatch(line -> line.matches("1 +alive +3 s +█[·|]+ leases end in 77 s +kvm1"));
     assertThat(lines)
@@ -81,13 +82,13 @@ class TopScreenTest {
             .toList();
     assertThat(order).as("the worst first").containsExactly("2", "3", "5", "4", "1");
     assertThat(lines.get(0)).startsWith(" leasehold top  /mnt/leases").endsWith("q quits");
-    assertThat(plain(look, List.of(), 30, 100).get(1))
+    assertThat(plain(snapshot, List.of(), 30, 100).get(1))
         .isEqualTo(
             "hosts 1 alive, 1 unknown, 2 unresponsive, 1 dead   leases 9 held, 2 free, 1"
                 + " damaged   no daemon");
   }
 
-  private static TopLook.ShownLease held(int number) {
+  private static TopSnapshot.ShownLease held(int number) {
     HolderNote note =
         new HolderNote(
             false,
@@ -103,7 +104,7 @@ class TopScreenTest {
             "kvm2",
             "");
     HolderLine line = new HolderLine(2, 1, false, 1, Optional.of(note));
-    return new TopLook.ShownLease(
+    return new TopSnapshot.ShownLease(
         "/srv/" + number, new Holding(line, Optional.empty(), false, NOW));
   }
 
@@ -111,10 +112,10 @@ class TopScreenTest {
   @Test
   void whoHoldsWhatIsListed() {
     List<SeenHost> hosts = List.of(host(2, State.ALIVE, 3, true));
-    List<TopLook.ShownLease> held =
+    List<TopSnapshot.ShownLease> held =
         IntStream.rangeClosed(10, 49).mapToObj(TopScreenTest::held).toList();
-    TopLook look =
-        new TopLook(
+    TopSnapshot snapshot =
+        new TopSnapshot(
             NOW,
             "/mnt/leases",
             hosts,
@@ -125,12 +126,12 @@ class TopScreenTest {
             Optional.empty(),
             List.of(),
             Optional.empty());
-    List<String> all = plain(look, List.of(), 100, 100);
+    List<String> all = plain(snapshot, List.of(), 100, 100);
     assertThat(all)
         .filteredOn(
             line -> line.matches("exclusive +kvm2 +40[0-9]+ +[0-9:]{8} +/srv/.* guest web.*"))
         .hasSize(40);
-    List<String> few = plain(look, List.of(), 24, 100);
+    List<String> few = plain(snapshot, List.of(), 24, 100);
     long shown = few.stream().filter(line -> line.startsWith("exclusive")).count();
     assertThat(few).contains("and " + (40 - shown) + " more", "LEASES COMING AND GOING");
     assertThat(shown).isGreaterThan(5);
@@ -140,7 +141,7 @@ class TopScreenTest {
   void theDaemonsRenewalsArePlotted() {
     List<Renewal> renewals =
         List.of(new Renewal(1, 0, 0, 0), new Renewal(3, 10, 10, 0), new Renewal(5, 20, 20, 2));
-    List<String> lines = plain(look(List.of(), renewals), List.of(), 24, 60);
+    List<String> lines = plain(snapshot(List.of(), renewals), List.of(), 24, 60);
     assertThat(lines).anyMatch(line -> line.startsWith("RENEWALS OF THIS HOST  read 20 ms"));
     assertThat(lines).anyMatch(line -> line.matches("40 ms +█"));
     assertThat(lines).as("a renewal after which some failed").anyMatch(l -> l.matches(" +▁█!"));
@@ -153,19 +154,20 @@ class TopScreenTest {
             new Change(NOW, Kind.TAKEN, "0".repeat(32), Optional.of("/srv/a"), Optional.of("vm a")),
             new Change(NOW, Kind.GIVEN_BACK, "1".repeat(32), Optional.empty(), Optional.empty()),
             new Change(NOW, Kind.REMOVED, "2".repeat(32), Optional.of("/c"), Optional.empty()));
-    String text = String.join("\n", plain(look(List.of(), List.of()), recent, 24, 80));
+    String text = String.join("\n", plain(snapshot(List.of(), List.of()), recent, 24, 80));
     assertThat(text)
         .containsPattern("\\+ [0-9:]{8}  /srv/a  vm a\n")
         .containsPattern("- [0-9:]{8}  1{32}  is free\n")
         .containsPattern("x [0-9:]{8}  /c  its file was removed");
-    assertThat(String.join("\n", plain(look(List.of(), List.of()), List.of(), 24, 80)))
+    assertThat(String.join("\n", plain(snapshot(List.of(), List.of()), List.of(), 24, 80)))
         .contains("nothing since");
   }
 
   @Test
   void aFaultIsSaidAndTheRestStays() {
-    TopLook look = look(List.of(host(1, State.ALIVE, 1, true)), List.of()).failed(NOW, "no\033[2J");
-    String text = String.join("\n", plain(look, List.of(), 24, 80));
+    TopSnapshot snapshot =
+        snapshot(List.of(host(1, State.ALIVE, 1, true)), List.of()).failed(NOW, "no\033[2J");
+    String text = String.join("\n", plain(snapshot, List.of(), 24, 80));
     assertThat(text).contains("no\\u001b[2J").contains("kvm1").doesNotContain("\033");
   }
 
@@ -178,7 +180,7 @@ class TopScreenTest {
     for (int i = 0; i < 180; i++) {
       renewals.add(new Renewal(i, i % 7, 2, 0));
     }
-    List<String> lines = plain(look(hosts, renewals), List.of(), rows, columns);
+    List<String> lines = plain(snapshot(hosts, renewals), List.of(), rows, columns);
     assertThat(lines).hasSizeLessThanOrEqualTo(rows);
     assertThat(lines).allMatch(line -> line.codePointCount(0, line.length()) <= columns);
     if (rows == 24) {
@@ -186,7 +188,8 @@ class TopScreenTest {
       assertThat(lines).contains("LEASES COMING AND GOING");
     }
     List<String> coloured =
-        new TopScreen(rows, columns, true, true).render(look(hosts, renewals), List.of(), NOW, "");
+        new TopScreen(rows, columns, true, true)
+            .render(snapshot(hosts, renewals), List.of(), NOW, "");
     assertThat(coloured.stream().map(line -> line.replaceAll("\033\\[[0-9]+m", "")).toList())
         .allMatch(line -> line.codePointCount(0, line.length()) <= columns);
   }
@@ -194,8 +197,8 @@ class TopScreenTest {
   @Test
   void withoutUnicodeItIsAscii() {
     List<Renewal> renewals = List.of(new Renewal(1, 5, 5, 0), new Renewal(3, 1, 1, 0));
-    TopLook look = look(List.of(host(4, State.UNKNOWN, 12, false)), renewals);
-    List<String> lines = new TopScreen(24, 80, false, false).render(look, List.of(), NOW, "");
+    TopSnapshot snapshot = snapshot(List.of(host(4, State.UNKNOWN, 12, false)), renewals);
+    List<String> lines = new TopScreen(24, 80, false, false).render(snapshot, List.of(), NOW, "");
     assertThat(String.join("\n", lines)).contains(">=12 s", "leases end in <=68 s", "#");
     assertThat(lines).allMatch(line -> line.chars().allMatch(c -> c < 0x7F));
   }
@@ -208,13 +211,14 @@ class TopScreenTest {
             host(2, State.SILENT, 95, false),
             host(3, State.DEAD, 200, true),
             host(4, State.UNKNOWN, 12, false));
-    TopLook look = look(hosts, List.of(new Renewal(1, 0, 0, 0), new Renewal(3, 1200, 3400, 12)));
-    assertThat(plain(look, List.of(), 24, 80))
+    TopSnapshot snapshot =
+        snapshot(hosts, List.of(new Renewal(1, 0, 0, 0), new Renewal(3, 1200, 3400, 12)));
+    assertThat(plain(snapshot, List.of(), 24, 80))
         .contains("leases 9 held, 2 free, 1 damaged   daemon host id 3")
         .anyMatch(line -> line.endsWith("; 12 failed"))
         .noneMatch(line -> line.endsWith("…"));
     String fault = "the storage does not answer ".repeat(4);
-    assertThat(plain(look.failed(NOW, fault), List.of(), 24, 80))
+    assertThat(plain(snapshot.failed(NOW, fault), List.of(), 24, 80))
         .contains("the storage does not answer ".repeat(2) + "the storage does not…");
   }
 }

@@ -3,8 +3,8 @@ package dev.leasehold.cli.view;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.cli.view.TopLook.Change;
-import dev.leasehold.cli.view.TopLook.Kind;
+import dev.leasehold.cli.view.TopSnapshot.Change;
+import dev.leasehold.cli.view.TopSnapshot.Kind;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.area.LockspaceImage;
@@ -66,7 +66,7 @@ class TopWatchTest {
       LeaderRecord.freshDelta(SPACE, Geometry.SECTOR_512, 10)
           .deltaAcquired(7, Name.of("kvm7"), 100, 10);
 
-  private SeenHost look(OptionalLong own, DaemonSighting... seen) {
+  private SeenHost judge(OptionalLong own, DaemonSighting... seen) {
     record.encode(area, Geometry.SECTOR_512.deltaOffset(7));
     LockspaceImage image =
         new LockspaceImage(area, Geometry.SECTOR_512, Name.of(LeaseDirectory.LOCKSPACE));
@@ -84,58 +84,58 @@ class TopWatchTest {
             "",
             Optional.empty(),
             Duration.ofSeconds(5000).toNanos() + fraction);
-    return hosts.look(image.used().getFirst(), own.isPresent(), Optional.of(daemon), 60);
+    return hosts.judge(image.used().getFirst(), own.isPresent(), Optional.of(daemon), 60);
   }
 
-  private SeenHost look() {
-    return look(OptionalLong.empty());
+  private SeenHost judge() {
+    return judge(OptionalLong.empty());
   }
 
   @Test
-  void aHostIsAliveOnceItWasSeenToRenewAndSilentIfItDoesNot() {
+  void aHostIsAliveOnceItWasSeenToRenewAndUnresponsiveIfItDoesNot() {
     AreaImages.lockspace(SPACE, Geometry.SECTOR_512, 10).writeTo(area, 0);
-    assertThat(look().state()).isEqualTo(State.UNKNOWN);
+    assertThat(judge().state()).isEqualTo(State.UNKNOWN);
     seconds += 5;
-    assertThat(look().age().age()).isEqualTo(5);
+    assertThat(judge().age().age()).isEqualTo(5);
     seconds += 4;
     record = record.deltaRenewed(120, 10, HostEvent.NONE);
-    SeenHost renewed = look();
+    SeenHost renewed = judge();
     assertThat(renewed.state()).isEqualTo(State.ALIVE);
     assertThat(renewed.age().age()).isZero();
     seconds += 45;
-    assertThat(look().state()).isEqualTo(State.ALIVE);
+    assertThat(judge().state()).isEqualTo(State.ALIVE);
     seconds += 1;
-    SeenHost late = look();
+    SeenHost late = judge();
     assertThat(late.state()).isEqualTo(State.SILENT);
     assertThat(late.age().age()).isEqualTo(46);
     seconds += 94;
-    assertThat(look().state()).isEqualTo(State.SILENT);
+    assertThat(judge().state()).isEqualTo(State.SILENT);
     seconds += 1;
-    assertThat(look().state()).isEqualTo(State.DEAD);
+    assertThat(judge().state()).isEqualTo(State.DEAD);
     record = record.deltaReleased();
-    assertThat(look().state()).isEqualTo(State.LEFT);
+    assertThat(judge().state()).isEqualTo(State.LEFT);
   }
 
   @Test
-  void ofThisMachinesDaemonTheFirstLookTellsTheAge() {
+  void ofThisMachinesDaemonTheFirstScanTellsTheAge() {
     AreaImages.lockspace(SPACE, Geometry.SECTOR_512, 10).writeTo(area, 0);
     seconds = 109;
-    SeenHost own = look(OptionalLong.of(7));
+    SeenHost own = judge(OptionalLong.of(7));
     assertThat(own.state()).isEqualTo(State.ALIVE);
     assertThat(own.age().age()).isEqualTo(9);
   }
 
   /** The first look after this host's daemon has watched it. */
-  private SeenHost known(long timestamp, boolean changing, int looked, int changed) {
+  private SeenHost known(long timestamp, boolean changing, int readAgo, int changed) {
     AreaImages.lockspace(SPACE, Geometry.SECTOR_512, 10).writeTo(area, 0);
     hosts = new HostWatch(clock);
-    return look(
+    return judge(
         OptionalLong.empty(),
         new DaemonSighting(
             record.ownerGeneration(),
             timestamp,
             changing,
-            Duration.ofSeconds(looked),
+            Duration.ofSeconds(readAgo),
             Duration.ofSeconds(changed),
             Duration.ZERO,
             Duration.ZERO));
@@ -167,8 +167,8 @@ class TopWatchTest {
         false, false, 1, 1, 1, 100, 4711, 1, command, Optional.empty(), "kvm", "/vm.qcow2");
   }
 
-  private List<Change> looked(TreeSet<String> files) {
-    return leases.look(List.copyOf(files), this::lease, this::holding, NOW);
+  private List<Change> poll(TreeSet<String> files) {
+    return leases.poll(List.copyOf(files), this::lease, this::holding, NOW);
   }
 
   private Holding holding(HolderLine holder) {
@@ -204,14 +204,14 @@ class TopWatchTest {
     files.add("__LIBVIRT__DISKS__");
     holders.put(String.format("%032x", 1), 100L);
     for (int i = 0; i < 3; i++) {
-      assertThat(looked(files)).isEmpty();
+      assertThat(poll(files)).isEmpty();
     }
-    assertThat(leases.counts(this::holding)).isEqualTo(new TopLook.Counts(8, 1, 7, 0, 0));
+    assertThat(leases.counts(this::holding)).isEqualTo(new TopSnapshot.Counts(8, 1, 7, 0, 0));
 
     String fresh = "f".repeat(32);
     files.add(fresh);
     holders.put(fresh, 200L);
-    assertThat(looked(files))
+    assertThat(poll(files))
         .extracting(Change::kind, Change::lease)
         .containsExactly(org.assertj.core.groups.Tuple.tuple(Kind.TAKEN, fresh));
     holders.put(fresh, 300L);
@@ -219,25 +219,25 @@ class TopWatchTest {
     holders.remove(fresh);
     assertThat(eventually(files)).extracting(Change::kind).containsExactly(Kind.GIVEN_BACK);
     files.remove(fresh);
-    assertThat(looked(files)).extracting(Change::kind).containsExactly(Kind.REMOVED);
+    assertThat(poll(files)).extracting(Change::kind).containsExactly(Kind.REMOVED);
     assertThat(leases.counts(this::holding).total()).isEqualTo(8);
   }
 
   @Test
   void whoTakesALeaseIsToldWithItsNameAsSoonAsThatIsNotedDown() {
     TreeSet<String> files = new TreeSet<>(List.of("a".repeat(32)));
-    assertThat(looked(files)).isEmpty();
+    assertThat(poll(files)).isEmpty();
     holders.put("a".repeat(32), 100L);
     late = Optional.of("sleep 300");
-    assertThat(looked(files))
+    assertThat(poll(files))
         .singleElement()
         .satisfies(change -> assertThat(change.who().orElseThrow()).contains("sleep 300"));
-    assertThat(looked(files)).isEmpty();
+    assertThat(poll(files)).isEmpty();
   }
 
   /** All files have their turn once. */
   private List<Change> eventually(TreeSet<String> files) {
-    return IntStream.range(0, 3).mapToObj(i -> looked(files)).flatMap(List::stream).toList();
+    return IntStream.range(0, 3).mapToObj(i -> poll(files)).flatMap(List::stream).toList();
   }
 
   @Test

@@ -64,7 +64,7 @@ public final class EngineSamples {
     }
   }
 
-  static final class LooksAtAProcess {
+  static final class InspectsAProcess {
     final Object value = ProcessHandle.current();
   }
 

@@ -113,7 +113,7 @@ public record DiskArguments(Path directory, DiskNames names) {
   public static List<String> allNames(String operand, String path) throws UsageException {
     DiskNames names = new DiskNames(Identity.PATH, true);
     String absolute = new DiskArguments(workingDirectory(), names).absolute(operand, path);
-    return Briefly.look(() -> names.all(absolute), List.of(absolute));
+    return Briefly.call(() -> names.all(absolute), List.of(absolute));
   }
 
   private Disk disk(String option, String path, DiskMode mode) throws Failure {

@@ -36,7 +36,7 @@ public final class LeaseDirectories {
               + " locked only against other starts on this machine.");
 
   /** The option {@code --lease-dir} of read-only commands, which have another default. */
-  public static final Option LOOK_OPTION =
+  public static final Option READ_ONLY_OPTION =
       Option.value(
           OPTION.name(),
           "DIR",
@@ -93,7 +93,7 @@ public final class LeaseDirectories {
    *     before the storage, which may hang
    * @throws Failure if the daemon's configuration is invalid
    */
-  public static LeaseDirectory lookedAt(Arguments arguments, Predicate<LeaseDirectory> daemon)
+  public static LeaseDirectory toInspect(Arguments arguments, Predicate<LeaseDirectory> daemon)
       throws Failure {
     LeaseDirectory named = named(arguments);
     if (!named.isDefault() || !OwnDirectory.isRoot() || StateDirectory.isNamed()) {
@@ -135,13 +135,13 @@ public final class LeaseDirectories {
   }
 
   /**
-   * Like {@link #lookedAt}, for commands that show hosts.
+   * Like {@link #toInspect}, for commands that show hosts.
    *
    * @throws Failure if there is no lease directory
    */
   public static LeaseDirectory withHosts(Arguments arguments, Predicate<LeaseDirectory> daemon)
       throws Failure {
-    LeaseDirectory directory = lookedAt(arguments, daemon);
+    LeaseDirectory directory = toInspect(arguments, daemon);
     if (directory.isDefault()) {
       throw new Failure(
           ExitCode.NO_INPUT,

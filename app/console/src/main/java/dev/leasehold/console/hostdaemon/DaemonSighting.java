@@ -11,7 +11,7 @@ import java.time.Duration;
  * @param timestamp the timestamp in the record at the last read, by that host's clock
  * @param changing whether the daemon ever saw the record change; if not, it has been unchanged
  *     since the daemon joined
- * @param lookedAgo how long ago the last read was
+ * @param readAgo how long ago the last read was
  * @param changedAgo how long ago the daemon found the record changed
  * @param respite how much longer than usual the daemon waits for the host, because of the waiting
  *     times that the host has published for a storage outage
@@ -21,7 +21,7 @@ public record DaemonSighting(
     long generation,
     long timestamp,
     boolean changing,
-    Duration lookedAgo,
+    Duration readAgo,
     Duration changedAgo,
     Duration respite,
     Duration promised) {}

@@ -22,7 +22,7 @@ public final class DaemonWords {
   private final List<WireState> status;
   private final Map<String, String> daemon;
   private final long monotonic;
-  private final long lookClock;
+  private final long scanClock;
 
   /**
    * @param status all records, or those up to the lockspaces
@@ -34,7 +34,7 @@ public final class DaemonWords {
         records(WireState.DAEMON).stream().findFirst().map(WireState::words).orElse(Map.of());
     this.monotonic = number(daemon, "monotime", 0);
     // Leasehold's daemon times its reads of other hosts by CLOCK_BOOTTIME, unlike sanlock's.
-    this.lookClock = isLeasehold() ? bootSeconds : monotonic;
+    this.scanClock = isLeasehold() ? bootSeconds : monotonic;
   }
 
   private List<WireState> records(int type) {
@@ -131,9 +131,9 @@ public final class DaemonWords {
 
   /** What the daemon has seen of a host; empty if it has not read the host's record yet. */
   Optional<DaemonSighting> sighting(Map<String, String> words, boolean changing) {
-    long looked = number(words, "last_check", 0);
+    long lastRead = number(words, "last_check", 0);
     long changed = number(words, "last_live", 0);
-    if (looked == 0 || changed == 0) {
+    if (lastRead == 0 || changed == 0) {
       return Optional.empty();
     }
     return Optional.of(
@@ -141,8 +141,8 @@ public final class DaemonWords {
             number(words, "owner_generation", 0),
             number(words, "timestamp", 0),
             changing,
-            between(looked, lookClock),
-            between(changed, lookClock),
+            between(lastRead, scanClock),
+            between(changed, scanClock),
             Duration.ofSeconds(number(words, "respite", 0)),
             Duration.ofSeconds(number(words, "promised", 0))));
   }

@@ -115,7 +115,7 @@ class DaemonWordsTest {
   }
 
   @Test
-  void leaseholdsLooksCountSuspendedTimeAndSanlocksDoNot() {
+  void leaseholdsScansCountSuspendedTimeAndSanlocksDoNot() {
     Map<String, String> host =
         Map.of("last_check", "995", "last_live", "990", "owner_generation", "2", "timestamp", "44");
     DaemonSighting theirs = words(SANLOCK).sighting(host, true).orElseThrow();

@@ -100,7 +100,7 @@ public final class EventLog implements LeaseListener {
   }
 
   /** Loads the events of the previous daemon, which must be given oldest first. */
-  public synchronized void goOn(List<DaemonEvent> before) {
+  public synchronized void resume(List<DaemonEvent> before) {
     before.forEach(this::remember);
   }
 
@@ -557,9 +557,9 @@ public final class EventLog implements LeaseListener {
    * Whether an unresponsive record only belongs to a {@code leasehold run}, or to a daemon that has
    * since joined under another host id.
    */
-  private boolean mayBeWell(Name lockspace, HostView silent) {
-    return HostNames.isRun(silent.ownerName().toString())
-        || living(lockspace).anyMatch(other -> other.ownerName().equals(silent.ownerName()));
+  private boolean mayBeWell(Name lockspace, HostView unresponsive) {
+    return HostNames.isRun(unresponsive.ownerName().toString())
+        || living(lockspace).anyMatch(other -> other.ownerName().equals(unresponsive.ownerName()));
   }
 
   /**

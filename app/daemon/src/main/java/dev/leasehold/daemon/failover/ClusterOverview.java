@@ -206,7 +206,7 @@ final class ClusterOverview {
     Life life = seen.hosts().life(record);
     return new GuestStates.Known(
         hasHa(record),
-        life == Life.SILENT && isOnlyLate(record) ? Life.LIVES : life,
+        life == Life.UNRESPONSIVE && isOnlyLate(record) ? Life.LIVES : life,
         lives.freeAt(record).map(this::wallTimeOf),
         forecast
             .choice(record.uuid())

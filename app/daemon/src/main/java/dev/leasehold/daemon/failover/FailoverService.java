@@ -73,7 +73,7 @@ import java.util.concurrent.ConcurrentHashMap;
 public final class FailoverService implements Service {
   static final Name LOCKSPACE = Name.of(LeaseholdConfig.LOCKSPACE);
 
-  private static final Duration LOOK = Duration.ofMillis(500);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
   /**
    * How long a shutdown of the host waits for the last guest records to be written. systemd allows
@@ -257,7 +257,7 @@ public final class FailoverService implements Service {
             } catch (IOException | RuntimeException e) {
               fault(name, config.diskLeaseDir() + ": " + Reason.of(e));
             }
-            boolean _ = hurry.await(seen, LOOK);
+            boolean _ = hurry.await(seen, POLL_INTERVAL);
           }
         });
   }
@@ -317,7 +317,7 @@ public final class FailoverService implements Service {
     }
 
     void start() throws IOException {
-      repeat("guests", this::lookHere);
+      repeat("guests", this::endLeftOvers);
       repeat("records", this::keepRecords);
       repeat("restarts", this::restart, attemptEnded);
       List<String> marked = new ArrayList<>(virsh.takeAutostart());
@@ -344,11 +344,11 @@ public final class FailoverService implements Service {
     void awaitRecordsOfShutdown() {
       long end = nanos() + LAST_RECORDS.toNanos();
       while (keeper.hasUnrecordedEnds() && local.isHostShuttingDown() && nanos() < end) {
-        context.tasks().sleep(LOOK);
+        context.tasks().sleep(POLL_INTERVAL);
       }
     }
 
-    private boolean lookHere() {
+    private boolean endLeftOvers() {
       keeper.endLeftOvers();
       return true;
     }
@@ -479,7 +479,7 @@ public final class FailoverService implements Service {
     private boolean restart() throws IOException {
       Optional<Cluster> hosts = lives.cluster();
       if (hosts.isPresent() && !retired) {
-        for (GuestRecord guest : restarter.look(hosts.get())) {
+        for (GuestRecord guest : restarter.poll(hosts.get())) {
           Threads.start(
               "leasehold-restart",
               () -> {
@@ -516,9 +516,10 @@ public final class FailoverService implements Service {
     private boolean autostart(List<String> marked, Set<String> ran) throws IOException {
       Optional<IOException> fault = Optional.empty();
       for (String name : List.copyOf(marked)) {
-        local.look().forEach(guest -> ran.add(guest.name()));
+        local.poll().forEach(guest -> ran.add(guest.name()));
         Optional<UUID> guest =
-            GuestFiles.uuidOf(name).filter(_ -> !ran.contains(name) && GuestFiles.isMarked(name));
+            GuestFiles.uuidOf(name)
+                .filter(_ -> !ran.contains(name) && GuestFiles.hasAutostart(name));
         Restarter.AtBoot verdict;
         try {
           verdict = guest.isPresent() ? atBoot(name, guest.get()) : Restarter.AtBoot.LOST;
@@ -689,16 +690,16 @@ public final class FailoverService implements Service {
 
     @Override
     public long room() {
-      return ThisMachine.free(local.look(), now()) - config.restarts().reserve();
+      return ThisMachine.free(local.poll(), now()) - config.restarts().reserve();
     }
 
     @Override
-    public void wanted(String lockspace, Member silent) {
-      manager.outages().want(Name.of(lockspace), silent);
+    public void wanted(String lockspace, Member unresponsive) {
+      manager.outages().want(Name.of(lockspace), unresponsive);
       fence.wanted(
           Name.of(lockspace),
-          silent,
-          lives.in(lockspace).flatMap(it -> it.freeAt(silent)).orElseGet(this::nanos));
+          unresponsive,
+          lives.in(lockspace).flatMap(it -> it.freeAt(unresponsive)).orElseGet(this::nanos));
     }
 
     @Override
@@ -743,7 +744,7 @@ public final class FailoverService implements Service {
                 .filter(it -> it.record().equals(guest))
                 .orElseThrow(() -> new IOException("its record was changed meanwhile"));
         keeper.expect(guest);
-        boolean mayGoOn = false; // libvirt continues a start even if virsh is killed
+        boolean mayContinue = false; // libvirt continues a start even if virsh is killed
         try {
           boolean isHome = guest.isAtHome(machine.id(), guest.starter().orElseThrow());
           VirshStarts.Started started = virsh.run(process, kept, isHome, lostAt(guest));
@@ -751,8 +752,8 @@ public final class FailoverService implements Service {
           if (result.succeeded()) {
             leftOut.put(guest.uuid(), started.leftOut());
           }
-          mayGoOn = result.code().isEmpty();
-          if (!mayGoOn && !result.succeeded()) {
+          mayContinue = result.code().isEmpty();
+          if (!mayContinue && !result.succeeded()) {
             keeper.putBack(kept);
           }
           return result.succeeded()
@@ -761,7 +762,7 @@ public final class FailoverService implements Service {
         } catch (IOException e) {
           return Optional.of(String.valueOf(e.getMessage()));
         } finally {
-          if (mayGoOn) {
+          if (mayContinue) {
             keeper.expectForAWhile(guest);
           } else {
             keeper.expectNoMore(guest);

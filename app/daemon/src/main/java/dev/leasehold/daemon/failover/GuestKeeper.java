@@ -438,7 +438,7 @@ final class GuestKeeper implements DiskLeases.Witness {
    * @param keys the ids of this host's cluster keys; all records are checked when they change
    */
   void follow(List<String> keys) {
-    List<GuestFiles> guests = local.look();
+    List<GuestFiles> guests = local.poll();
     Set<UUID> all = guests.stream().map(GuestFiles::uuid).collect(Collectors.toSet());
     List<GuestRecord> gone =
         written.values().stream().filter(record -> !all.contains(record.uuid())).toList();
@@ -528,7 +528,8 @@ final class GuestKeeper implements DiskLeases.Witness {
       }
       String name = record.guest().name();
       List<Object> version =
-          List.of(record, GuestFiles.changed(GuestFiles.defined(name)), GuestFiles.isMarked(name));
+          List.of(
+              record, GuestFiles.changed(GuestFiles.defined(name)), GuestFiles.hasAutostart(name));
       try {
         if (version.equals(before.get(record.uuid())) || recordEdit(record)) {
           comparedEdits.put(record.uuid(), version);
@@ -630,7 +631,7 @@ final class GuestKeeper implements DiskLeases.Witness {
   private boolean hasEnded(UUID guest, Run run) {
     return run.machine().equals(machine.id())
         && !DomainStatus.isQemuOf(guest, run.pid())
-        && local.look().stream().noneMatch(files -> files.uuid().equals(guest))
+        && local.poll().stream().noneMatch(files -> files.uuid().equals(guest))
         && (local.endedOnPurpose(guest, run.pid())
             || local.endedWithStore(guest, run.pid())
             || (member().equals(Optional.of(run.member())) && !local.hasLostLeases(run.pid())));
@@ -687,7 +688,7 @@ final class GuestKeeper implements DiskLeases.Witness {
    * that the loss does not stop because they hold no lease any more. Does not touch the storage.
    */
   void endLeftOvers() {
-    List<GuestFiles> guests = local.look();
+    List<GuestFiles> guests = local.poll();
     for (LossReport loss : context.restart().losses()) {
       if (loss.over().isEmpty()) {
         endLeftOvers(guests, loss);
@@ -974,7 +975,7 @@ final class GuestKeeper implements DiskLeases.Witness {
   /** Whether failover takes care of a guest of this host. Does not touch the storage. */
   boolean failsOver(UUID guest, String name) {
     return Optional.ofNullable(wasWanted.get(guest))
-        .orElseGet(() -> ha.isOn(guest, GuestFiles.isMarked(name)));
+        .orElseGet(() -> ha.isOn(guest, GuestFiles.hasAutostart(name)));
   }
 
   /**
@@ -983,7 +984,7 @@ final class GuestKeeper implements DiskLeases.Witness {
    */
   List<GuestRecord> unmarked() {
     return written.values().stream()
-        .filter(it -> it.guest().autostart() && !it.guest().definition().isMarkedThere())
+        .filter(it -> it.guest().autostart() && !it.guest().definition().hasAutostartThere())
         .filter(it -> Files.exists(GuestFiles.defined(it.guest().name())))
         .toList();
   }

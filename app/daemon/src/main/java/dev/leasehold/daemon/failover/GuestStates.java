@@ -21,7 +21,8 @@ final class GuestStates {
   /**
    * What is known of a guest besides its record.
    *
-   * @param life the state of the guest's host; {@code SILENT} only if that host is unresponsive
+   * @param life the state of the guest's host; {@code UNRESPONSIVE} only if that host is
+   *     unresponsive
    * @param freeAt when the leases of that unresponsive host expire
    * @param obstacle why the guest could not fail over, as long as its host is not gone
    * @param lost present while the restarter considers the guest lost
@@ -76,7 +77,7 @@ final class GuestStates {
         State state = record.run().paused() ? State.PAUSED : State.RUNNING;
         return new Outlook(state, known.obstacle().orElse(""));
       }
-      if (known.life() == Life.SILENT) {
+      if (known.life() == Life.UNRESPONSIVE) {
         return onUnresponsiveHost(record, known);
       }
     }
@@ -84,7 +85,9 @@ final class GuestStates {
       String cause = "its host has lost a store in which it has a lease";
       return record.guest().wanted()
           ? new Outlook(
-              State.FAILING_OVER, known.freeAt().filter(_ -> known.life() == Life.SILENT), cause)
+              State.FAILING_OVER,
+              known.freeAt().filter(_ -> known.life() == Life.UNRESPONSIVE),
+              cause)
           : new Outlook(State.FAILED, cause + "; start it by hand");
     }
     if (record.guest().wanted() || end == End.ON_PURPOSE || end.isMaintenance()) {

@@ -104,7 +104,7 @@ final class LocalGuests {
   }
 
   /** Notes which guests have ended since the last call, and returns the guests that run now. */
-  synchronized List<GuestFiles> look() {
+  synchronized List<GuestFiles> poll() {
     for (Seen seen : List.copyOf(guests.values())) {
       if (!seen.guest().lives()) {
         guests.remove(seen.guest().name());
@@ -192,7 +192,7 @@ final class LocalGuests {
    * Whether this process of a guest is suspended, or has ended for another cause than lost leases.
    */
   synchronized boolean endedOnPurpose(UUID guest, int pid) {
-    for (GuestFiles here : look()) {
+    for (GuestFiles here : poll()) {
       if (here.uuid().equals(guest)
           && here.pid() == pid
           && here.status().isSuspended()

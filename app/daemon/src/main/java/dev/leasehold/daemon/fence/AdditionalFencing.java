@@ -33,20 +33,20 @@ record AdditionalFencing(DaemonContext context) {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   /** The record of an unresponsive host in one additional store. */
-  record SilentRecord(LockspaceView store, HostView host) {}
+  record UnresponsiveRecord(LockspaceView store, HostView host) {}
 
   /**
    * Finds the delta leases in additional stores that have this owner name, and that still keep the
    * host's leases from being free.
    */
-  List<SilentRecord> recordsOf(Name signed) {
-    List<SilentRecord> found = new ArrayList<>();
+  List<UnresponsiveRecord> recordsOf(Name signed) {
+    List<UnresponsiveRecord> found = new ArrayList<>();
     for (LockspaceView store : context.manager().lockspaces().all()) {
       if (StoreAddress.isAdditional(store.spec().name().toString())) {
         List<HostView> hosts = context.manager().lockspaces().hostsIfKnown(store.spec().name());
         FenceVeto.onlyRecordOf(signed, hosts)
             .filter(host -> host.hostId() != store.spec().hostId())
-            .ifPresent(host -> found.add(new SilentRecord(store, host)));
+            .ifPresent(host -> found.add(new UnresponsiveRecord(store, host)));
       }
     }
     return found;
@@ -57,15 +57,15 @@ record AdditionalFencing(DaemonContext context) {
    *
    * @param records the host's delta leases, as they were found before the host was powered off
    */
-  void free(List<SilentRecord> records) {
+  void free(List<UnresponsiveRecord> records) {
     records.forEach(
         record ->
             context.tasks().start("fence in " + record.store().spec().path(), () -> free(record)));
   }
 
-  private void free(SilentRecord silent) {
-    LockspaceSpec spec = silent.store().spec();
-    HostView host = silent.host();
+  private void free(UnresponsiveRecord unresponsive) {
+    LockspaceSpec spec = unresponsive.store().spec();
+    HostView host = unresponsive.host();
     String leases =
         "the leases of host %s in %s"
             .formatted(
@@ -76,7 +76,7 @@ record AdditionalFencing(DaemonContext context) {
           new LeaseArea(
               store,
               0,
-              silent
+              unresponsive
                   .store()
                   .geometry()
                   .orElseThrow(() -> ErrorCode.ENOSPC.fault("this host has not joined")));
@@ -89,19 +89,19 @@ record AdditionalFencing(DaemonContext context) {
         new FencedHost(
                 area,
                 spec.name(),
-                Optional.of(new Member(spec.hostId(), silent.store().generation())),
+                Optional.of(new Member(spec.hostId(), unresponsive.store().generation())),
                 HostName.current(),
                 TIMEOUT,
                 context.clock(),
                 new StopSwitch(context.clock(), context.tasks()))
-            .runOff(List.of(last), step -> tell(step, silent, leases));
+            .runOff(List.of(last), step -> tell(step, unresponsive, leases));
       }
     } catch (LeaseException | StorageException e) {
       context.events().fenceFailed(spec.name(), host, leases + " are not free: " + e.getMessage());
     }
   }
 
-  private void tell(FencedHost.Step step, SilentRecord silent, String leases) {
+  private void tell(FencedHost.Step step, UnresponsiveRecord unresponsive, String leases) {
     switch (step) {
       case MARKED -> context.log().debug(leases + " are recorded as fenced");
       case FREE -> context.log().warn(leases + " are free");
@@ -109,8 +109,8 @@ record AdditionalFencing(DaemonContext context) {
           context
               .events()
               .fenceFailed(
-                  silent.store().spec().name(),
-                  silent.host(),
+                  unresponsive.store().spec().name(),
+                  unresponsive.host(),
                   "A LATE WRITE HAS ARRIVED although fence_command says that its host is off; "
                       + leases
                       + " were freed again");

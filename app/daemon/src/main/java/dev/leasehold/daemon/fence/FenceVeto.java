@@ -22,13 +22,13 @@ final class FenceVeto {
    * Returns the first reason against fencing, in words.
    *
    * @param signed the owner name in the host's delta lease
-   * @param silent the host's record
+   * @param unresponsive the host's record
    * @param hosts all records of the lockspace
    * @param here the name of this host
    * @param now the boot-time clock, in nanoseconds
    */
   static Optional<String> about(
-      Name signed, HostView silent, List<HostView> hosts, String here, long now) {
+      Name signed, HostView unresponsive, List<HostView> hosts, String here, long now) {
     String name = HostNames.shown(signed);
     if (HostNames.isRun(signed.toString())) {
       return Optional.of(
@@ -37,25 +37,25 @@ final class FenceVeto {
     if (HostNames.fencer(signed).isPresent()) {
       return Optional.of("it is already confirmed as fenced");
     }
-    if (silent.respite().isSpared()) {
+    if (unresponsive.respite().isSpared()) {
       return Optional.of("it may be keeping its guests through an outage of the storage");
     }
     if (mayBeOf(signed, here)) {
       return Optional.of("its name may refer to this host");
     }
-    if (silent.lastLive() <= silent.firstCheck()) {
+    if (unresponsive.lastLive() <= unresponsive.firstCheck()) {
       // The host's record may be years old, and a machine of that name may do something
       // else by now.
       return Optional.of("this host has never seen its heartbeat");
     }
     for (HostView other : hosts) {
-      boolean there = other.state() != HostState.FREE && other.hostId() != silent.hostId();
+      boolean there = other.state() != HostState.FREE && other.hostId() != unresponsive.hostId();
       boolean sameName = mayBeOf(other.ownerName(), name);
-      boolean isSilent = isSilent(other, now);
-      if (there && sameName && !(isSilent && HostNames.isRun(other.ownerName().toString()))) {
+      boolean isUnresponsive = isUnresponsive(other, now);
+      if (there && sameName && !(isUnresponsive && HostNames.isRun(other.ownerName().toString()))) {
         return Optional.of("host id " + other.hostId() + " has the same name, apart from a domain");
       }
-      if (there && !sameName && isSilent && other.state() != HostState.DEAD) {
+      if (there && !sameName && isUnresponsive && other.state() != HostState.DEAD) {
         String also = HostNames.shown(other.ownerName());
         return Optional.of("host " + also + " is unresponsive too, so the storage may be at fault");
       }
@@ -72,7 +72,7 @@ final class FenceVeto {
   static Optional<String> elsewhere(Name signed, List<HostView> hosts, long now) {
     return hosts.stream()
         .filter(other -> other.state() != HostState.FREE)
-        .filter(other -> !isSilent(other, now) || other.respite().isSpared())
+        .filter(other -> !isUnresponsive(other, now) || other.respite().isSpared())
         .filter(other -> mayBeOf(other.ownerName(), HostNames.shown(signed)))
         .findAny()
         .map(
@@ -110,7 +110,7 @@ final class FenceVeto {
     return host.matches("[0-9.]+") ? host : host.replaceFirst("\\..*", "");
   }
 
-  private static boolean isSilent(HostView host, long now) {
+  private static boolean isUnresponsive(HostView host, long now) {
     return Heartbeat.of(host, Timing.DEFAULT.ioTimeout(), now).liveness().hasMissedRenewal();
   }
 }

@@ -57,7 +57,7 @@ public final class FencingService implements Service, LeaseListener {
   private static final int TRIES = 3;
   private static final long MOST_SECONDS = 60;
   private static final long LEAST_SECONDS = 10;
-  private static final Duration LOOK = Duration.ofSeconds(1);
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
   private static final Duration BETWEEN_TRIES = Duration.ofSeconds(10);
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
   private static final Name LOCKSPACE = Name.of(LeaseholdConfig.LOCKSPACE);
@@ -68,10 +68,10 @@ public final class FencingService implements Service, LeaseListener {
   private final LeaseManager manager;
   private final LeaseholdConfig config;
   private final String command;
-  private final SignsOfLife signs = new SignsOfLife();
+  private final LastHeartbeats heartbeats = new LastHeartbeats();
 
   /** The unresponsive hosts by host id. Only the last generation of each counts. */
-  private final Map<Long, SilentHost> silent = new HashMap<>();
+  private final Map<Long, UnresponsiveHost> unresponsive = new HashMap<>();
 
   private volatile boolean closed;
 
@@ -141,7 +141,7 @@ public final class FencingService implements Service, LeaseListener {
     Duration pause = Duration.ofMillis(500L * config.ioTimeout());
     while (!closed) {
       try {
-        look(hosts());
+        poll(hosts());
       } catch (LeaseException | StorageException e) {
         lastTrouble = now();
       } catch (RuntimeException e) {
@@ -153,13 +153,13 @@ public final class FencingService implements Service, LeaseListener {
     }
   }
 
-  private void look(List<HostView> hosts) throws LeaseException, StorageException {
+  private void poll(List<HostView> hosts) throws LeaseException, StorageException {
     if (!hosts.isEmpty()) {
       try (BlockStore store = context.ports().storage().open(config.lockspacePath(), TIMEOUT)) {
         LeaseArea area = area(store);
         for (HostView host : hosts) {
           if (host.state() != HostState.FREE) {
-            signs.look(host.hostId(), read(area, host.hostId()), now());
+            heartbeats.observe(host.hostId(), read(area, host.hostId()), now());
           }
         }
       }
@@ -229,7 +229,7 @@ public final class FencingService implements Service, LeaseListener {
   // ---- unresponsive hosts ----
 
   @Override
-  public void ownerSilent(ResourceId lease, OwnerWait owner, HolderLabel who) {
+  public void ownerUnresponsive(ResourceId lease, OwnerWait owner, HolderLabel who) {
     if (!StoreAddress.isStore(lease.lockspace().toString())
         || lease.resource().sameName(CLAIM)
         || who.name().equals(Claim.HOLDER)) {
@@ -269,13 +269,13 @@ public final class FencingService implements Service, LeaseListener {
             .findAny();
     if (seen.isPresent() && !closed) {
       noteLateRenewal();
-      SilentHost found;
-      synchronized (silent) {
+      UnresponsiveHost found;
+      synchronized (unresponsive) {
         found =
-            Optional.ofNullable(silent.get(host.hostId()))
+            Optional.ofNullable(unresponsive.get(host.hostId()))
                 .filter(before -> before.host.equals(host))
-                .orElseGet(() -> new SilentHost(host, seen.get().ownerName()));
-        silent.put(host.hostId(), found);
+                .orElseGet(() -> new UnresponsiveHost(host, seen.get().ownerName()));
+        unresponsive.put(host.hostId(), found);
       }
       found.isWanted(seen.get(), hosts, until);
     }
@@ -290,7 +290,7 @@ public final class FencingService implements Service, LeaseListener {
   }
 
   /** One generation of a host whose disks are wanted, and the attempts to fence it. */
-  private final class SilentHost {
+  private final class UnresponsiveHost {
     private final Member host;
 
     /**
@@ -304,7 +304,7 @@ public final class FencingService implements Service, LeaseListener {
     private boolean underWay;
     private long notBefore = Long.MIN_VALUE;
 
-    SilentHost(Member host, Name name) {
+    UnresponsiveHost(Member host, Name name) {
       this.host = host;
       this.name = name;
       this.who = HostNames.shown(name) + " (host id " + host.hostId() + ")";
@@ -318,11 +318,12 @@ public final class FencingService implements Service, LeaseListener {
     synchronized void isWanted(HostView seen, List<HostView> hosts, long until) {
       long now = now();
       // Time in which this host could not renew proves nothing about the other host.
-      Duration silence = Duration.ofNanos(now - Math.max(lastSign(host.hostId()), lastTrouble));
-      Duration last = lastLook(seen);
+      Duration heartbeatAge =
+          Duration.ofNanos(now - Math.max(lastHeartbeat(host.hostId()), lastTrouble));
+      Duration last = finalWatch(seen);
       // After the time {@code until}, the host may have been reset by its watchdog, and be booting.
       long left = Duration.ofNanos(until - now).minus(last).toSeconds();
-      if (silence.plus(last).compareTo(Timing.longestPause(ioTimeout(seen))) >= 0
+      if (heartbeatAge.plus(last).compareTo(Timing.longestPause(ioTimeout(seen))) >= 0
           && !underWay
           && failed < TRIES
           && now >= notBefore
@@ -388,12 +389,13 @@ public final class FencingService implements Service, LeaseListener {
           return true; // the host renews or has left, or another host has fenced it
         }
         if (!FenceVeto.isSignedBy(record, name)) {
-          synchronized (silent) {
-            silent.remove(host.hostId(), this); // the lockspace was created anew, with other hosts
+          synchronized (unresponsive) {
+            unresponsive.remove(
+                host.hostId(), this); // the lockspace was created anew, with other hosts
           }
           return true;
         }
-        if (!staysSilentAlone(area, record, seen, here.get().spec().hostId()) || isSpared()) {
+        if (!staysUnresponsiveAlone(area, record, seen, here.get().spec().hostId()) || isSpared()) {
           return true;
         }
         long begun = now();
@@ -405,7 +407,7 @@ public final class FencingService implements Service, LeaseListener {
             "host %s is unresponsive, and its disks are needed: fencing it with fence_command"
                 .formatted(who));
         AdditionalFencing others = new AdditionalFencing(context);
-        List<AdditionalFencing.SilentRecord> elsewhere = others.recordsOf(name);
+        List<AdditionalFencing.UnresponsiveRecord> elsewhere = others.recordsOf(name);
         ConfiguredCommand.Result result =
             process.run(
                 Math.min(left, MOST_SECONDS),
@@ -477,50 +479,50 @@ public final class FencingService implements Service, LeaseListener {
      * hypervisor, so the other host must get the time to renew. All other hosts must be seen to
      * renew meanwhile, because otherwise the storage may be at fault and not the host.
      */
-    private boolean staysSilentAlone(LeaseArea area, LeaderRecord record, HostView seen, long ownId)
-        throws LeaseException {
+    private boolean staysUnresponsiveAlone(
+        LeaseArea area, LeaderRecord record, HostView seen, long ownId) throws LeaseException {
       long begun = now();
       long last = begun;
-      long least = begun + lastLook(seen).toNanos();
+      long least = begun + finalWatch(seen).toNanos();
       long most = begun + Timing.longestPause(ioTimeout(seen)).toNanos();
       // By this time the host should have renewed. Any other host that has not
       // is unresponsive, too.
-      long due = lastSign(record.ownerId()) + 2 * lastLook(seen).toNanos();
-      Optional<HostView> alsoSilent = silentSince(due, ownId);
-      while (last < least || alsoSilent.isPresent()) {
+      long due = lastHeartbeat(record.ownerId()) + 2 * finalWatch(seen).toNanos();
+      Optional<HostView> alsoUnresponsive = unresponsiveSince(due, ownId);
+      while (last < least || alsoUnresponsive.isPresent()) {
         if (last > most) {
-          String also = HostNames.shown(alsoSilent.orElseThrow().ownerName());
+          String also = HostNames.shown(alsoUnresponsive.orElseThrow().ownerName());
           warn("host " + who + " is not fenced: host " + also + " is unresponsive, too");
           return false;
         }
-        context.tasks().sleep(LOOK);
+        context.tasks().sleep(POLL_INTERVAL);
         boolean same = read(area, record.ownerId()).equals(record);
         long now = now();
-        if (!same || closed || now - last > 3 * LOOK.toNanos() || lastTrouble >= begun) {
+        if (!same || closed || now - last > 3 * POLL_INTERVAL.toNanos() || lastTrouble >= begun) {
           return false;
         }
         last = now;
-        alsoSilent = silentSince(due, ownId);
+        alsoUnresponsive = unresponsiveSince(due, ownId);
       }
       return true;
     }
 
-    private Optional<HostView> silentSince(long due, long ownId) {
+    private Optional<HostView> unresponsiveSince(long due, long ownId) {
       return hosts().stream()
           .filter(other -> other.state() != HostState.FREE && other.state() != HostState.DEAD)
           .filter(other -> other.hostId() != host.hostId() && other.hostId() != ownId)
-          .filter(other -> lastSign(other.hostId()) < due)
+          .filter(other -> lastHeartbeat(other.hostId()) < due)
           .findAny();
     }
   }
 
   /** When a host was last seen to have written its record. */
-  private long lastSign(long hostId) {
-    return signs.last(hostId, now());
+  private long lastHeartbeat(long hostId) {
+    return heartbeats.last(hostId, now());
   }
 
   /** For how long a host is watched without a pause before it is fenced. */
-  private Duration lastLook(HostView host) {
+  private Duration finalWatch(HostView host) {
     return Duration.ofSeconds(ioTimeout(host));
   }
 

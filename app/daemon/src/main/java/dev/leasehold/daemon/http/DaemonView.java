@@ -67,7 +67,7 @@ record DaemonView(DaemonContext context, Path lockspace, String version) {
     return hosts.stream()
         .sorted(
             Comparator.comparing((SeenHost host) -> host.hostId() != view.spec().hostId())
-                .thenComparing(host -> !host.isSilent()))
+                .thenComparing(host -> !host.isUnresponsive()))
         .limit(Math.max(1, MOST_NAMED / lockspaces))
         .sorted(Comparator.comparingLong(SeenHost::hostId))
         .toList();

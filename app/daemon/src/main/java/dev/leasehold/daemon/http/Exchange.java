@@ -75,15 +75,15 @@ final class Exchange implements AutoCloseable {
   private String head() throws IOException {
     ByteBuffer piece = ByteBuffer.allocate(PIECE);
     StringBuilder head = new StringBuilder();
-    int looked = 0;
-    while (head.indexOf("\r\n\r\n", looked) < 0) {
-      looked = Math.max(0, head.length() - 3);
+    int scanned = 0;
+    while (head.indexOf("\r\n\r\n", scanned) < 0) {
+      scanned = Math.max(0, head.length() - 3);
       if (head.length() >= MOST_HEAD_BYTES || channel.read(piece.clear()) < 0) {
         throw new IOException("no request, or one of more than " + MOST_HEAD_BYTES + " bytes");
       }
       head.append(new String(piece.array(), 0, piece.position(), StandardCharsets.ISO_8859_1));
     }
-    return head.substring(0, head.indexOf("\r\n\r\n", looked));
+    return head.substring(0, head.indexOf("\r\n\r\n", scanned));
   }
 
   Object from() {

@@ -39,7 +39,7 @@ final class HttpListener implements AutoCloseable {
   private static final int CONNECTIONS_PER_SECOND = 200;
   private static final Duration GOOD_BYE = Duration.ofSeconds(1);
   private static final Duration PAUSE = Duration.ofMillis(100);
-  private static final Duration LOOK = Duration.ofMillis(250);
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
 
   private final ServerSocketChannel server;
   private final Optional<Path> file;
@@ -165,7 +165,7 @@ final class HttpListener implements AutoCloseable {
   private void watch() {
     while (server.isOpen()) {
       limit.endLate();
-      Threads.sleep(LOOK.toMillis());
+      Threads.sleep(POLL_INTERVAL.toMillis());
     }
   }
 

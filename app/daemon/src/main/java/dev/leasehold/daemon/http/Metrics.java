@@ -267,7 +267,7 @@ final class Metrics implements LeaseListener {
       hosts.labelValues(lockspace, each.text()).set((double) count);
     }
     daemon.named(view, seen, lockspaces).stream()
-        .filter(host -> host.isSilent() && host.successor(seen).isEmpty())
+        .filter(host -> host.isUnresponsive() && host.successor(seen).isEmpty())
         .forEach(host -> missing.labelValues(lockspace, host.name(), host.state().text()).set(1));
   }
 

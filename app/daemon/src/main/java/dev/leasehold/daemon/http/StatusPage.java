@@ -275,8 +275,10 @@ final class StatusPage {
         .put(
             "silence",
             Optional.of(host)
-                .filter(SeenHost::isSilent)
-                .map(silent -> silent.age().silence("its disks are free", now)))
+                .filter(SeenHost::isUnresponsive)
+                .map(
+                    unresponsive ->
+                        unresponsive.age().describeUnresponsive("its disks are free", now)))
         .put("version", own ? Optional.of(daemon.version()) : facts.map(HostFacts::version))
         .put(
             "watchdog_protects",

@@ -73,7 +73,7 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
   /**
    * Continues the previous daemon's journal, of which nothing is dropped before {@link #beginAnew}.
    */
-  synchronized void goOn() throws IOException {
+  synchronized void resume() throws IOException {
     file.add(first());
   }
 

@@ -117,7 +117,7 @@ final class InheritedWatchdog implements Watchdog {
   }
 
   @Override
-  public Test goOn(String name) throws WatchdogException {
+  public Test resume(String name) throws WatchdogException {
     remember(name);
     Optional<Test> test;
     synchronized (this) {

@@ -171,7 +171,7 @@ public final class Restart {
    *
    * @param manager the engine that was started with this journal, and has done nothing yet
    */
-  public void goOn(LeaseManager manager) throws IOException {
+  public void recover(LeaseManager manager) throws IOException {
     DaemonJournal notes = journal.orElseThrow();
     notes.follow(manager);
     manager.addListener(notes);
@@ -182,7 +182,7 @@ public final class Restart {
       decided = true;
       return;
     }
-    notes.goOn();
+    notes.resume();
     Tasks.Task started = ports.tasks().start("resume", () -> resume(manager, notes));
     // During an outage only a service (the witness socket) can prolong a lease, so the start of the
     // services must not wait for the storage.

@@ -55,9 +55,9 @@ public record HostAge(Heartbeat heartbeat, Known known, Instant lastHeartbeat) {
       Duration respite,
       Instant now) {
     Timing timing = new Timing(Math.clamp(ioTimeout, 1, 0xFF), Math.max(0, fireTimeout));
-    Duration silence = Duration.ofSeconds(Math.max(0, age.toSeconds()));
+    Duration heartbeatAge = Duration.ofSeconds(Math.max(0, age.toSeconds()));
     return new HostAge(
-        new Heartbeat(mark, silence, known != Known.AT_LEAST, timing, respite),
+        new Heartbeat(mark, heartbeatAge, known != Known.AT_LEAST, timing, respite),
         known,
         now.minus(age));
   }
@@ -68,7 +68,7 @@ public record HostAge(Heartbeat heartbeat, Known known, Instant lastHeartbeat) {
         new HostAge(
             heartbeat,
             heartbeat.wasSeen() ? Known.SEEN : Known.AT_LEAST,
-            now.minus(heartbeat.silence()));
+            now.minus(heartbeat.age()));
     return exact.withAge(exact.age());
   }
 
@@ -98,11 +98,11 @@ public record HostAge(Heartbeat heartbeat, Known known, Instant lastHeartbeat) {
 
   /** The seconds since the last renewal, as far as they are known. */
   public long age() {
-    return heartbeat.silence().toSeconds();
+    return heartbeat.age().toSeconds();
   }
 
   /** The age beyond which the host is unresponsive; 0 if it is fenced. */
-  public long silentAfter() {
+  public long unresponsiveAfter() {
     return isFenced() ? 0 : heartbeat.unresponsiveAfter().toSeconds();
   }
 
@@ -125,7 +125,7 @@ public record HostAge(Heartbeat heartbeat, Known known, Instant lastHeartbeat) {
   }
 
   /** Whether the host is unresponsive, dead or fenced. */
-  public boolean isSilent() {
+  public boolean isUnresponsive() {
     return heartbeat.liveness() == Liveness.UNRESPONSIVE || isDead();
   }
 
@@ -163,7 +163,7 @@ public record HostAge(Heartbeat heartbeat, Known known, Instant lastHeartbeat) {
    *
    * @param free for example {@code its disks are free}
    */
-  public String silence(String free, Instant now) {
+  public String describeUnresponsive(String free, Instant now) {
     if (isFenced()) {
       return "is confirmed as fenced; " + free;
     }

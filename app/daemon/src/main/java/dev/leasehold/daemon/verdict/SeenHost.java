@@ -131,12 +131,13 @@ public record SeenHost(
   public static SeenHost of(HostView host, int ownIoTimeout, long bootNanos, Instant wallTime) {
     HostAge now = HostAge.of(Heartbeat.of(host, ownIoTimeout, bootNanos), wallTime);
     long lastCheck = Duration.ofSeconds(host.lastCheck()).toNanos();
-    HostAge looked = HostAge.of(Heartbeat.of(host, ownIoTimeout, lastCheck), wallTime).undecided();
+    HostAge atLastRead =
+        HostAge.of(Heartbeat.of(host, ownIoTimeout, lastCheck), wallTime).undecided();
     State state =
         switch (host.state()) {
           case FREE -> State.LEFT;
           case DEAD -> State.DEAD;
-          case UNKNOWN, LIVE, FAIL -> state(looked);
+          case UNKNOWN, LIVE, FAIL -> state(atLastRead);
         };
     return new SeenHost(
         host.hostId(),
@@ -178,7 +179,7 @@ public record SeenHost(
   }
 
   /** Whether the host is unresponsive or dead. */
-  public boolean isSilent() {
+  public boolean isUnresponsive() {
     return state == State.SILENT || state == State.DEAD;
   }
 
@@ -200,8 +201,8 @@ public record SeenHost(
    * @param free for example {@code its disks are free}
    * @param hosts all hosts of the lockspace
    */
-  public String silence(String free, List<SeenHost> hosts, Instant now) {
-    return age.silence(free, now)
+  public String describeUnresponsive(String free, List<SeenHost> hosts, Instant now) {
+    return age.describeUnresponsive(free, now)
         + successor(hosts).map(one -> "; " + joinedSince(one.hostId)).orElse("");
   }
 
@@ -222,7 +223,7 @@ public record SeenHost(
    */
   public String free(Instant now) {
     boolean isByTime = age.deadAfter() != 0 && age.deadAfter() != HostAge.NEVER;
-    return isSilent() && isByTime ? " (" + age.free("its disks are free", now) + ")" : "";
+    return isUnresponsive() && isByTime ? " (" + age.free("its disks are free", now) + ")" : "";
   }
 
   /** Returns the advice to confirm this host as fenced, which frees its disks sooner. */
@@ -273,7 +274,7 @@ public record SeenHost(
       RecordedGuests recorded,
       Instant now) {
     return hosts.stream()
-        .filter(host -> host.isSilent() && !isOwn.test(host))
+        .filter(host -> host.isUnresponsive() && !isOwn.test(host))
         .filter(host -> host.age.age() < HostStanding.NEWS.toSeconds())
         .flatMap(host -> host.gone(guests.apply(host), hosts, recorded, now).stream())
         .toList();
@@ -307,7 +308,7 @@ public record SeenHost(
           "host "
               + Printable.line(name())
               + " "
-              + silence("the disks of " + others.words() + " are free", hosts, now);
+              + describeUnresponsive("the disks of " + others.words() + " are free", hosts, now);
       String start = "start " + others.them() + (isBack ? "" : " on another host");
       matters.add(
           RecordedGuests.verdict(
@@ -325,7 +326,7 @@ public record SeenHost(
         Set.of(Guest.State.FAILING_OVER, Guest.State.WAITING_FOR_FENCING, Guest.State.UNKNOWN);
     boolean isUnresponsive =
         state == State.ALIVE
-            && age.age() >= age.silentAfter()
+            && age.age() >= age.unresponsiveAfter()
             && guests.stream()
                 .filter(guest -> ofUnresponsive.contains(guest.state()))
                 .anyMatch(guest -> HostNames.mayBeOf(signed, guest.host()));
@@ -337,7 +338,7 @@ public record SeenHost(
   /** Returns the host as JSON (docs/reference/cli.md). */
   public Json json() {
     boolean isWatched = age.known() != Known.EXACTLY && state != State.ALIVE;
-    boolean isByTime = isSilent() && age.deadAfter() != HostAge.NEVER;
+    boolean isByTime = isUnresponsive() && age.deadAfter() != HostAge.NEVER;
     return new Json()
         .put("host_id", hostId)
         .put("name", name())

@@ -191,12 +191,12 @@ class EventLogTest {
 
   /** The daemon is restarted while something is wrong: that is known, and its end is told. */
   @Test
-  void theNextDaemonGoesOnWhereItWas() {
+  void theNextDaemonResumesWhereItWas() {
     events.atRisk(LS, Duration.ofSeconds(40));
     events.hostChanged(LS, host(HostState.DEAD));
     events.watchdog(false, "NO WATCHDOG");
     EventLog next = new EventLog(new LinuxClock(), (level, line) -> lines.add(level + " " + line));
-    next.goOn(events.last().reversed());
+    next.resume(events.last().reversed());
     lines.clear();
     next.resumed(joined(1), Duration.ofSeconds(3));
     next.hostChanged(LS, host(HostState.FAIL));
@@ -261,16 +261,16 @@ class EventLogTest {
     events.hostChanged(LS, host(HostState.LIVE));
     String host =
         " lockspace=\"LS\" host_id=2 generation=7 host=\"kvm2\" msg=\"host kvm2 (host id 2) ";
-    String silent =
+    String unresponsive =
         "WARNING event=host_silent"
             + host
             + "is unresponsive: its heartbeat on the storage has stopped\"";
     String back = "WARNING event=host_back" + host + "is back\"";
     assertThat(lines())
         .containsExactly(
-            silent,
+            unresponsive,
             back,
-            silent,
+            unresponsive,
             "WARNING event=host_dead"
                 + host
                 + "is dead, and its disks are free; \\\"leasehold status\\\" says which of its"

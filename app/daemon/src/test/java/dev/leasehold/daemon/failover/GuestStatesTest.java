@@ -59,18 +59,18 @@ class GuestStatesTest {
 
   @Test
   void aFailoverIsAnnouncedOnlyIfItWillHappen() {
-    assertThat(row(End.NONE, Life.SILENT).state()).isEqualTo(State.FAILING_OVER);
-    assertThat(row(End.NONE, Life.SILENT).failoverAt()).contains(FREE);
+    assertThat(row(End.NONE, Life.UNRESPONSIVE).state()).isEqualTo(State.FAILING_OVER);
+    assertThat(row(End.NONE, Life.UNRESPONSIVE).failoverAt()).contains(FREE);
     obstacle = Optional.of("it has a device of the host");
     assertThat(row(End.NONE, Life.LIVES).ha()).isEqualTo(Guest.Ha.BLOCKED);
-    assertThat(row(End.NONE, Life.SILENT).state()).isEqualTo(State.UNKNOWN);
-    assertThat(row(End.NONE, Life.SILENT).failoverAt()).isEmpty();
+    assertThat(row(End.NONE, Life.UNRESPONSIVE).state()).isEqualTo(State.UNKNOWN);
+    assertThat(row(End.NONE, Life.UNRESPONSIVE).failoverAt()).isEmpty();
   }
 
   @Test
   void withoutAWatchdogAGuestWaitsForFencing() {
     watchdog = false;
-    assertThat(row(End.NONE, Life.SILENT).state()).isEqualTo(State.WAITING_FOR_FENCING);
+    assertThat(row(End.NONE, Life.UNRESPONSIVE).state()).isEqualTo(State.WAITING_FOR_FENCING);
     lost = Optional.of(new Lost(Optional.of("no watchdog"), Optional.empty()));
     assertThat(row(End.NONE, Life.DEAD).cause()).endsWith("leasehold fenced kvm1");
     assertThat(row(End.NONE, Life.OFF).state()).isEqualTo(State.FAILED);

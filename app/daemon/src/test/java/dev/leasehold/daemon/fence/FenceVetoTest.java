@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 class FenceVetoTest {
   private static final long NOW = 1000;
 
-  private static HostView host(long id, String name, long silence, HostState state) {
+  private static HostView host(long id, String name, long heartbeatAge, HostState state) {
     return new HostView(
         id,
         id,
@@ -29,7 +29,7 @@ class FenceVetoTest {
         10,
         1,
         NOW,
-        NOW - silence,
+        NOW - heartbeatAge,
         0,
         state,
         false,
@@ -39,13 +39,13 @@ class FenceVetoTest {
   }
 
   private static Optional<String> doubt(String name, HostView... others) {
-    HostView silent = host(5, name, 40, HostState.LIVE);
+    HostView unresponsive = host(5, name, 40, HostState.LIVE);
     return FenceVeto.about(
-        Name.of(name), silent, List.of(others), "kvm1", Duration.ofSeconds(NOW).toNanos());
+        Name.of(name), unresponsive, List.of(others), "kvm1", Duration.ofSeconds(NOW).toNanos());
   }
 
   @Test
-  void aHostThatIsAloneInItsSilenceIsSwitchedOff() {
+  void aHostThatIsUnresponsiveAloneIsFenced() {
     assertThat(
             doubt(
                 "0123456789abcdef.kvm2",
@@ -100,7 +100,7 @@ class FenceVetoTest {
 
   /** It may have left the cluster long ago without a word, and work elsewhere. */
   @Test
-  void notOneThatWasSilentFromTheFirstLook() {
+  void notOneThatWasUnresponsiveFromTheFirstScan() {
     long first = NOW - 40;
     HostView old =
         new HostView(
@@ -136,7 +136,7 @@ class FenceVetoTest {
   }
 
   @Test
-  void nobodyWhenSeveralFallSilentAtOnce() {
+  void nobodyWhenSeveralBecomeUnresponsiveAtOnce() {
     assertThat(doubt("0123456789abcdef.kvm2", host(3, "fedcba9876543210.kvm3", 50, HostState.LIVE)))
         .contains("host kvm3 is unresponsive too, so the storage may be at fault");
   }

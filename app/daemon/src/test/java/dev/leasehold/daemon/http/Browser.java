@@ -113,7 +113,7 @@ final class Browser implements AutoCloseable {
   }
 
   /** As wide and high, in light or dark. */
-  void look(int width, int height, boolean dark) throws InterruptedException {
+  void setViewport(int width, int height, boolean dark) throws InterruptedException {
     ask(
         "Emulation.setDeviceMetricsOverride",
         "\"width\":%d,\"height\":%d,\"deviceScaleFactor\":1,\"mobile\":%b"

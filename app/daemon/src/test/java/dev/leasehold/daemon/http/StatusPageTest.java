@@ -79,7 +79,7 @@ class StatusPageTest {
     service = host(1).service(ListenAddress.parse("127.0.0.1:0"), records);
     service.start();
     browser = Browser.start();
-    browser.look(1100, 900, false);
+    browser.setViewport(1100, 900, false);
     browser.open("http://127.0.0.1:" + service.listening().getPort() + "/");
     browser.value("window.loadedOnce = 'still here'");
     browser.value("window.onerror = message => window.loadedOnce = message");
@@ -103,7 +103,7 @@ class StatusPageTest {
   }
 
   @Test
-  void saysFirstThatAnotherHostIsSilentOrDead() throws Exception {
+  void saysFirstThatAnotherHostIsUnresponsiveOrDead() throws Exception {
     // All is well: guests, hosts, what happened, and the storage at the end.
     browser.until(TEXT, "app.qcow2"); // the leases of others are looked at one by one
     browser.until(HOSTS, "kvm2.example alive 2 1.2.4 yes 2.0 GiB 5 s kvm3.example alive 1 5 s");
@@ -172,9 +172,9 @@ class StatusPageTest {
 
   /** The whole page. */
   private void shoot(String name, int width, boolean dark) throws Exception {
-    browser.look(width, 600, dark);
+    browser.setViewport(width, 600, dark);
     int height = Integer.parseInt(browser.value("document.documentElement.scrollHeight"));
-    browser.look(width, Math.min(height, 1500), dark);
+    browser.setViewport(width, Math.min(height, 1500), dark);
     browser.shoot(shots.resolve(name));
   }
 

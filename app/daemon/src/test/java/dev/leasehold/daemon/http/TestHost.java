@@ -108,7 +108,7 @@ final class TestHost implements AutoCloseable {
             config.withWatchdog(FIRE_TIMEOUT, 1),
             restart.journal());
     events.follow(manager);
-    restart.goOn(manager);
+    restart.recover(manager);
     DaemonOptions options = new DaemonOptions();
     options.put(DaemonOption.WATCHDOG_FIRE_TIMEOUT, FIRE_TIMEOUT);
     context =

@@ -175,7 +175,7 @@ class RestartTest {
       manager = ports.engine(config, watchdog, restart.journal());
       managers.add(manager);
       manager.addListener(events);
-      restart.goOn(manager);
+      restart.recover(manager);
     }
   }
 

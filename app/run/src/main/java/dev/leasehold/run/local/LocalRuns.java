@@ -38,14 +38,14 @@ public final class LocalRuns {
   private static final int RANDOM_BYTES = 8;
   private static final Duration SCAN_LIMIT = Duration.ofSeconds(30);
 
-  private final List<Path> places;
+  private final List<Path> directories;
 
   /**
-   * @param places the directories of the run records; a new record goes into the first that this
-   *     user may write to
+   * @param directories the directories of the run records; a new record goes into the first that
+   *     this user may write to
    */
-  LocalRuns(List<Path> places) {
-    this.places = List.copyOf(places);
+  LocalRuns(List<Path> directories) {
+    this.directories = List.copyOf(directories);
   }
 
   /**
@@ -55,9 +55,9 @@ public final class LocalRuns {
   public RunEntry enter(RunRecord run) throws Failure {
     byte[] text = RunRecordText.encode(run).getBytes(StandardCharsets.UTF_8);
     List<String> faults = new ArrayList<>();
-    for (Path place : places) {
+    for (Path directory : directories) {
       try {
-        Path file = place.resolve(RecordFiles.PREFIX + OwnName.random(RANDOM_BYTES));
+        Path file = directory.resolve(RecordFiles.PREFIX + OwnName.random(RANDOM_BYTES));
         return new RunEntry(this, InheritedLock.create(file, text), run);
       } catch (IOException e) {
         faults.add(Printable.line(Reason.of(e)));
@@ -75,23 +75,25 @@ public final class LocalRuns {
    * where this user may, except those that a {@link Reaper} needs.
    */
   public List<RunRecord> all() throws Failure {
-    return living(new RecordFiles(places, SCAN_LIMIT)).values().stream()
+    return living(new RecordFiles(directories, SCAN_LIMIT)).values().stream()
         .flatMap(List::stream)
         .toList();
   }
 
   /** Like {@link #all}, but also looks up the disks that were created after their run started. */
   public List<RunRecord> allWithNewDisks() throws Failure {
-    RecordFiles scan = new RecordFiles(places, SCAN_LIMIT);
+    RecordFiles scan = new RecordFiles(directories, SCAN_LIMIT);
     List<RunRecord> all = new ArrayList<>();
     for (Map.Entry<Integer, List<RunRecord>> ofUser : living(scan).entrySet()) {
       List<RunRecord> runs = ofUser.getValue();
-      Supplier<List<RunRecord>> look = () -> runs.stream().map(RunRecord::withNewDisks).toList();
+      Supplier<List<RunRecord>> withNewDisks =
+          () -> runs.stream().map(RunRecord::withNewDisks).toList();
       if (scan.isStranger(ofUser.getKey())) {
         scan.requireTime();
-        all.addAll(Briefly.look(look, runs)); // another user may name paths on storage that hangs
+        all.addAll(
+            Briefly.call(withNewDisks, runs)); // another user may name paths on storage that hangs
       } else {
-        all.addAll(look.get());
+        all.addAll(withNewDisks.get());
       }
     }
     return all;
@@ -141,7 +143,8 @@ public final class LocalRuns {
   Map<Path, RunRecord> own(String leaseDirectory) throws Failure {
     Map<Path, RunRecord> own = new LinkedHashMap<>();
     int user = OwnDirectory.userId();
-    for (RecordFiles.Entry entry : new RecordFiles(places, SCAN_LIMIT).read(uid -> uid == user)) {
+    for (RecordFiles.Entry entry :
+        new RecordFiles(directories, SCAN_LIMIT).read(uid -> uid == user)) {
       entry
           .run()
           .filter(run -> run.leaseDirectory().equals(leaseDirectory))

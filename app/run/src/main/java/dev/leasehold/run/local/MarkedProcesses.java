@@ -96,12 +96,12 @@ public final class MarkedProcesses {
    * @param command the run's command, which may have cleared its environment
    */
   public Found find(String mark, Optional<ProcessId> command) {
-    Found first = look(mark, command);
+    Found first = scan(mark, command);
     if (!first.nobody()) {
       return first;
     }
     pause.run();
-    return look(mark, command);
+    return scan(mark, command);
   }
 
   /** Finds the processes of a run by its record, which has only the public prefix of the mark. */
@@ -133,7 +133,7 @@ public final class MarkedProcesses {
   private Optional<Map<Integer, String>> searchBriefly(Predicate<String> isWanted) {
     long end = HostPorts.clock().bootNanos() + Briefly.LIMIT.toNanos();
     // Even one read of an environment can block, so the search needs a thread of its own.
-    return Briefly.look(() -> searchUntil(end, isWanted), Optional.empty());
+    return Briefly.call(() -> searchUntil(end, isWanted), Optional.empty());
   }
 
   /** Searches twice, for the same reason as {@link #find}. */
@@ -170,7 +170,7 @@ public final class MarkedProcesses {
     return Integer.parseInt(entry.getFileName().toString());
   }
 
-  private Found look(String mark, Optional<ProcessId> command) {
+  private Found scan(String mark, Optional<ProcessId> command) {
     List<Handle> alive = new ArrayList<>();
     Optional<String> doubt = Optional.empty();
     try (DirectoryStream<Path> entries = Files.newDirectoryStream(proc, "[1-9]*")) {

@@ -34,7 +34,7 @@ public final class Reaper {
   private static final Duration PATIENCE = Duration.ofSeconds(12);
 
   /** The most scans while it is uncertain whether some process belongs to a run. */
-  private static final int LOOKS = 5;
+  private static final int MOST_SCANS = 5;
 
   private static final long PAUSE_MILLIS = 100;
 
@@ -85,7 +85,7 @@ public final class Reaper {
 
     RunProcesses.Found found = marked.of(run);
     // Another user's process cannot be examined for a moment while it exits.
-    for (int i = 1; i < LOOKS && found.alive().isEmpty() && found.doubt().isPresent(); i++) {
+    for (int i = 1; i < MOST_SCANS && found.alive().isEmpty() && found.doubt().isPresent(); i++) {
       Threads.sleep(PAUSE_MILLIS);
       found = marked.of(run);
     }

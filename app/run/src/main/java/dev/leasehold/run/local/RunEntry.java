@@ -26,7 +26,7 @@ public final class RunEntry implements AutoCloseable {
    * The most attempts to claim a host id. Runs that choose at the same moment see each other, and
    * choose again after random pauses.
    */
-  private static final int LOOKS = 12;
+  private static final int MOST_ATTEMPTS = 12;
 
   private final LocalRuns runs;
   private final InheritedLock lock;
@@ -76,14 +76,14 @@ public final class RunEntry implements AutoCloseable {
    * @return the host id; empty if none is available
    */
   public OptionalLong claimHostId(AutoHostId.Choice choice) throws Failure {
-    for (int look = 1; ; look++) {
+    for (int attempt = 1; ; attempt++) {
       OptionalLong id = choice.without(claimed());
       change(record -> record.claiming(id.orElse(0)));
-      if (id.isEmpty() || look == LOOKS || !claimed().contains(id.getAsLong())) {
+      if (id.isEmpty() || attempt == MOST_ATTEMPTS || !claimed().contains(id.getAsLong())) {
         return id;
       }
       change(record -> record.claiming(0));
-      Threads.sleep(ThreadLocalRandom.current().nextLong(10L * look));
+      Threads.sleep(ThreadLocalRandom.current().nextLong(10L * attempt));
     }
   }
 

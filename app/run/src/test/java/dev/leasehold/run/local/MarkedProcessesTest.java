@@ -124,7 +124,7 @@ class MarkedProcessesTest {
   }
 
   @Test
-  void aProcessThatTheFirstLookMissesIsFound() throws Exception {
+  void aProcessThatTheFirstScanMissesIsFound() throws Exception {
     duringPause = () -> environment(process("S", USER, 1, 10, 20), mark());
     assertFound();
     assertThat(pauses).isEqualTo(1);
@@ -137,7 +137,7 @@ class MarkedProcessesTest {
   }
 
   @Test
-  void aProcessWhoseEnvironmentComesLaterThanTheLookIsInDoubt() throws Exception {
+  void aProcessWhoseEnvironmentComesLaterThanTheScanIsInDoubt() throws Exception {
     environment(process("R", USER, 1, 10, 20));
     assertInDoubt(find());
   }

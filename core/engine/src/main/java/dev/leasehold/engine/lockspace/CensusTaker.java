@@ -20,13 +20,13 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * Thread-safe; no caller waits for another caller's read.
  */
 final class CensusTaker {
-  private static final long LOOK_AGAIN_NANOS = 1_000_000_000L;
+  private static final long RESCAN_NANOS = 1_000_000_000L;
 
   private final LeaseArea area;
   private final Name lockspace;
   private final Timing timing;
   private final Clock clock;
-  private final AtomicBoolean looking = new AtomicBoolean();
+  private final AtomicBoolean scanning = new AtomicBoolean();
   private volatile Optional<HostCensus> last = Optional.empty();
 
   CensusTaker(LeaseArea area, Name lockspace, Timing timing, Clock clock) {
@@ -38,14 +38,14 @@ final class CensusTaker {
 
   /** Returns a census that is valid now; empty if there is none. */
   Optional<HostCensus> current() {
-    if (isOld() && looking.compareAndSet(false, true)) {
+    if (isOld() && scanning.compareAndSet(false, true)) {
       try {
-        last = Optional.of(look());
+        last = Optional.of(scan());
       } catch (LeaseException e) {
         // Without a census every host is scanned. The renewals report trouble with the storage.
         last = Optional.empty();
       } finally {
-        looking.set(false);
+        scanning.set(false);
       }
     }
     long now = clock.bootNanos();
@@ -54,10 +54,10 @@ final class CensusTaker {
 
   private boolean isOld() {
     long taken = last.map(census -> census.goodUntil() - HostCensus.GOOD_NANOS).orElse(0L);
-    return last.isEmpty() || clock.bootNanos() - taken >= LOOK_AGAIN_NANOS;
+    return last.isEmpty() || clock.bootNanos() - taken >= RESCAN_NANOS;
   }
 
-  private HostCensus look() throws LeaseException {
+  private HostCensus scan() throws LeaseException {
     long started = clock.bootNanos();
     try (Block block = area.read(0, area.geometry().alignSize(), timing.io())) {
       return new HostCensus(highest(block.bytes()), started + HostCensus.GOOD_NANOS);

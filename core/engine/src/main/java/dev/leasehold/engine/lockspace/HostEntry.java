@@ -91,7 +91,7 @@ final class HostEntry {
    * Called after the first read. If the previous process saw the same record, the time without a
    * renewal counts from then.
    */
-  void goOn(Resumption.Seen before) {
+  void resume(Resumption.Seen before) {
     if (before.isLike(last.ownerId(), last.ownerGeneration(), last.timestamp())) {
       lastLive = OptionalLong.of(before.bootNanos());
     }
@@ -99,10 +99,10 @@ final class HostEntry {
 
   /**
    * The time that our clocks have missed according to the record just read; see {@link
-   * PauseDetector#look}.
+   * PauseDetector#observe}.
    */
-  long missedTime(LeaderRecord record, OptionalLong previousLook, long now) {
-    return lastWasGood ? pauses.look(record, previousLook, now) : 0;
+  long missedTime(LeaderRecord record, OptionalLong previousScan, long now) {
+    return lastWasGood ? pauses.observe(record, previousScan, now) : 0;
   }
 
   /**

@@ -28,7 +28,7 @@ import java.util.Set;
 final class HostIdSearch {
 
   private final Services services;
-  private final LockspaceSpec place;
+  private final LockspaceSpec location;
   private final JoinOptions options;
   private final Duration ioTimeout;
   private final AutoHostId.Claims claims;
@@ -37,16 +37,16 @@ final class HostIdSearch {
   private final StopSwitch stop;
 
   /**
-   * @param place the lockspace's name, path and offset; its host id is ignored
+   * @param location the lockspace's name, path and offset; its host id is ignored
    */
   HostIdSearch(
       Services services,
-      LockspaceSpec place,
+      LockspaceSpec location,
       AutoHostId choice,
       JoinOptions options,
       LockspaceManager lockspaces) {
     this.services = services;
-    this.place = place;
+    this.location = location;
     this.options = options;
     this.ioTimeout = Duration.ofSeconds(services.config().ioTimeoutOr(options.ioTimeout()));
     this.claims = choice.claims();
@@ -57,7 +57,7 @@ final class HostIdSearch {
 
   /** Whether this search is for that name, path and offset; the host id is ignored. */
   boolean isFor(LockspaceSpec wanted) {
-    return place.matches(wanted.withHostId(0));
+    return location.matches(wanted.withHostId(0));
   }
 
   /** Cancels the search. A join that is under way is ended by leaving its lockspace. */
@@ -70,7 +70,7 @@ final class HostIdSearch {
       long hostId = choose();
       checkCalledOff();
       try {
-        return lockspaces.join(place.withHostId(hostId), options, stop);
+        return lockspaces.join(location.withHostId(hostId), options, stop);
       } catch (LeaseException e) {
         if (e.code() != ErrorCode.HOSTID_BUSY) {
           throw e;
@@ -82,19 +82,19 @@ final class HostIdSearch {
 
   private void checkCalledOff() throws LeaseException {
     if (stop.calledOff()) {
-      throw ErrorCode.ERROR.fault("the join of lockspace " + place.name() + " was cancelled");
+      throw ErrorCode.ERROR.fault("the join of lockspace " + location.name() + " was cancelled");
     }
   }
 
   private long choose() throws LeaseException {
-    try (BlockStore store = services.open(place.path(), true, ioTimeout)) {
-      Geometry geometry = DeltaRecords.probe(store, place.offset(), 0, ioTimeout);
-      LeaseArea area = new LeaseArea(store, place.offset(), geometry);
+    try (BlockStore store = services.open(location.path(), true, ioTimeout)) {
+      Geometry geometry = DeltaRecords.probe(store, location.offset(), 0, ioTimeout);
+      LeaseArea area = new LeaseArea(store, location.offset(), geometry);
       List<Slot> slots = read(area);
       OptionalLong free = claims.claim(claimed -> freeWithRoom(slots, claimed));
       return free.isPresent() ? free.getAsLong() : chooseStale(area, slots);
     } catch (LeaseException e) {
-      services.tell(listener -> listener.joinFailed(place, e));
+      services.tell(listener -> listener.joinFailed(location, e));
       throw e;
     }
   }
@@ -108,7 +108,7 @@ final class HostIdSearch {
 
   private List<Slot> read(LeaseArea area) throws LeaseException {
     try (Block block = area.read(0, area.geometry().alignSize(), ioTimeout)) {
-      return chooser.slots(block.bytes(), area.geometry(), place.name(), options.predecessor());
+      return chooser.slots(block.bytes(), area.geometry(), location.name(), options.predecessor());
     }
   }
 
@@ -116,7 +116,7 @@ final class HostIdSearch {
     int longest = HostIdChooser.longestIoTimeout(before, (int) ioTimeout.toSeconds());
     services.note(
         "no free host id in "
-            + place.name()
+            + location.name()
             + " for which every lease has room: searching for an abandoned host id");
     stop.sleep(Duration.ofSeconds(2L * longest + 2));
     checkCalledOff();
@@ -127,7 +127,7 @@ final class HostIdSearch {
             () ->
                 ErrorCode.HOSTID_BUSY.fault(
                     "every one of the %s host ids that may be used in lockspace %s at %s is in use"
-                        .formatted(after.size(), place.name(), place.path())));
+                        .formatted(after.size(), location.name(), location.path())));
   }
 
   private OptionalLong freeOrStale(List<Slot> before, List<Slot> after, Set<Long> claimed) {

@@ -52,10 +52,10 @@ final class HostStatusTable {
   private final List<Resumption.Seen> noted;
 
   private Optional<LockspaceIdentity> identity = Optional.empty();
-  private boolean looked;
+  private boolean scanned;
   private long firstCheck;
   private long lastCheck;
-  private long lastLookStarted;
+  private long lastScanStarted;
   private long missedNanos;
 
   /**
@@ -86,14 +86,14 @@ final class HostStatusTable {
    * @param started the time before the read: what the read does not show had not happened by then
    * @param ended the time after the read: what the read shows had happened by then
    */
-  synchronized ScanResult look(MemorySegment area, long started, long ended) {
-    OptionalLong previousLook = looked ? OptionalLong.of(lastLookStarted) : OptionalLong.empty();
+  synchronized ScanResult scan(MemorySegment area, long started, long ended) {
+    OptionalLong previousScan = scanned ? OptionalLong.of(lastScanStarted) : OptionalLong.empty();
     long missed = 0;
-    if (!looked) {
+    if (!scanned) {
       firstCheck = ended;
     }
     lastCheck = ended;
-    lastLookStarted = started;
+    lastScanStarted = started;
     List<ReceivedEvent> events = new ArrayList<>();
     boolean examine = false;
     for (long host = 1; host <= geometry.maxHosts(); host = nextToDecode(area, host)) {
@@ -101,7 +101,7 @@ final class HostStatusTable {
       HostEntry entry = hosts.computeIfAbsent(host, HostEntry::new);
       boolean changed = entry.seen(sector.leader(), lockspace, ended);
       if (host != ownHostId) {
-        missed = Math.max(missed, entry.missedTime(sector.leader(), previousLook, ended));
+        missed = Math.max(missed, entry.missedTime(sector.leader(), previousScan, ended));
       }
       if (changed) {
         if (entry.addresses(sector, ownHostId)) {
@@ -112,12 +112,13 @@ final class HostStatusTable {
         hosts.remove(host); // Most records of an area were never used, and are not worth keeping.
       }
     }
-    if (!looked) {
+    if (!scanned) {
       noted.forEach(
-          seen -> Optional.ofNullable(hosts.get(seen.hostId())).ifPresent(host -> host.goOn(seen)));
+          seen ->
+              Optional.ofNullable(hosts.get(seen.hostId())).ifPresent(host -> host.resume(seen)));
     }
     identity = LockspaceIdentity.decode(area, geometry.identityOffset());
-    looked = true;
+    scanned = true;
     missedNanos += missed;
     return new ScanResult(events, examine, changes(ended), Duration.ofNanos(missed));
   }
@@ -168,8 +169,8 @@ final class HostStatusTable {
   }
 
   /** Whether the area has been read yet. */
-  synchronized boolean looked() {
-    return looked;
+  synchronized boolean hasScanned() {
+    return scanned;
   }
 
   /**
@@ -177,7 +178,7 @@ final class HostStatusTable {
    * host.
    */
   synchronized Optional<HostSighting> sighting(long hostId) {
-    if (!looked || !geometry.isHostId(hostId)) {
+    if (!scanned || !geometry.isHostId(hostId)) {
       return Optional.empty();
     }
     HostEntry entry = entry(hostId);
@@ -224,13 +225,14 @@ final class HostStatusTable {
         last + Duration.ofSeconds(8L * timing.orOwn(host.record().ioTimeout())).toNanos();
     long promisedUntil = timing.promises().promisedUntil(host.hostId(), host.record());
     return new Respite(
-        Duration.ofNanos(silentSince(host, last) - last),
+        Duration.ofNanos(unresponsiveSince(host, last) - last),
         Duration.ofNanos(promisedUntil > Math.max(usualEnd, now) ? promisedUntil - now : 0),
         timing.promises().spares(host.hostId(), host.record(), usualEnd));
   }
 
-  private long silentSince(HostEntry host, long lastLive) {
-    return timing.silentSince(host.hostId(), host.newestGeneration(), host.record(), lastLive);
+  private long unresponsiveSince(HostEntry host, long lastLive) {
+    return timing.unresponsiveSince(
+        host.hostId(), host.newestGeneration(), host.record(), lastLive);
   }
 
   static long seconds(long nanos) {
@@ -254,7 +256,7 @@ final class HostStatusTable {
     }
     long last = host.lastLive().orElse(firstCheck);
     int ioTimeout = timing.orOwn(host.record().ioTimeout());
-    long since = silentSince(host, last);
+    long since = unresponsiveSince(host, last);
     if (now - Math.min(last, since) <= Duration.ofSeconds(8L * ioTimeout).toNanos()) {
       return last == firstCheck ? HostState.UNKNOWN : HostState.LIVE;
     }
@@ -263,7 +265,7 @@ final class HostStatusTable {
             && !host.record().hasFlag(LeaderRecord.NO_TIMEOUT)
             && timing
                 .provenOf(host.hostId(), since, ioTimeout)
-                .isDead(since, lastLookStarted, ioTimeout);
+                .isDead(since, lastScanStarted, ioTimeout);
     return dead ? HostState.DEAD : HostState.FAIL;
   }
 }

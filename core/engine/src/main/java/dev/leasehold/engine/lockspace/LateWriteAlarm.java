@@ -29,7 +29,7 @@ final class LateWriteAlarm {
     this.services = services;
   }
 
-  void look() {
+  void poll() {
     boolean dangerous = membership.lease().isRunOut();
     long now = services.clock().bootNanos();
     for (LateWriter writer : services.holders().lateWriters(membership)) {

@@ -245,7 +245,7 @@ final class LockspaceLife {
       String name = spec.watchdogTest();
       connected =
           Optional.of(
-              new WatchdogGuard(former.isPresent() ? watchdog.goOn(name) : watchdog.open(name)));
+              new WatchdogGuard(former.isPresent() ? watchdog.resume(name) : watchdog.open(name)));
       return connected.get();
     } catch (WatchdogException e) {
       throw watchdogFault(e);
@@ -272,7 +272,7 @@ final class LockspaceLife {
     // after the join.
     AreaObserver observer =
         (bytes, started, ended) -> {
-          var _ = seen.look(bytes, started, ended);
+          var _ = seen.scan(bytes, started, ended);
           lockspace.setFormerIoTimeout(seen.view(spec.hostId(), ended).ioTimeout());
         };
     ReacquirePolicy policy =

@@ -123,14 +123,14 @@ public final class LockspaceManager implements Lockspaces {
   public LockspaceView addLockspace(
       Name name, String path, long offset, AutoHostId choice, JoinOptions options)
       throws LeaseException {
-    LockspaceSpec place = new LockspaceSpec(name, 0, path, offset);
-    if (table.find(place).isPresent()) {
+    LockspaceSpec location = new LockspaceSpec(name, 0, path, offset);
+    if (table.find(location).isPresent()) {
       throw ErrorCode.EEXIST.fault("lockspace " + name + " at " + path + " is in use here already");
     }
     HostIdSearch search =
-        new HostIdSearch(services, place, choice, table.knowing(place, options), this);
+        new HostIdSearch(services, location, choice, table.knowing(location, options), this);
     synchronized (searches) {
-      if (searches.stream().anyMatch(other -> other.isFor(place))) {
+      if (searches.stream().anyMatch(other -> other.isFor(location))) {
         throw ErrorCode.EINPROGRESS.fault("lockspace " + name + " is being joined");
       }
       searches.add(search);
@@ -307,7 +307,7 @@ public final class LockspaceManager implements Lockspaces {
   public List<HostView> hosts(Name lockspace, OptionalLong hostId) throws LeaseException {
     Membership member = joined(lockspace);
     HostStatusTable hosts = member.table();
-    if (!hosts.looked()) {
+    if (!hosts.hasScanned()) {
       throw ErrorCode.EAGAIN.fault("the hosts of " + lockspace + " have not been scanned yet");
     }
     long now = services.clock().bootNanos();
@@ -456,12 +456,12 @@ public final class LockspaceManager implements Lockspaces {
 
   @Override
   public void formatLockspace(LockspaceFormat format, AreaCheck check) throws LeaseException {
-    LockspaceSpec place = new LockspaceSpec(format.name(), 0, format.path(), format.offset());
+    LockspaceSpec location = new LockspaceSpec(format.name(), 0, format.path(), format.offset());
     if (format.offset() < 0 || format.offset() % format.geometry().alignSize() != 0) {
       throw ErrorCode.EINVAL.fault(
           "offset " + format.offset() + " is not a multiple of " + format.geometry().alignSize());
     }
-    if (table.isInUse(place)) {
+    if (table.isInUse(location)) {
       throw ErrorCode.EBUSY.fault(format.path() + " holds a lockspace joined here");
     }
     try (BlockStore store = services.open(format.path(), true, formatTimeout())) {

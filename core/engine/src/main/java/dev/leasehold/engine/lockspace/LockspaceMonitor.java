@@ -122,7 +122,7 @@ final class LockspaceMonitor {
     if (inUse()) {
       kill(loss);
       cutOff(loss);
-      lateWrites.look();
+      lateWrites.poll();
       return false;
     }
     lateWrites.over();

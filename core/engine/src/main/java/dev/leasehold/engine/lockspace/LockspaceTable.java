@@ -154,7 +154,7 @@ public final class LockspaceTable implements LockspaceDirectory {
             spec + " is being recovered after a restart of the daemon");
       }
       checkIdentical(spec);
-      checkNameAndPlace(spec);
+      checkNameAndLocation(spec);
       checkUser(options.user());
       lockspaces.addFirst(lockspace);
       expected.removeIf(spec.name()::sameName);
@@ -182,14 +182,14 @@ public final class LockspaceTable implements LockspaceDirectory {
     }
   }
 
-  private void checkNameAndPlace(LockspaceSpec spec) throws LeaseException {
+  private void checkNameAndLocation(LockspaceSpec spec) throws LeaseException {
     for (Lockspace other : all().toList()) {
       LockspaceSpec taken = other.spec();
-      boolean samePlace = samePlace(taken, spec);
-      if (taken.name().sameName(spec.name()) || samePlace) {
+      boolean sameLocation = sameLocation(taken, spec);
+      if (taken.name().sameName(spec.name()) || sameLocation) {
         throw ErrorCode.EINVAL.fault(
             "%s cannot be joined: %s is taken by %s"
-                .formatted(spec, samePlace ? "its location" : "its name", taken));
+                .formatted(spec, sameLocation ? "its location" : "its name", taken));
       }
     }
   }
@@ -216,11 +216,11 @@ public final class LockspaceTable implements LockspaceDirectory {
   }
 
   /** Whether a lockspace of this engine is at that path and offset, in whatever state. */
-  synchronized boolean isInUse(LockspaceSpec place) {
-    return all().anyMatch(lockspace -> samePlace(lockspace.spec(), place));
+  synchronized boolean isInUse(LockspaceSpec location) {
+    return all().anyMatch(lockspace -> sameLocation(lockspace.spec(), location));
   }
 
-  private static boolean samePlace(LockspaceSpec one, LockspaceSpec other) {
+  private static boolean sameLocation(LockspaceSpec one, LockspaceSpec other) {
     return one.path().equals(other.path()) && one.offset() == other.offset();
   }
 

@@ -135,8 +135,8 @@ final class Membership implements MemberLockspace {
   }
 
   @Override
-  public void lookAtName() throws LeaseException {
-    file.lookAndEnsureThere();
+  public void checkPath() throws LeaseException {
+    file.probeAndEnsureThere();
   }
 
   @Override

@@ -75,9 +75,9 @@ final class NamedFile {
    */
   void watch(StopSwitch stop) {
     while (stop.sleep(pause()) && lease.lost().isEmpty()) {
-      PathTarget place = look(pause());
+      PathTarget target = probe(pause());
       if (!stop.calledOff()) {
-        judge(place);
+        judge(target);
       }
     }
   }
@@ -86,10 +86,10 @@ final class NamedFile {
     return missing ? WHILE_MISSING : timing.io();
   }
 
-  private void judge(PathTarget place) {
+  private void judge(PathTarget target) {
     long now = services.clock().bootNanos();
-    blindSince = place != PathTarget.UNKNOWN ? 0 : blindSince == 0 ? now : blindSince;
-    switch (place) {
+    blindSince = target != PathTarget.UNKNOWN ? 0 : blindSince == 0 ? now : blindSince;
+    switch (target) {
       case HERE -> {
         if (told) {
           told = false;
@@ -168,22 +168,22 @@ final class NamedFile {
    * @throws LeaseException ENOSPC if the file is not there; AIO_TIMEOUT if the storage does not
    *     answer
    */
-  void lookAndEnsureThere() throws LeaseException {
-    PathTarget place = look(timing.io());
+  void probeAndEnsureThere() throws LeaseException {
+    PathTarget target = probe(timing.io());
     ensureThere();
-    if (place == PathTarget.UNKNOWN) {
+    if (target == PathTarget.UNKNOWN) {
       throw ErrorCode.AIO_TIMEOUT.fault(
           spec.path() + ": the storage does not say whether it is still there; check the storage");
     }
   }
 
   /** Checks where the path leads now. */
-  PathTarget look(Duration timeout) {
-    PathTarget place = area.map(open -> find(open, timeout)).orElse(PathTarget.UNKNOWN);
-    if (place != PathTarget.UNKNOWN) {
-      missing = place != PathTarget.HERE;
+  PathTarget probe(Duration timeout) {
+    PathTarget target = area.map(open -> find(open, timeout)).orElse(PathTarget.UNKNOWN);
+    if (target != PathTarget.UNKNOWN) {
+      missing = target != PathTarget.HERE;
     }
-    return place;
+    return target;
   }
 
   private PathTarget find(LeaseArea open, Duration timeout) {

@@ -102,7 +102,7 @@ final class OutageKeeper {
    */
   private volatile List<Long> unconverted = List.of();
 
-  private volatile boolean hasLooked;
+  private volatile boolean hasScanned;
 
   /**
    * The boot-time nanoseconds after which another machine may have this host id, so that this host
@@ -172,9 +172,9 @@ final class OutageKeeper {
    * Processes the lockspace area that a renewal has read. The table of hosts has already evaluated
    * it.
    */
-  void look(MemorySegment area, HostStatusTable hosts) {
+  void scan(MemorySegment area, HostStatusTable hosts) {
     readFormat(area, hosts.geometry());
-    hasLooked = true;
+    hasScanned = true;
     boolean isWished = policy().flatMap(OutagePolicy::leaseholdFormat).orElse(false);
     boolean hasFormat =
         hosts.sighting(lockspace.spec().hostId()).stream()
@@ -184,7 +184,7 @@ final class OutageKeeper {
     }
     start();
     for (long hostId : witness.doubted()) {
-      hosts.sighting(hostId).ifPresent(seen -> witness.look(hostId, seen.record()));
+      hosts.sighting(hostId).ifPresent(seen -> witness.observe(hostId, seen.record()));
     }
     if (port().isEmpty()) {
       // Without a port this host cannot change its terms. Its record still follows the lockspace's
@@ -540,7 +540,7 @@ final class OutageKeeper {
       witness.doubt(notes.get().doubted());
     } else if (own.generation() == 1 && lockspace.options().former().isEmpty()) {
       witness.doubt(Set.of()); // No machine has had this host id before, so no host is doubted.
-    } else if (hasLooked) {
+    } else if (hasScanned) {
       witness.doubt(
           others()
               .filter(host -> host.state() != HostState.FREE)
@@ -573,7 +573,7 @@ final class OutageKeeper {
 
   /** How the next renewal should be written; empty while that cannot be known. */
   private Optional<Offer> wishedOffer() {
-    return policy().filter(_ -> hasLooked && !term.isFrozen()).map(this::offerBy);
+    return policy().filter(_ -> hasScanned && !term.isFrozen()).map(this::offerBy);
   }
 
   private Offer offerBy(OutagePolicy policy) {

@@ -34,18 +34,18 @@ final class PauseDetector {
   private long generation;
   private long timestamp;
   private long seenAt;
-  private OptionalLong lookBefore = OptionalLong.empty();
+  private OptionalLong scanBefore = OptionalLong.empty();
   private OptionalLong takenAfter = OptionalLong.empty();
 
   /**
    * Evaluates a record that was read and passed its checks.
    *
-   * @param previousLook when the previous read began; empty if this is the first
+   * @param previousScan when the previous read began; empty if this is the first
    * @param now the time after this read
    * @return about how long this machine was paused since the previous timestamp was first seen, in
    *     nanoseconds; 0 if no pause is proven. It may be off by one renewal interval
    */
-  long look(LeaderRecord record, OptionalLong previousLook, long now) {
+  long observe(LeaderRecord record, OptionalLong previousScan, long now) {
     boolean same = generation == record.ownerGeneration() && owner.equals(record.resourceName());
     if (same && record.timestamp() == timestamp) {
       return 0;
@@ -56,8 +56,8 @@ final class PauseDetector {
     boolean nextMember = Long.compareUnsigned(record.ownerGeneration(), generation) > 0;
     long missed = movedOn ? missed(advance * SECOND, now) : 0;
     // If a late write restored older content, it is not known when the next timestamp was taken.
-    takenAfter = movedOn || left || nextMember ? lookBefore : OptionalLong.empty();
-    lookBefore = previousLook;
+    takenAfter = movedOn || left || nextMember ? scanBefore : OptionalLong.empty();
+    scanBefore = previousScan;
     owner = record.resourceName();
     generation = record.ownerGeneration();
     timestamp = record.timestamp();

@@ -35,7 +35,7 @@ record RenewalLoop(
   void run() {
     // A resumed lease is renewed at once. The read of that renewal also shows the lease's age, and
     // which hosts are alive.
-    boolean go = !membership.table().looked() || awaitDue();
+    boolean go = !membership.table().hasScanned() || awaitDue();
     while (go) {
       // This process may have been paused until now, so first check that the lease is still valid.
       lease().check();
@@ -111,27 +111,27 @@ record RenewalLoop(
   }
 
   private void observe(MemorySegment area, long started, long ended) {
-    HostStatusTable.ScanResult look = membership.table().look(area, started, ended);
+    HostStatusTable.ScanResult scan = membership.table().scan(area, started, ended);
     // Do this before the renewal is written, after which the lease would look good again.
-    lease().missed(look.missed());
-    if (!look.missed().isZero()) {
+    lease().missed(scan.missed());
+    if (!scan.missed().isZero()) {
       lockspace.changed().raise(); // The lease expires earlier than its monitor knows.
     }
-    lockspace.outages().look(area, membership.table());
-    for (HostView host : look.changed()) {
+    lockspace.outages().scan(area, membership.table());
+    for (HostView host : scan.changed()) {
       services.tell(listener -> listener.hostChanged(membership.name(), host));
     }
     if (membership.dead()) {
       return;
     }
-    for (ReceivedEvent event : look.events()) {
+    for (ReceivedEvent event : scan.events()) {
       int dropped = membership.events().deliver(event);
       if (dropped > 0) {
         services.note(
             dropped + " event subscribers of " + membership.name() + " do not read: dropped");
       }
     }
-    if (look.examine()) {
+    if (scan.examine()) {
       services.holders().examineAll(membership);
     }
   }

@@ -166,7 +166,7 @@ final class Witness implements Promises {
    * Counts the renewals of a doubted host, and ends the doubt after the second. The record must be
    * from a read that began after this host had joined.
    */
-  synchronized void look(long hostId, LeaderRecord record) {
+  synchronized void observe(long hostId, LeaderRecord record) {
     doubts.computeIfPresent(hostId, (_, doubt) -> doubt.after(record));
     doubts.values().removeIf(doubt -> doubt.renewals() >= RENEWALS_THAT_END_DOUBT);
   }
@@ -262,7 +262,7 @@ final class Witness implements Promises {
     Verdict verdict = Verdict.PROMISED;
     if (current.isPresent() && !isReconnecting(now)) {
       long io = Duration.ofSeconds(timing.orOwn(current.get().record().ioTimeout())).toNanos();
-      long silence = now - current.get().since();
+      long heartbeatAge = now - current.get().since();
       // A request for the asker's disks counts only after one of our reads has shown that the asker
       // missed a renewal. Until then the outage may affect all hosts, and a host with a longer io
       // timeout than the asker's notices that late.
@@ -272,10 +272,10 @@ final class Witness implements Promises {
       // A promise that ends 8 io timeouts after the asker's renewal delays no failover. A longer
       // promise is given only if nobody wants the asker's disks after 5 io timeouts, by when a
       // failover would have asked for them.
-      if (isWanted || silence < 5 * io) {
+      if (isWanted || heartbeatAge < 5 * io) {
         until = Math.min(until, current.get().since() + 8 * io);
       }
-      verdict = isWanted && silence >= 5 * io ? Verdict.REFUSED : verdict;
+      verdict = isWanted && heartbeatAge >= 5 * io ? Verdict.REFUSED : verdict;
     }
     promised.merge(hostId, until, Math::max);
     return Optional.of(answer(question, verdict, Math.max(0, until - now)));

@@ -55,7 +55,7 @@ public interface Watchdog {
    * Like {@link #open}, for a lockspace that is resumed from the previous process. The lockspace's
    * existing test is continued if possible.
    */
-  default Test goOn(String name) throws WatchdogException {
+  default Test resume(String name) throws WatchdogException {
     return open(name);
   }
 

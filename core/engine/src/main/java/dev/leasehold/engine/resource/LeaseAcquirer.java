@@ -112,7 +112,7 @@ record LeaseAcquirer(
     born.ifPresent(hold -> resource.acquired(hold, context.clock().wallTime()));
     // If the directory was unmounted, this file lies below the mount point, where no other host
     // sees it.
-    resource.member().lookAtName();
+    resource.member().checkPath();
     if (born.isEmpty()) {
       FormerOwner former = new FormerOwner();
       PaxosHold hold = ballot(open, former);
@@ -166,7 +166,7 @@ record LeaseAcquirer(
     }
     // If the directory was only unmounted, other hosts still see the file. The lease is then
     // released like any other, with as many attempts as that takes.
-    resource.member().lookAtName();
+    resource.member().checkPath();
     PendingRelease release = open.lease().release(ReleaseTerms.PLAIN);
     resource.opened(open);
     release.attempt();
@@ -284,7 +284,7 @@ record LeaseAcquirer(
       options.progress().waitingForDeadHost(request, owner);
       ResourceId lease = request.where().id();
       HolderLabel who = options.label().orElse(HolderLabel.NONE);
-      context.tell(ear -> ear.ownerSilent(lease, owner, who));
+      context.tell(ear -> ear.ownerUnresponsive(lease, owner, who));
       if (options.patience().isEmpty() && takesLong(owner)) {
         waits.callOff(CommandWaits.Reason.OWNER_TAKES_LONG);
       }

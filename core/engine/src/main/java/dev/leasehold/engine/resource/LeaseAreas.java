@@ -29,17 +29,17 @@ record LeaseAreas(EngineContext context, LeaseHolders holders) {
     T at(LeaseDisk disk, Duration timeout) throws LeaseException;
   }
 
-  private <T> T look(ResourceLocation where, DiskOperation<T> look) throws LeaseException {
+  private <T> T inspect(ResourceLocation where, DiskOperation<T> operation) throws LeaseException {
     LeaseFiles.checkDisks(where);
     Duration timeout = Duration.ofSeconds(context.config().ioTimeout());
     DiskLocation disk = where.disks().getFirst();
     try (BlockStore store = context.ports().open(disk.path(), false, timeout)) {
-      return look.at(new LeaseDisk(store, disk.offset()), timeout);
+      return operation.at(new LeaseDisk(store, disk.offset()), timeout);
     }
   }
 
   LeaderRecord readLeader(ResourceLocation where) throws LeaseException {
-    return look(
+    return inspect(
         where,
         (disk, timeout) ->
             LeaseOwners.readLeader(disk, where.id().lockspace(), where.id().resource(), timeout));
@@ -52,14 +52,14 @@ record LeaseAreas(EngineContext context, LeaseHolders holders) {
   }
 
   LeaseOwners readOwners(ResourceLocation where) throws LeaseException {
-    return look(where, (disk, timeout) -> owners(where, disk, timeout));
+    return inspect(where, (disk, timeout) -> owners(where, disk, timeout));
   }
 
   /** Lists a lease's holders: local ones from the table, all others from the disk. */
   List<LeaseHolder> whoHolds(ResourceLocation where) throws LeaseException {
     MemberLockspace member = context.directory().joined(where.id().lockspace()).orElse(null);
     List<LeaseHolder> found =
-        look(
+        inspect(
             where,
             (disk, timeout) -> holders.all(disk, owners(where, disk, timeout), member, timeout));
     List<LeaseHolder> holdings = new ArrayList<>();
@@ -72,7 +72,7 @@ record LeaseAreas(EngineContext context, LeaseHolders holders) {
   }
 
   List<HolderNote> notes(ResourceLocation where) throws LeaseException {
-    return look(
+    return inspect(
         where,
         (disk, timeout) ->
             LeaseHolders.notes(disk, owners(where, disk, timeout).geometry(), timeout));
@@ -80,7 +80,7 @@ record LeaseAreas(EngineContext context, LeaseHolders holders) {
 
   Optional<LastWriter> lastWriter(ResourceLocation where) throws LeaseException {
     ResourceId id = where.id();
-    return look(
+    return inspect(
         where,
         (disk, timeout) -> {
           Optional<Geometry> sizes =

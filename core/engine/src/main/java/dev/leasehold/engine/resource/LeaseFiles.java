@@ -249,7 +249,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
         new NewFile(
             geometry.alignSize(), born.pieces(), policy.permissions(), policy.uid(), policy.gid());
     String path = resource.firstDisk().path();
-    member.lookAtName();
+    member.checkPath();
     member.ensureValid();
     return switch (ports.storage().publish(path, file, member.timing().renewal())) {
       case Publication.Created created -> {
@@ -298,11 +298,12 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
 
   private int highestOnDisk(MemberLockspace member) throws LeaseException {
     Geometry geometry = member.geometry();
-    LockspaceSpec place = member.spec();
+    LockspaceSpec location = member.spec();
     Duration timeout = member.timing().io();
-    try (BlockStore store = ports.open(place.path(), false, timeout);
+    try (BlockStore store = ports.open(location.path(), false, timeout);
         Block block =
-            new LeaseArea(store, place.offset(), geometry).read(0, geometry.alignSize(), timeout)) {
+            new LeaseArea(store, location.offset(), geometry)
+                .read(0, geometry.alignSize(), timeout)) {
       int id = geometry.maxHosts();
       while (id > 0
           && LeaderRecord.decode(block.bytes(), geometry.deltaOffset(id)).ownerId() == 0) {
@@ -327,7 +328,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
       try {
         // If the directory was unmounted meanwhile, the file lies below the mount point, where no
         // other host sees it.
-        resource.member().lookAtName();
+        resource.member().checkPath();
         return open(resource);
       } catch (LeaseException notYet) {
         // Try again at the next poll.
@@ -348,7 +349,7 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
    *     acquired it since
    * @throws LeaseException ENOENT if the file is not there; any other code if that is unknown
    */
-  Optional<OpenLease> lookFor(Resource resource, BornHeld born) throws LeaseException {
+  Optional<OpenLease> findCreated(Resource resource, BornHeld born) throws LeaseException {
     Duration timeout = resource.member().timing().io();
     try (BlockStore store = ports.open(resource.firstDisk().path(), false, timeout)) {
       LeaseDisk disk = new LeaseDisk(store, resource.firstDisk().offset());

@@ -271,7 +271,7 @@ record LeaseHolders(EngineContext context) {
     long last = seen.lastLive().orElse(seen.firstCheck());
     int ioTimeout = seen.record().ioTimeout();
     long since =
-        member.timing().silentSince(owner.hostId(), owner.generation(), seen.record(), last);
+        member.timing().unresponsiveSince(owner.hostId(), owner.generation(), seen.record(), last);
     if (!seen.neverExpires()
         && member
             .timing()

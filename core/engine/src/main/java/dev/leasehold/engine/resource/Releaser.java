@@ -109,17 +109,17 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
    * lease cannot be acquired on this host.
    */
   void releaseIfItAppears(Resource resource, LeaseFiles.Expected file) {
-    context.start("late file of", resource, () -> lookForFile(resource, file));
+    context.start("late file of", resource, () -> findCreatedFile(resource, file));
   }
 
-  private void lookForFile(Resource resource, LeaseFiles.Expected expected) {
+  private void findCreatedFile(Resource resource, LeaseFiles.Expected expected) {
     BornHeld born = expected.born();
     Duration pause = resource.member().timing().io();
     int misses = 0;
     while (misses < MISSES && !resource.member().dead()) {
       boolean underWay = expected.underWay().getAsBoolean();
       try {
-        Optional<OpenLease> ours = files.lookFor(resource, born);
+        Optional<OpenLease> ours = files.findCreated(resource, born);
         if (ours.isPresent()) {
           resource.appeared(ours.get(), born.hold());
           later(resource);
@@ -303,7 +303,7 @@ record Releaser(EngineContext context, LeaseFiles files, UnsettledLeases lateWri
       }
       resource.reopened(fresh);
       old.get().close();
-      return fresh.lease().goOnWith(pending);
+      return fresh.lease().continueRelease(pending);
     } catch (LeaseException e) {
       return pending;
     }

@@ -41,7 +41,7 @@ record RequestCommand(EngineContext context, Stopper stopper) {
    * queued at a time.
    */
   void examine(Resource resource) {
-    if (!context.waits().stopped() && resource.wantsLook()) {
+    if (!context.waits().stopped() && resource.queueRequestCheck()) {
       context.start("examine", resource, () -> examineNow(resource));
     }
   }
@@ -50,21 +50,21 @@ record RequestCommand(EngineContext context, Stopper stopper) {
     if (!resource.takeDiskIfKept()) {
       return;
     }
-    resource.lookBegins();
+    resource.requestCheckBegins();
     // Only an exclusive holder can be asked, because a shared lease looks free to
     // the requesting host.
     Optional<Resource.InUse> lease;
     Optional<RequestRecord> request;
     try {
       lease = resource.inUse().filter(held -> held.mode() == HoldMode.EXCLUSIVE);
-      request = lease.flatMap(held -> look(resource, held));
+      request = lease.flatMap(held -> readRequest(resource, held));
     } finally {
       resource.giveDisk();
     }
     request.ifPresent(found -> act(resource, lease.orElseThrow().token(), found));
   }
 
-  private Optional<RequestRecord> look(Resource resource, Resource.InUse lease) {
+  private Optional<RequestRecord> readRequest(Resource resource, Resource.InUse lease) {
     try {
       HolderRequests requests =
           new HolderRequests(

@@ -580,7 +580,7 @@ final class Resource {
    * Queues a check for requests. Returns false if a check is already queued, which will find the
    * same requests.
    */
-  boolean wantsLook() {
+  boolean queueRequestCheck() {
     synchronized (lock) {
       boolean waits = toExamine;
       toExamine = true;
@@ -589,7 +589,7 @@ final class Resource {
   }
 
   /** Records that the queued check has begun, so that another may be queued. */
-  void lookBegins() {
+  void requestCheckBegins() {
     synchronized (lock) {
       toExamine = false;
     }

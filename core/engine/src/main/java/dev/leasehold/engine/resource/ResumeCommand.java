@@ -102,7 +102,7 @@ record ResumeCommand(
     holders.forEach(holder -> open.known(holder.id()));
     List<Runnable> jobs = new ArrayList<>();
     for (Resumption.Joined space : before.lockspaces()) {
-      jobs.add(() -> with.accept(space, () -> goOnIn(space, join, before, open)));
+      jobs.add(() -> with.accept(space, () -> resumeIn(space, join, before, open)));
     }
     List<LeaseSnapshot> elsewhere =
         before.resources().leases().stream()
@@ -144,7 +144,7 @@ record ResumeCommand(
     }
   }
 
-  private void goOnIn(
+  private void resumeIn(
       Resumption.Joined space, Consumer<Resumption.Joined> join, Resumption before, Open open) {
     Name name = space.spec().name();
     List<LeaseSnapshot> leases =
@@ -221,7 +221,7 @@ record ResumeCommand(
         resource.opened(open);
         Optional<PaxosHold> found = held(open, lease.mode(), context.waits().whileAlive(member));
         if (found.isPresent()) {
-          goOn(resource, found.get(), lease);
+          resume(resource, found.get(), lease);
         } else if (lease.granted() && !open.lease().isGivenBack(lease.mode())) {
           notOurs(resource, "somebody has written to its lease");
         } else {
@@ -250,7 +250,7 @@ record ResumeCommand(
    */
   private static boolean isNamed(MemberLockspace member) {
     try {
-      member.lookAtName();
+      member.checkPath();
       return true;
     } catch (LeaseException e) {
       return false;
@@ -289,7 +289,7 @@ record ResumeCommand(
             .resume(mode == HoldMode.SHARED ? HoldMode.EXCLUSIVE : HoldMode.SHARED, pause);
   }
 
-  private void goOn(Resource resource, PaxosHold found, LeaseSnapshot lease) {
+  private void resume(Resource resource, PaxosHold found, LeaseSnapshot lease) {
     if (resource.resumed(found, lease) == Resource.Outcome.TO_RELEASE) {
       releaser.later(resource);
       return;

@@ -23,7 +23,7 @@
  *       in the leader record, only in their own sectors.
  *   <li><b>The lease file is still the one that its name leads to</b> ({@code
  *       LeaseAcquirer.checkName}): a cleanup may have removed it, and another host may have made it
- *       anew, after we opened it. Before, {@code lookAtName} has shown that the directory is still
+ *       anew, after we opened it. Before, {@code checkPath} has shown that the directory is still
  *       the one with our lockspace.
  *   <li><b>Our own host lease still holds</b> ({@code AcquireCommand.grant}): asked last, when
  *       recovery already knows the holder and would stop it. Without it other hosts may count us as

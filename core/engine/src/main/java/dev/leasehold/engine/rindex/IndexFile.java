@@ -29,7 +29,7 @@ import java.time.Duration;
  */
 record IndexFile(
     BlockStore store,
-    IndexPlace place,
+    IndexLocation location,
     Duration timeout,
     Duration formatTimeout,
     ValidityCheck validity) {
@@ -38,7 +38,7 @@ record IndexFile(
   private static final int PROBE = 4096;
 
   void format(Geometry geometry, int maxResources, AreaCheck check) throws LeaseException {
-    Name lockspace = place.lockspace();
+    Name lockspace = location.lockspace();
     if (lockspace.length() == Name.SIZE) {
       throw ErrorCode.EINVAL.fault("the lockspace of an index has a name of at most 47 bytes");
     }
@@ -46,11 +46,11 @@ record IndexFile(
     // signed int.
     int wanted = maxResources < 0 ? Integer.MAX_VALUE : maxResources;
     // Check two areas: the index's private lease follows the index.
-    check.check(store, place.offset(), 2L * geometry.alignSize());
-    RindexHeader header = RindexHeader.fresh(lockspace, geometry, wanted, place.offset());
-    writeArea(place.offset(), AreaImages.resourceIndex(header));
+    check.check(store, location.offset(), 2L * geometry.alignSize());
+    RindexHeader header = RindexHeader.fresh(lockspace, geometry, wanted, location.offset());
+    writeArea(location.offset(), AreaImages.resourceIndex(header));
     AreaImage lease = AreaImages.resource(lockspace, ResourceIndex.LEASE_NAME, geometry, 0);
-    writeArea(place.offset() + geometry.alignSize(), lease);
+    writeArea(location.offset() + geometry.alignSize(), lease);
   }
 
   long create(Name resource, long numHosts, AreaCheck check) throws LeaseException {
@@ -60,7 +60,8 @@ record IndexFile(
     // An area that the index lists as free may still hold a lease.
     check.check(store, offset, index.geometry().alignSize());
     // Write the lease before the index points to it.
-    writeArea(offset, AreaImages.resource(place.lockspace(), resource, index.geometry(), numHosts));
+    writeArea(
+        offset, AreaImages.resource(location.lockspace(), resource, index.geometry(), numHosts));
     writeEntry(index, entry, RindexEntry.of(offset, resource));
     return offset;
   }
@@ -73,7 +74,8 @@ record IndexFile(
     writeEntry(index, entry, RindexEntry.FREE);
     long now = clock.monotonicSeconds();
     writeArea(
-        offset, AreaImages.clearedResource(place.lockspace(), resource, index.geometry(), 0, now));
+        offset,
+        AreaImages.clearedResource(location.lockspace(), resource, index.geometry(), 0, now));
   }
 
   IndexEntry lookUp(Name resource, long offset) throws LeaseException {
@@ -110,7 +112,7 @@ record IndexFile(
         throw e;
       }
     }
-    write(place.offset(), index.area());
+    write(location.offset(), index.area());
   }
 
   private static int free(ResourceIndex index) throws LeaseException {
@@ -125,15 +127,15 @@ record IndexFile(
 
   /** Reads and checks the header. */
   RindexHeader readHeader() throws LeaseException {
-    RindexHeader header = RindexHeader.decode(read(place.offset(), PROBE), 0);
-    header.verify(place.lockspace(), place.offset());
+    RindexHeader header = RindexHeader.decode(read(location.offset(), PROBE), 0);
+    header.verify(location.lockspace(), location.offset());
     return header;
   }
 
   /** Reads the header and then the whole index area. */
   private ResourceIndex load() throws LeaseException {
-    MemorySegment area = read(place.offset(), readHeader().geometry().alignSize());
-    return new ResourceIndex(area, place.lockspace(), place.offset());
+    MemorySegment area = read(location.offset(), readHeader().geometry().alignSize());
+    return new ResourceIndex(area, location.lockspace(), location.offset());
   }
 
   private MemorySegment read(long offset, int length) throws LeaseException {
@@ -146,7 +148,7 @@ record IndexFile(
   private void writeEntry(ResourceIndex index, int entry, RindexEntry value) throws LeaseException {
     index.put(entry, value);
     long at = index.entrySectorOffset(entry);
-    write(place.offset() + at, index.area().asSlice(at, index.geometry().sectorSize()));
+    write(location.offset() + at, index.area().asSlice(at, index.geometry().sectorSize()));
   }
 
   private void write(long offset, MemorySegment content) throws LeaseException {

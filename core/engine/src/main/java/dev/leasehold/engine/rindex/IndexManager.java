@@ -79,17 +79,17 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
   }
 
   @Override
-  public void format(IndexPlace place, Geometry geometry, int maxResources, AreaCheck check)
+  public void format(IndexLocation location, Geometry geometry, int maxResources, AreaCheck check)
       throws LeaseException {
-    try (Operation operation = begin(place, Optional.empty())) {
+    try (Operation operation = begin(location, Optional.empty())) {
       operation.open(true).format(geometry, maxResources, check);
     }
   }
 
   @Override
-  public long create(IndexPlace place, Name resource, long numHosts, AreaCheck check)
+  public long create(IndexLocation location, Name resource, long numHosts, AreaCheck check)
       throws LeaseException {
-    try (Operation operation = begin(place, member(place, false))) {
+    try (Operation operation = begin(location, member(location, false))) {
       return operation.openLeased().create(resource.withoutResidue(), numHosts, check);
     }
   }
@@ -102,11 +102,11 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
           "%s has room for host ids 1 to %s, and this host has id %s; give it a lower one"
               .formatted(device, DeviceLayout.HOSTS, member.hostId()));
     }
-    IndexPlace place = new IndexPlace(member.name(), device, DeviceLayout.indexOffset(0));
+    IndexLocation location = new IndexLocation(member.name(), device, DeviceLayout.indexOffset(0));
     Timing timing = member.timing();
     long end = ports.clock().bootNanos() + timing.hostDead(0).plus(timing.renewalFail()).toNanos();
     for (int most = 4; ; most = Math.min(2 * most, LONGEST_PAUSE_MILLIS)) {
-      try (Operation operation = begin(place, Optional.of(member))) {
+      try (Operation operation = begin(location, Optional.of(member))) {
         IndexFile file = operation.openLeased();
         LeaseDevice.required(file.store(), file.timeout()).add(lease, file.validity());
         return;
@@ -134,37 +134,37 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
   }
 
   @Override
-  public void delete(IndexPlace place, Name resource, AreaCheck check) throws LeaseException {
-    try (Operation operation = begin(place, member(place, false))) {
+  public void delete(IndexLocation location, Name resource, AreaCheck check) throws LeaseException {
+    try (Operation operation = begin(location, member(location, false))) {
       operation.openLeased().delete(resource, check, ports.clock());
     }
   }
 
   @Override
-  public void check(IndexPlace place, boolean alone) throws LeaseException {
-    try (Operation operation = begin(place, member(place, alone))) {
+  public void check(IndexLocation location, boolean alone) throws LeaseException {
+    try (Operation operation = begin(location, member(location, alone))) {
       RindexHeader _ = operation.open(false).readHeader();
     }
   }
 
   @Override
-  public IndexEntry lookUp(IndexPlace place, IndexEntry wanted, boolean alone)
+  public IndexEntry lookUp(IndexLocation location, IndexEntry wanted, boolean alone)
       throws LeaseException {
-    try (Operation operation = begin(place, member(place, alone))) {
+    try (Operation operation = begin(location, member(location, alone))) {
       return operation.open(false).lookUp(wanted.name(), wanted.offset());
     }
   }
 
   @Override
-  public void put(IndexPlace place, IndexEntry entry, boolean alone) throws LeaseException {
-    try (Operation operation = begin(place, member(place, alone))) {
+  public void put(IndexLocation location, IndexEntry entry, boolean alone) throws LeaseException {
+    try (Operation operation = begin(location, member(location, alone))) {
       operation.open(true).put(entry.name().withoutResidue(), entry.offset());
     }
   }
 
   @Override
-  public void rebuild(IndexPlace place, boolean alone) throws LeaseException {
-    try (Operation operation = begin(place, member(place, alone))) {
+  public void rebuild(IndexLocation location, boolean alone) throws LeaseException {
+    try (Operation operation = begin(location, member(location, alone))) {
       IndexFile file = alone ? operation.open(true) : operation.openLeased();
       file.rebuild();
     }
@@ -208,24 +208,25 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
     return Duration.ofSeconds(config.ioTimeout());
   }
 
-  private Optional<MemberLockspace> member(IndexPlace place, boolean alone) throws LeaseException {
+  private Optional<MemberLockspace> member(IndexLocation location, boolean alone)
+      throws LeaseException {
     if (alone) {
       return Optional.empty();
     }
-    Optional<MemberLockspace> member = directory.joined(place.lockspace());
+    Optional<MemberLockspace> member = directory.joined(location.lockspace());
     if (member.isEmpty()) {
-      throw ErrorCode.ENOENT.fault("lockspace " + place.lockspace() + " is not joined");
+      throw ErrorCode.ENOENT.fault("lockspace " + location.lockspace() + " is not joined");
     }
     member.get().ensureValid();
     return member;
   }
 
-  private Operation begin(IndexPlace place, Optional<MemberLockspace> member)
+  private Operation begin(IndexLocation location, Optional<MemberLockspace> member)
       throws LeaseException {
-    Operation operation = new Operation(place, member);
-    if (running.putIfAbsent(place.lockspace().withoutResidue(), operation) != null) {
+    Operation operation = new Operation(location, member);
+    if (running.putIfAbsent(location.lockspace().withoutResidue(), operation) != null) {
       throw ErrorCode.EBUSY.fault(
-          "another operation on a resource index of " + place.lockspace() + " is running");
+          "another operation on a resource index of " + location.lockspace() + " is running");
     }
     return operation;
   }
@@ -235,7 +236,7 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
    * it is closed. One task at a time changes it; others only read it.
    */
   private final class Operation implements AutoCloseable {
-    private final IndexPlace place;
+    private final IndexLocation location;
 
     /** The joined lockspace; empty if the operation works without one. */
     private final Optional<MemberLockspace> member;
@@ -257,18 +258,18 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
      */
     private volatile boolean mustNotBeLate;
 
-    Operation(IndexPlace place, Optional<MemberLockspace> member) {
-      this.place = place;
+    Operation(IndexLocation location, Optional<MemberLockspace> member) {
+      this.location = location;
       this.member = member;
     }
 
     IndexFile open(boolean writing) throws LeaseException {
-      BlockStore opened = ports.open(place.path(), writing, ioTimeout());
+      BlockStore opened = ports.open(location.path(), writing, ioTimeout());
       store = Optional.of(opened);
       Duration timeout = member.map(joined -> joined.timing().io()).orElse(ioTimeout());
       Duration formatTimeout = Duration.ofSeconds(config.get(Setting.FORMAT_IO_TIMEOUT));
       ValidityCheck validity = member.isPresent() ? member.get() : ValidityCheck.NONE;
-      return new IndexFile(opened, place, timeout, formatTimeout, validity);
+      return new IndexFile(opened, location, timeout, formatTimeout, validity);
     }
 
     /**
@@ -282,10 +283,10 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
       MemberLockspace lockspace = member.orElseThrow();
       IndexFile file = open(true);
       Geometry geometry = file.readHeader().geometry();
-      long offset = place.offset() + geometry.alignSize();
-      ResourceId id = new ResourceId(place.lockspace(), ResourceIndex.LEASE_NAME);
+      long offset = location.offset() + geometry.alignSize();
+      ResourceId id = new ResourceId(location.lockspace(), ResourceIndex.LEASE_NAME);
       offRecord =
-          leases.add(ResourceLocation.of(id, new DiskLocation(place.path(), offset)), lockspace);
+          leases.add(ResourceLocation.of(id, new DiskLocation(location.path(), offset)), lockspace);
       List<LeaseDisk> disks = List.of(new LeaseDisk(file.store(), offset));
       PaxosLease lease = new PaxosLease(id.resource(), disks, geometry, lockspace.environment());
       try {
@@ -320,7 +321,7 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
         if (clean()) {
           end();
         } else {
-          ports.tasks().start("index of " + place.lockspace(), this::settle);
+          ports.tasks().start("index of " + location.lockspace(), this::settle);
         }
       }
     }
@@ -345,7 +346,7 @@ public final class IndexManager implements ResourceIndexes, DeviceLeases {
     private void end() {
       offRecord.run();
       store.ifPresent(BlockStore::close);
-      running.remove(place.lockspace().withoutResidue(), this);
+      running.remove(location.lockspace().withoutResidue(), this);
     }
 
     boolean works() {

@@ -25,7 +25,7 @@ public interface ResourceIndexes {
    * @param check may refuse the overwriting by throwing
    * @throws LeaseException EINVAL (-22) if the lockspace's name has 48 bytes
    */
-  void format(IndexPlace place, Geometry geometry, int maxResources, AreaCheck check)
+  void format(IndexLocation location, Geometry geometry, int maxResources, AreaCheck check)
       throws LeaseException;
 
   /**
@@ -37,7 +37,7 @@ public interface ResourceIndexes {
    * @throws LeaseException ENOENT if the index is full; ACQUIRE_IDLIVE (-243) or a similar refusal
    *     if another host is working on the index
    */
-  long create(IndexPlace place, Name resource, long numHosts, AreaCheck check)
+  long create(IndexLocation location, Name resource, long numHosts, AreaCheck check)
       throws LeaseException;
 
   /**
@@ -45,10 +45,10 @@ public interface ResourceIndexes {
    *
    * @throws LeaseException ENOENT if there is no such entry; otherwise as {@link #create}
    */
-  void delete(IndexPlace place, Name resource, AreaCheck check) throws LeaseException;
+  void delete(IndexLocation location, Name resource, AreaCheck check) throws LeaseException;
 
   /** Checks that there is an index, and throws if there is none. */
-  void check(IndexPlace place, boolean alone) throws LeaseException;
+  void check(IndexLocation location, boolean alone) throws LeaseException;
 
   /**
    * Returns the entry at the offset of {@code wanted}. If that offset is 0, returns the first entry
@@ -57,7 +57,7 @@ public interface ResourceIndexes {
    * @throws LeaseException RINDEX_OFFSET if the offset is not a slot of the index; ENOENT if there
    *     is no such name, or the index is full
    */
-  IndexEntry lookUp(IndexPlace place, IndexEntry wanted, boolean alone) throws LeaseException;
+  IndexEntry lookUp(IndexLocation location, IndexEntry wanted, boolean alone) throws LeaseException;
 
   /**
    * Sets the name of a slot, replacing whatever is recorded there. The lease itself is not touched.
@@ -65,7 +65,7 @@ public interface ResourceIndexes {
    * @param entry the offset and the name; an empty name frees the slot
    * @throws LeaseException RINDEX_OFFSET if the offset is not a slot of the index
    */
-  void put(IndexPlace place, IndexEntry entry, boolean alone) throws LeaseException;
+  void put(IndexLocation location, IndexEntry entry, boolean alone) throws LeaseException;
 
   /**
    * Rebuilds the index from the leases that are found up to the end of the device.
@@ -73,7 +73,7 @@ public interface ResourceIndexes {
    * @param alone whether to work without the lockspace and the private lease; nobody else may use
    *     the index then
    */
-  void rebuild(IndexPlace place, boolean alone) throws LeaseException;
+  void rebuild(IndexLocation location, boolean alone) throws LeaseException;
 
   /** Whether an operation runs in a lockspace, or has left a write that may still land. */
   boolean busy(Name lockspace);

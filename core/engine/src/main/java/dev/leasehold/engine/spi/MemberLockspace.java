@@ -15,7 +15,7 @@ import dev.leasehold.ondisk.Name;
  * A lockspace that this host has joined, as the code that holds leases in it sees it. One object
  * per join: after a removal and a new join there is a new object, and the old object stays dead.
  * Thread-safe; nothing here does I/O except {@link HostViews#readDelta}, {@link HostViews#census}
- * and {@link #lookAtName}.
+ * and {@link #checkPath}.
  */
 public interface MemberLockspace extends ValidityCheck, HostViews {
 
@@ -85,7 +85,7 @@ public interface MemberLockspace extends ValidityCheck, HostViews {
    *
    * @throws LeaseException as {@link #ensureNamed}; AIO_TIMEOUT if the storage does not answer
    */
-  void lookAtName() throws LeaseException;
+  void checkPath() throws LeaseException;
 
   /**
    * Whether the lockspace is failing, being removed, or gone. Releases then skip the disk

@@ -56,7 +56,7 @@ class HolderTableTest {
 
   /** Anybody may look, at any time. */
   @Test
-  void aLookKeepsNoCommandOut() throws Exception {
+  void aScanKeepsNoCommandOut() throws Exception {
     processes.spawn(10);
     HolderId id = register(10, Lifetime.CONNECTION);
     table.requireIdle(id);

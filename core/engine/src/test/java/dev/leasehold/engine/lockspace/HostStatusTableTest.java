@@ -35,9 +35,9 @@ class HostStatusTableTest {
       new HostStatusTable(SIZES, Lab.NAME, OWN, new Timing(10, 60), 60 * SECOND, List.of());
   private long now = 1000;
 
-  private HostStatusTable.ScanResult lookAt(long second) {
+  private HostStatusTable.ScanResult scanAt(long second) {
     now = second;
-    return table.look(area, second * SECOND - 5, second * SECOND);
+    return table.scan(area, second * SECOND - 5, second * SECOND);
   }
 
   private void change(long hostId, UnaryOperator<DeltaSector> change) {
@@ -60,15 +60,15 @@ class HostStatusTableTest {
 
   /** What the daemon before this one saw counts, as long as the record is the same. */
   @Test
-  void aSilenceOutlivesARestart() {
+  void theHeartbeatAgeSurvivesARestart() {
     renew(2, 500);
     renew(3, 500);
-    lookAt(1000);
-    lookAt(1020);
+    scanAt(1000);
+    scanAt(1020);
     HostStatusTable next =
         new HostStatusTable(SIZES, Lab.NAME, OWN, new Timing(10, 60), 60 * SECOND, table.seen());
     renew(3, 520);
-    next.look(area, 1150 * SECOND - 5, 1150 * SECOND);
+    next.scan(area, 1150 * SECOND - 5, 1150 * SECOND);
     assertThat(next.view(2, 1150 * SECOND).state()).isEqualTo(HostState.DEAD);
     assertThat(next.view(2, 1150 * SECOND).lastLive()).isEqualTo(1000);
     assertThat(next.sighting(2).orElseThrow().lastLive()).hasValue(1000 * SECOND);
@@ -81,11 +81,11 @@ class HostStatusTableTest {
   }
 
   @Test
-  void nothingIsKnownBeforeTheFirstLook() {
-    assertThat(table.looked()).isFalse();
+  void nothingIsKnownBeforeTheFirstScan() {
+    assertThat(table.hasScanned()).isFalse();
     assertThat(table.sighting(2)).isEmpty();
-    lookAt(1000);
-    assertThat(table.looked()).isTrue();
+    scanAt(1000);
+    assertThat(table.hasScanned()).isTrue();
     assertThat(table.sighting(2)).map(seen -> seen.record().timestamp()).contains(0L);
     assertThat(table.sighting(2)).map(HostSighting::lastLive).isPresent();
     assertThat(table.sighting(2001)).isEmpty();
@@ -97,41 +97,41 @@ class HostStatusTableTest {
   @Test
   void aHostThatWasNeverSeenChangingIsUnknownThenFailingThenDead() {
     renew(2, 77);
-    lookAt(1000);
+    scanAt(1000);
     assertThat(state(2, 1000)).isEqualTo(HostState.UNKNOWN);
     assertThat(state(2, 1080)).isEqualTo(HostState.UNKNOWN);
     assertThat(state(2, 1080.001)).isEqualTo(HostState.FAIL);
-    lookAt(1140);
+    scanAt(1140);
     assertThat(state(2, 1140)).isEqualTo(HostState.FAIL);
-    lookAt(1142);
+    scanAt(1142);
     assertThat(state(2, 1142)).isEqualTo(HostState.DEAD);
   }
 
   @Test
   void aHostSeenChangingIsLiveForEightOfItsIoTimeouts() {
     renew(2, 77);
-    lookAt(1000);
+    scanAt(1000);
     renew(2, 97);
-    HostStatusTable.ScanResult look = lookAt(1020);
-    assertThat(look.changed()).extracting(HostView::state).containsExactly(HostState.LIVE);
+    HostStatusTable.ScanResult scan = scanAt(1020);
+    assertThat(scan.changed()).extracting(HostView::state).containsExactly(HostState.LIVE);
     assertThat(state(2, 1100)).isEqualTo(HostState.LIVE);
     assertThat(state(2, 1100.001)).isEqualTo(HostState.FAIL);
-    lookAt(1160);
+    scanAt(1160);
     assertThat(state(2, 1160)).isEqualTo(HostState.FAIL);
     // More than 8N + W in whole seconds must lie between the sign of life and the look.
-    lookAt(1161);
+    scanAt(1161);
     assertThat(state(2, 1161)).isEqualTo(HostState.FAIL);
-    lookAt(1162);
+    scanAt(1162);
     assertThat(state(2, 1162)).isEqualTo(HostState.DEAD);
-    assertThat(table.sighting(2).orElseThrow().changedAtLastLook()).isFalse();
+    assertThat(table.sighting(2).orElseThrow().changedAtLastScan()).isFalse();
   }
 
   @Test
-  void nobodyIsDeclaredDeadWithoutALook() {
+  void nobodyIsDeclaredDeadWithoutAScan() {
     renew(2, 77);
-    lookAt(1000);
+    scanAt(1000);
     renew(2, 97);
-    lookAt(1020);
+    scanAt(1020);
     // Our own storage hangs, or this host was suspended.
     assertThat(state(2, 5000)).isEqualTo(HostState.FAIL);
   }
@@ -142,7 +142,7 @@ class HostStatusTableTest {
     record(
         3,
         leader -> leader.deltaAcquired(3, Name.of("none"), 5, 20).toBuilder().ioTimeout(0).build());
-    lookAt(1000);
+    scanAt(1000);
     assertThat(state(2, 1160)).isEqualTo(HostState.UNKNOWN);
     assertThat(state(3, 1080)).isEqualTo(HostState.UNKNOWN);
     assertThat(state(3, 1081)).isEqualTo(HostState.FAIL);
@@ -151,13 +151,13 @@ class HostStatusTableTest {
   @Test
   void aHostThatLeftIsFreeAndOneThatRejoinsIsLive() {
     renew(2, 77);
-    lookAt(1000);
+    scanAt(1000);
     record(2, LeaderRecord::deltaReleased);
-    lookAt(1020);
+    scanAt(1020);
     assertThat(state(2, 1020)).isEqualTo(HostState.FREE);
     assertThat(table.generation(2)).isEqualTo(1);
     renew(2, 5);
-    lookAt(1040);
+    scanAt(1040);
     assertThat(state(2, 1040)).isEqualTo(HostState.LIVE);
     assertThat(table.generation(2)).isEqualTo(2);
     assertThat(table.highestUsed()).isEqualTo(2);
@@ -166,29 +166,29 @@ class HostStatusTableTest {
   @Test
   void weAreAlwaysLive() {
     renew(OWN, 77);
-    lookAt(1000);
+    scanAt(1000);
     assertThat(state(OWN, 9000)).isEqualTo(HostState.LIVE);
   }
 
   @Test
-  void aBadRecordIsASignOfLifeButItsContentIsNotUsed() {
+  void aBadRecordIsAHeartbeatButItsContentIsNotUsed() {
     renew(2, 77);
-    lookAt(1000);
+    scanAt(1000);
     // Generation and timestamp torn: the checksum is the old one.
     area.set(ValueLayout.JAVA_LONG_UNALIGNED, SIZES.deltaOffset(2) + 40, 9);
     area.set(ValueLayout.JAVA_LONG_UNALIGNED, SIZES.deltaOffset(2) + 152, 0);
-    lookAt(1020);
+    scanAt(1020);
     HostView view = table.view(2, 1020 * SECOND);
     assertThat(view.state()).isEqualTo(HostState.LIVE);
     assertThat(view.timestamp()).isEqualTo(77);
     assertThat(view.generation()).isEqualTo(1);
     assertThat(view.lastLive()).isEqualTo(1020);
     area.asSlice(SIZES.deltaOffset(2), 512).fill((byte) 0);
-    lookAt(1040);
+    scanAt(1040);
     assertThat(table.view(2, 1040 * SECOND).timestamp()).isEqualTo(77);
     assertThat(state(2, 1040)).isEqualTo(HostState.LIVE);
     // Its silence proves nothing, and the lease algorithms take it for alive.
-    lookAt(9000);
+    scanAt(9000);
     assertThat(state(2, 9000)).isEqualTo(HostState.FAIL);
     assertThat(table.sighting(2)).isEmpty();
   }
@@ -196,9 +196,9 @@ class HostStatusTableTest {
   @Test
   void aHostOfANewerKindIsNeverDead() {
     renew(2, 77);
-    lookAt(1000);
+    scanAt(1000);
     record(2, leader -> leader.toBuilder().flags(leader.flags() | 0x400).build());
-    lookAt(9000);
+    scanAt(9000);
     assertThat(state(2, 9000)).isEqualTo(HostState.FAIL);
     assertThat(table.sighting(2)).isEmpty();
   }
@@ -208,11 +208,11 @@ class HostStatusTableTest {
     renew(2, 77);
     area.asSlice(SIZES.deltaOffset(2), 4).fill((byte) 0);
     area.asSlice(SIZES.deltaOffset(3), 512).fill((byte) 0);
-    lookAt(1000);
+    scanAt(1000);
     for (long host : new long[] {2, 3}) {
       assertThat(table.sighting(host)).isEmpty();
       assertThat(state(host, 1000)).isEqualTo(HostState.UNKNOWN);
-      lookAt(9000);
+      scanAt(9000);
       assertThat(state(host, 9000)).isEqualTo(HostState.FAIL);
     }
   }
@@ -220,14 +220,14 @@ class HostStatusTableTest {
   @Test
   void sightingsTellWhatWasSeenAndWhen() {
     renew(2, 77);
-    lookAt(1000);
+    scanAt(1000);
     // Nobody was seen alive yet, but silence counts from here.
-    assertThat(table.sighting(2).orElseThrow().changedAtLastLook()).isFalse();
+    assertThat(table.sighting(2).orElseThrow().changedAtLastScan()).isFalse();
     assertThat(table.sighting(2).orElseThrow().lastLive()).hasValue(1000 * SECOND);
     renew(2, 97);
-    lookAt(1020);
-    assertThat(table.sighting(2).orElseThrow().changedAtLastLook()).isTrue();
-    lookAt(1040);
+    scanAt(1020);
+    assertThat(table.sighting(2).orElseThrow().changedAtLastScan()).isTrue();
+    scanAt(1040);
     HostSighting sighting = table.sighting(2).orElseThrow();
     assertThat(sighting.record().resourceName().sameName(Name.of("host2"))).isTrue();
     assertThat(sighting.record().timestamp()).isEqualTo(97);
@@ -238,7 +238,7 @@ class HostStatusTableTest {
 
   @Test
   void eventsComeWithEveryChangeWhileTheBitIsSet() {
-    lookAt(1000);
+    scanAt(1000);
     HostEvent event = new HostEvent(4, 5, 6);
     for (long second = 1020; second <= 1040; second += 20) {
       long timestamp = second;
@@ -251,24 +251,24 @@ class HostStatusTableTest {
                       .deltaAcquired(2, Name.of("x"), timestamp, 10)
                       .deltaRenewed(timestamp, 10, event),
                   HostBitmap.EMPTY.with(OWN)));
-      HostStatusTable.ScanResult look = lookAt(second);
-      assertThat(look.events())
+      HostStatusTable.ScanResult scan = scanAt(second);
+      assertThat(scan.events())
           .containsExactly(new ReceivedEvent(OWN, 4, 5, 6, 2, table.generation(2)));
     }
     // Unchanged: not again.
-    assertThat(lookAt(1060).events()).isEmpty();
+    assertThat(scanAt(1060).events()).isEmpty();
     // Without our bit: not for us.
     change(
         2,
         sector ->
             new DeltaSector(
                 sector.leader().deltaRenewed(1080, 10, event), HostBitmap.EMPTY.with(3)));
-    assertThat(lookAt(1080).events()).isEmpty();
+    assertThat(scanAt(1080).events()).isEmpty();
   }
 
   @Test
   void requestsAreAcceptedOnceInSixIoTimeoutsPerHost() {
-    lookAt(1000);
+    scanAt(1000);
     assertThat(examineAt(2, 1010)).isTrue();
     assertThat(examineAt(2, 1030)).isFalse();
     assertThat(examineAt(3, 1031)).isTrue();
@@ -284,12 +284,12 @@ class HostStatusTableTest {
             new DeltaSector(
                 sector.leader().deltaAcquired(hostId, Name.of("x"), second, 10),
                 HostBitmap.EMPTY.with(OWN)));
-    return lookAt(second).examine();
+    return scanAt(second).examine();
   }
 
   @Test
   void ourOwnBitsAreNotForUs() {
-    lookAt(1000);
+    scanAt(1000);
     assertThat(examineAt(OWN, 1010)).isFalse();
   }
 
@@ -306,7 +306,7 @@ class HostStatusTableTest {
               LeaderRecord.freshDelta(Lab.NAME, sizes, 10).deltaAcquired(last, Name.of("x"), 7, 10),
               HostBitmap.EMPTY)
           .encode(big, sizes.deltaOffset(last), sizes.sectorSize());
-      hosts.look(big, 0, 1);
+      hosts.scan(big, 0, 1);
       assertThat(hosts.views(1)).extracting(HostView::hostId).containsExactly(last);
     }
   }
@@ -319,14 +319,14 @@ class HostStatusTableTest {
     dev.leasehold.ondisk.AreaImages.lockspace(Lab.NAME, sizes, 10).writeTo(big, 0);
     HostStatusTable hosts =
         new HostStatusTable(sizes, Lab.NAME, OWN, new Timing(10, 60), 60 * SECOND, List.of());
-    hosts.look(big, 0, 1);
+    hosts.scan(big, 0, 1);
     for (long host = 1; host <= sizes.maxHosts(); host += 4) {
       big.set(ValueLayout.JAVA_LONG_UNALIGNED, sizes.deltaOffset(host) + 2048, host);
     }
     ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
     long before = threads.getCurrentThreadAllocatedBytes();
 
-    hosts.look(big, 2, 3);
+    hosts.scan(big, 2, 3);
 
     assertThat(threads.getCurrentThreadAllocatedBytes() - before).isLessThan(6 << 20);
     assertThat(hosts.highestUsed()).isZero();
@@ -337,10 +337,10 @@ class HostStatusTableTest {
     LeaderRecord unused = DeltaSector.decode(area, SIZES.deltaOffset(7)).leader();
     renew(7, 500);
     renew(2000, 500);
-    lookAt(1000);
+    scanAt(1000);
     record(7, _ -> unused);
     record(2000, _ -> unused);
-    lookAt(1020);
+    scanAt(1020);
     assertThat(table.views(1020 * SECOND))
         .extracting(HostView::state)
         .containsExactly(HostState.FREE, HostState.FREE);

@@ -15,7 +15,7 @@ class NamedFileTest {
   private static final int N = 5;
   private static final int ESTALE = 116;
 
-  private static boolean looks(Op op) {
+  private static boolean isProbe(Op op) {
     return op.kind() == Op.Kind.LEADS_TO;
   }
 
@@ -64,19 +64,19 @@ class NamedFileTest {
     Lab.run(
         lab -> {
           TestHost host = member(lab);
-          lab.storage.always(NamedFileTest::looks, new Fault.Fail(5));
+          lab.storage.always(NamedFileTest::isProbe, new Fault.Fail(5));
           lab.sleep(100);
           assertThat(host.membership().dead()).isFalse();
           lab.storage.heal();
           lab.storage.remove(Lab.PATH);
           lab.sleep(N + 2);
           assertThat(host.membership().dead()).isFalse();
-          lab.storage.always(NamedFileTest::looks, new Fault.Fail(5));
+          lab.storage.always(NamedFileTest::isProbe, new Fault.Fail(5));
           lab.sleep(3);
           lab.storage.heal();
           lab.sleep(2 * N);
           assertThat(host.membership().dead()).as("only for a moment").isFalse();
-          lab.storage.always(NamedFileTest::looks, new Fault.Fail(5));
+          lab.storage.always(NamedFileTest::isProbe, new Fault.Fail(5));
           lab.sleep(N + 3);
           assertThat(host.membership().dead()).isTrue();
         });
@@ -106,7 +106,7 @@ class NamedFileTest {
     Lab.run(
         lab -> {
           TestHost host = member(lab);
-          lab.storage.always(NamedFileTest::looks, new Fault.Fail(ESTALE));
+          lab.storage.always(NamedFileTest::isProbe, new Fault.Fail(ESTALE));
           lab.sleep(100);
           assertThat(host.membership().dead()).isFalse();
           lab.storage.create(Lab.PATH, Lab.area(Lab.NAME, N));

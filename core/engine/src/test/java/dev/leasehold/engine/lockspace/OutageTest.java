@@ -129,8 +129,8 @@ class OutageTest {
         LeaderRecord.freshDelta(space, Geometry.SECTOR_512, 10)
             .deltaAcquired(1, Name.ofOwner("former"), 5, 10)
             .inLeaseholdFormat(Optional.empty());
-    assertThat(Timing.DEFAULT.silentSince(1, 1, older, 0)).isZero();
-    assertThat(Duration.ofNanos(Timing.DEFAULT.silentSince(1, 2, older, 0)).plusSeconds(80))
+    assertThat(Timing.DEFAULT.unresponsiveSince(1, 1, older, 0)).isZero();
+    assertThat(Duration.ofNanos(Timing.DEFAULT.unresponsiveSince(1, 2, older, 0)).plusSeconds(80))
         .isGreaterThan(Duration.ofSeconds(OutageTerms.LONGEST));
   }
 
@@ -185,11 +185,11 @@ class OutageTest {
           LeaderRecord joined = free.deltaAcquired(1, Name.ofOwner("owner"), 5, 1);
           Witness witness = new Witness(2, lab.host("witness").clock);
           witness.doubt(Set.of(1L));
-          witness.look(1, joined.deltaRenewed(10, 1, HostEvent.NONE));
-          witness.look(1, free.deltaAcquired(1, Name.ofOwner("loser"), 11, 1));
-          witness.look(1, joined.deltaRenewed(12, 1, HostEvent.NONE));
+          witness.observe(1, joined.deltaRenewed(10, 1, HostEvent.NONE));
+          witness.observe(1, free.deltaAcquired(1, Name.ofOwner("loser"), 11, 1));
+          witness.observe(1, joined.deltaRenewed(12, 1, HostEvent.NONE));
           assertThat(witness.doubted()).containsExactly(1L);
-          witness.look(1, joined.deltaRenewed(14, 1, HostEvent.NONE));
+          witness.observe(1, joined.deltaRenewed(14, 1, HostEvent.NONE));
           assertThat(witness.doubted()).isEmpty();
         });
   }

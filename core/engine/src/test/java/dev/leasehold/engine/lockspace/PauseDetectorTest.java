@@ -20,7 +20,7 @@ class PauseDetectorTest {
   private OptionalLong before = OptionalLong.empty();
 
   private long missedSeconds(long second, LeaderRecord seen) {
-    long missed = pauses.look(seen, before, second * SECOND + 5);
+    long missed = pauses.observe(seen, before, second * SECOND + 5);
     before = OptionalLong.of(second * SECOND);
     return missed / SECOND;
   }

@@ -113,13 +113,13 @@ final class TestHost {
     private long suspended;
     private long missed;
     private long stoppedAt = -1;
-    private long goesOnAt;
+    private long resumesAt;
     private boolean virtual = true;
 
     /** The machine's hypervisor pauses it; called by whoever keeps its tasks from working. */
     void pause(double seconds) {
       stoppedAt = lab.time.bootNanos();
-      goesOnAt = stoppedAt + Math.round(seconds * Lab.SECOND);
+      resumesAt = stoppedAt + Math.round(seconds * Lab.SECOND);
       lab.sleep(seconds);
       missed += lab.time.bootNanos() - stoppedAt;
       stoppedAt = -1;
@@ -127,7 +127,7 @@ final class TestHost {
 
     void awaitRunning() {
       while (stoppedAt >= 0) {
-        lab.time.sleep(Duration.ofNanos(goesOnAt - lab.time.bootNanos()));
+        lab.time.sleep(Duration.ofNanos(resumesAt - lab.time.bootNanos()));
       }
     }
 

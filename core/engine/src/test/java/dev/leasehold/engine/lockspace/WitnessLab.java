@@ -106,7 +106,7 @@ final class WitnessLab {
     kill(old);
     TestHost host = daemon(name);
     JoinOptions.Former former = new JoinOptions.Former(new ProcessId(4711, 1), noted);
-    beginJoin(host, noted.spec().hostId(), noted.options().goingOnFrom(former));
+    beginJoin(host, noted.spec().hostId(), noted.options().resumingFrom(former));
     return host;
   }
 

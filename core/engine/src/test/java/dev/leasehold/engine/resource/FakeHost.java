@@ -117,7 +117,7 @@ final class FakeHost {
   }
 
   /** Goes on with what the one before it had on record. */
-  void goOnFrom(FakeHost former) {
+  void resumeFrom(FakeHost former) {
     engine.resume(former.notes.left(former.lockspace), _ -> {}, (_, work) -> work.run());
   }
 

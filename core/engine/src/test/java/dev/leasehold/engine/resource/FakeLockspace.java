@@ -110,7 +110,7 @@ final class FakeLockspace implements MemberLockspace {
   public void ensureNamed() {}
 
   @Override
-  public void lookAtName() {}
+  public void checkPath() {}
 
   @Override
   public boolean dead() {

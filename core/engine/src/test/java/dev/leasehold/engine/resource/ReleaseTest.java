@@ -224,7 +224,7 @@ class ReleaseTest {
   }
 
   @Test
-  void retriesEndSilentlyWithTheLockspace() throws Exception {
+  void retriesEndUnresponsivelyWithTheLockspace() throws Exception {
     World.run(
         world -> {
           world.format("a");

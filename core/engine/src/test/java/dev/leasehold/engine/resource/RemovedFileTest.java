@@ -140,7 +140,7 @@ class RemovedFileTest {
 
   /** The server was started again: the handle is stale, but the file is the one that we used. */
   @Test
-  void aRetractGoesOnWithTheSameFile() throws Exception {
+  void aRetractContinuesWithTheSameFile() throws Exception {
     World.run(
         world -> {
           world.format("a");

@@ -55,7 +55,7 @@ class RequestTest {
 
   /** Anybody on any host may want it, as often as he likes; each look is work for the storage. */
   @Test
-  void oneLookForRequestsWaitsAtATime() throws Exception {
+  void oneCheckForRequestsWaitsAtATime() throws Exception {
     World.run(
         world -> {
           world.format("a");

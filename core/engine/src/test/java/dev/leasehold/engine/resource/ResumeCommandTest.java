@@ -33,7 +33,7 @@ class ResumeCommandTest {
           first.granted(client, shared("b"));
           first.engine.remember(guest, "its disks");
           FakeHost next = first.next();
-          next.goOnFrom(first);
+          next.resumeFrom(first);
           assertThat(next.holds(guest)).containsExactly("a", "b");
           assertThat(next.holds(client)).containsExactly("b");
           assertThat(next.processes.log())
@@ -65,7 +65,7 @@ class ResumeCommandTest {
           first.granted(first.holder(10), shared("a"), shared("b"), shared("c"));
           first.granted(first.holder(11), shared("a"), shared("b"), shared("c"));
           FakeHost next = first.next();
-          next.goOnFrom(first);
+          next.resumeFrom(first);
           assertThat(next.processes.log()).contains("ended 1 []").doesNotHaveDuplicates();
         });
   }
@@ -81,7 +81,7 @@ class ResumeCommandTest {
               first.engine.register(10, Lifetime.PROCESS, HolderLabel.NONE), exclusive("a"));
           process.die();
           FakeHost next = first.next();
-          next.goOnFrom(first);
+          next.resumeFrom(first);
           world.pass(2);
           world.assertFree("a");
           next.assertClean();
@@ -100,7 +100,7 @@ class ResumeCommandTest {
           first.granted(guest, exclusive("a"));
           world.format("a");
           FakeHost next = first.next();
-          next.goOnFrom(first);
+          next.resumeFrom(first);
           world.pass(3);
           assertThat(next.processes.find(10)).isEmpty();
           assertThat(next.heard).anyMatch(words -> words.contains("LS:a is not ours any more"));
@@ -124,7 +124,7 @@ class ResumeCommandTest {
             first.notes.killedAfter(notes);
             first.granted(client, AcquireOptions.DEFAULT.with(Choice.ORPHAN), exclusive("a"));
             FakeHost next = first.next();
-            next.goOnFrom(first);
+            next.resumeFrom(first);
             world.pass(3);
             if (next.state("a").equals(Optional.of(ResourceState.ORPHAN))) {
               orphans++;
@@ -150,7 +150,7 @@ class ResumeCommandTest {
           first.engine.unregister(gone);
           world.format("a");
           FakeHost next = first.next();
-          next.goOnFrom(first);
+          next.resumeFrom(first);
           world.pass(3);
           next.granted(next.holder(11), exclusive("a"));
         });
@@ -170,7 +170,7 @@ class ResumeCommandTest {
           host.notes.full(false);
           host.granted(guest, exclusive("a"));
           FakeHost next = host.next();
-          next.goOnFrom(host);
+          next.resumeFrom(host);
           assertThat(next.holds(guest)).containsExactly("a");
         });
   }
@@ -187,7 +187,7 @@ class ResumeCommandTest {
           first.notes.killedAfter(1);
           first.granted(guest, exclusive("b"));
           FakeHost next = first.next();
-          next.goOnFrom(first);
+          next.resumeFrom(first);
           world.pass(3);
           assertThat(next.holds(guest)).containsExactly("a", "b");
           world.assertOwner("b", next);
@@ -216,7 +216,7 @@ class ResumeCommandTest {
                 other.granted(other.holder(20), exclusive("b"));
               }
               FakeHost next = first.next();
-              next.goOnFrom(first);
+              next.resumeFrom(first);
               world.pass(3);
               assertThat(next.processes.find(10)).isPresent();
               assertThat(next.holds(guest)).containsExactly("a");
@@ -246,7 +246,7 @@ class ResumeCommandTest {
           other.granted(other.holder(20), exclusive("a"));
           world.deltas.put(1L, new FakeDelta(world, 1, "kvm1", 1));
           FakeHost next = first.next();
-          next.goOnFrom(first);
+          next.resumeFrom(first);
           world.pass(15);
           assertThat(next.processes.find(10)).isEmpty();
           world.pass(3);
@@ -273,7 +273,7 @@ class ResumeCommandTest {
           while (world.leader("a").isFree()) {
             world.passMillis(10);
           }
-          next.goOnFrom(first);
+          next.resumeFrom(first);
           world.pass(15);
           assertThat(next.holds(guest)).containsExactly("a");
           next.granted(next.holder(11), shared("a"));

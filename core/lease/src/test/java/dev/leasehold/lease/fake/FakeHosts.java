@@ -59,7 +59,7 @@ public final class FakeHosts implements HostViews {
   }
 
   /** Takes over what is on the disk into the cache: seen now, its last sign of life so long ago. */
-  public void look(long hostId, long secondsSinceSign) {
+  public void scan(long hostId, long secondsSinceSign) {
     alive.remove(hostId);
     LeaderRecord record = record(hostId);
     long live = world.now() - secondsSinceSign * 1_000_000_000L;

@@ -450,13 +450,13 @@ final class LinuxBlockStore implements BlockStore {
 
     /** Waits for the end of the work, or until one of its transfers misses its deadline. */
     T await(Duration timeout) {
-      Deadline look = Deadline.in(timeout);
-      while (!look.park(this, () -> done)) {
+      Deadline nextCheck = Deadline.in(timeout);
+      while (!nextCheck.park(this, () -> done)) {
         // A transfer that begins after this check has its deadline after the next check.
-        look = Deadline.in(timeout);
+        nextCheck = Deadline.in(timeout);
         if (state.get() instanceof Transferring under) {
-          look = under.deadline();
-          if (look.left() <= 0 && state.compareAndSet(under, Idle.BROKEN_OFF)) {
+          nextCheck = under.deadline();
+          if (nextCheck.left() <= 0 && state.compareAndSet(under, Idle.BROKEN_OFF)) {
             under.transfer().late = true;
             count(under.transfer(), new Outcome.Unknown(under.transfer()));
             throw under.transfer().brokenOff();

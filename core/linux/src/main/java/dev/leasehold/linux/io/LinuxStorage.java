@@ -30,7 +30,7 @@ public final class LinuxStorage implements Storage {
   /** Memory kept for reuse while there is work. */
   private static final long MAX_IDLE_BYTES = 16L << 20;
 
-  private static final String LOOKING = "cannot be inspected";
+  private static final String INSPECTING = "cannot be inspected";
   private static final String REMOVING = "cannot be removed";
   private static final String LISTING = "cannot be listed";
 
@@ -144,7 +144,7 @@ public final class LinuxStorage implements Storage {
   @Override
   public boolean leadsTo(String path, BlockStore store, Duration timeout) throws StorageException {
     LinuxBlockStore expected = own(store);
-    return tasks.get(path, LOOKING, _ -> sameFile(path, expected), timeout);
+    return tasks.get(path, INSPECTING, _ -> sameFile(path, expected), timeout);
   }
 
   private static LinuxBlockStore own(BlockStore store) {
@@ -160,7 +160,7 @@ public final class LinuxStorage implements Storage {
   }
 
   private boolean sameFile(String path, LinuxBlockStore store) throws StorageException {
-    FileStatus open = Words.told(store.status(Freshness.FRESH), path, LOOKING);
+    FileStatus open = Words.told(store.status(Freshness.FRESH), path, INSPECTING);
     // NFS caches names until it sees that their directory has changed.
     StatResult _ = io.calls().statusOf(directory(path), Freshness.FRESH);
     return switch (io.calls().statusOf(path, Freshness.FRESH)) {
@@ -169,7 +169,7 @@ public final class LinuxStorage implements Storage {
       case StatResult.Ok(FileStatus named) -> named.sameFile(open) && open.links() > 0;
       case StatResult.Failed(int errno) when errno == Errno.ENOENT || errno == Errno.ENOTDIR ->
           false;
-      case StatResult.Failed(int errno) -> throw Words.failed(path, LOOKING, errno);
+      case StatResult.Failed(int errno) -> throw Words.failed(path, INSPECTING, errno);
     };
   }
 

@@ -123,7 +123,7 @@ final class PidfdHandle implements Handle {
   @Override
   public boolean signal(int signal) {
     // This is the last chance to see which files the process writes to.
-    writer().ifPresent(Writer::look);
+    writer().ifPresent(Writer::scan);
     // A zombie would take the signal without effect.
     return pidfd.use(fd -> isAlive(fd) ? ProcessCalls.pidfdSendSignal(fd, signal) : -Errno.ESRCH)
         == 0;

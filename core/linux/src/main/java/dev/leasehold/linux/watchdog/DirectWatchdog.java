@@ -88,7 +88,7 @@ public final class DirectWatchdog implements Watchdog {
     }
     DirectTest test = new DirectTest(name);
     tests.add(test);
-    keepLooking();
+    ensureRunning();
     return test;
   }
 
@@ -99,16 +99,16 @@ public final class DirectWatchdog implements Watchdog {
    *
    * @param expireSeconds the last expiry that the previous process set, in CLOCK_MONOTONIC seconds
    */
-  public synchronized Test goOn(String name, long expireSeconds) {
+  public synchronized Test resume(String name, long expireSeconds) {
     DirectTest test = new DirectTest(name);
     test.expire = expireSeconds;
     tests.add(test);
     leftRunning = device.isEmpty();
-    keepLooking();
+    ensureRunning();
     return test;
   }
 
-  private void keepLooking() {
+  private void ensureRunning() {
     if (!running) {
       running = true;
       Threads.start("leasehold-watchdog", this::run);
@@ -151,7 +151,7 @@ public final class DirectWatchdog implements Watchdog {
       return;
     }
     idle = Optional.of(unused);
-    keepLooking();
+    ensureRunning();
     alarm.accept(
         "the watchdog cannot be stopped (nowayout): it is still pinged for as long as this program"
             + " runs, and "

@@ -33,12 +33,12 @@ public final class LateWrites {
    */
   private static final int YOUNG_TICKS = 15;
 
-  private static final int TICKS_BETWEEN_LOOKS = 10;
+  private static final int TICKS_BETWEEN_SCANS = 10;
 
   private final Map<Writer, Integer> watched = new ConcurrentHashMap<>();
   private final Map<String, ServerMount> mounts = new HashMap<>();
   private final ScanPatience patience = new ScanPatience();
-  private boolean looking;
+  private boolean scanning;
   private volatile Consumer<String> log = _ -> {};
 
   /** Sets the log that is told which server was cut off, or why that failed. It must not block. */
@@ -57,8 +57,8 @@ public final class LateWrites {
     Writer writer = new Writer(this, pid, alive, false);
     // Register the writer first, or its mounts could be taken for unused at this moment.
     watched.put(writer, 0);
-    writer.look();
-    keepLooking();
+    writer.scan();
+    ensureScanning();
     return writer;
   }
 
@@ -73,7 +73,7 @@ public final class LateWrites {
     if (!files.isEmpty()) {
       Threads.start("leasehold-names-" + pid, () -> writer.named(files));
     }
-    keepLooking();
+    ensureScanning();
     return writer;
   }
 
@@ -100,28 +100,28 @@ public final class LateWrites {
     return writers;
   }
 
-  private synchronized void keepLooking() {
-    if (!looking) {
-      looking = true;
-      Threads.start("leasehold-writes", this::lookOn);
+  private synchronized void ensureScanning() {
+    if (!scanning) {
+      scanning = true;
+      Threads.start("leasehold-writes", this::scanLoop);
     }
   }
 
-  private void lookOn() {
+  private void scanLoop() {
     while (true) {
       Threads.sleep(TICK_MILLIS);
       synchronized (this) {
         if (watched.isEmpty()) {
-          looking = false;
+          scanning = false;
           releaseMounts(Set.of());
           return;
         }
       }
       for (Writer writer : List.copyOf(watched.keySet())) {
         int age = Optional.ofNullable(watched.computeIfPresent(writer, (_, n) -> n + 1)).orElse(0);
-        if (age < YOUNG_TICKS || age % TICKS_BETWEEN_LOOKS == 0) {
+        if (age < YOUNG_TICKS || age % TICKS_BETWEEN_SCANS == 0) {
           // A scan may take its time here, because no signal to a process waits for this thread.
-          writer.look(ScanPatience.MOST);
+          writer.scan(ScanPatience.MOST);
         }
       }
       releaseUnused();

@@ -117,7 +117,7 @@ record OpenFiles(
       Pass pass =
           pass(
               (number, path, info) -> {
-                Optional<OpenFile> file = look(proc, number, path, info, mounts);
+                Optional<OpenFile> file = inspect(proc, number, path, info, mounts);
                 if (file.isPresent()) {
                   if (files.size() == most || characters.get() > PATH_CHARACTERS) {
                     return false;
@@ -275,7 +275,7 @@ record OpenFiles(
     return Integer.parseInt(value(info, "flags:").orElse("0"), 8);
   }
 
-  private static Optional<OpenFile> look(
+  private static Optional<OpenFile> inspect(
       Path proc, int number, String path, List<String> info, Mounts mounts) throws IOException {
     boolean direct = (flags(info) & OpenFlags.DIRECT) != 0;
     Optional<Mount> mount = mount(info, mounts);

@@ -109,7 +109,7 @@ final class ServerMount {
    * Whether the server has left a probe unanswered for too long. Starts a probe if none is
    * outstanding; never waits.
    */
-  synchronized boolean silent() {
+  synchronized boolean isUnresponsive() {
     if (pin < 0) {
       return false;
     }

@@ -104,7 +104,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
 
   private long currentSince;
 
-  /** The last scan of the process's descriptors; null until {@link #look} is first called. */
+  /** The last scan of the process's descriptors; null until {@link #scan} is first called. */
   private @Nullable Scan scan;
 
   /**
@@ -144,9 +144,9 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
    * Scans which files the process writes to, without touching storage. Waits for the result only as
    * long as the {@link ScanPatience} of all writers allows.
    */
-  public void look() {
+  public void scan() {
     long begin = System.nanoTime();
-    look(owner.patience().grant(begin));
+    scan(owner.patience().grant(begin));
     owner.patience().charge(begin, System.nanoTime());
   }
 
@@ -157,12 +157,12 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
    *
    * @param patience the longest wait, in nanoseconds
    */
-  void look(long patience) {
+  void scan(long patience) {
     Scan running;
     synchronized (owner) {
       if (scan == null || !scan.thread().isAlive()) {
         long deadline = System.nanoTime() + ScanPatience.MOST;
-        scan = new Scan(Threads.start("leasehold-scan-" + pid, this::lookNow), deadline);
+        scan = new Scan(Threads.start("leasehold-scan-" + pid, this::scanNow), deadline);
       }
       running = scan;
     }
@@ -174,7 +174,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     }
   }
 
-  private void lookNow() {
+  private void scanNow() {
     OpenFiles found;
     try {
       found = scanner.scan();
@@ -278,7 +278,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
       if (!drained) {
         work();
       }
-      cutIfSilent();
+      cutIfUnresponsive();
       return settled;
     }
   }
@@ -297,7 +297,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
       if (!settled) {
         toCut = true;
         work();
-        cutIfSilent();
+        cutIfUnresponsive();
       }
     }
   }
@@ -324,7 +324,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
    * Cuts off each server that does not answer. A server that answers is first given some seconds,
    * in which the pending writes normally land or fail.
    */
-  private void cutIfSilent() {
+  private void cutIfUnresponsive() {
     if (!toCut || settled) {
       return;
     }
@@ -334,7 +334,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
           boolean hopeless = state.refused || (isLate && file.equals(current));
           owner
               .mount(file)
-              .filter(on -> !on.clear() || hopeless || (!drained && on.silent()))
+              .filter(on -> !on.clear() || hopeless || (!drained && on.isUnresponsive()))
               .ifPresent(owner::cut);
         });
   }

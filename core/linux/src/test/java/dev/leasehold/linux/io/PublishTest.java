@@ -292,7 +292,7 @@ class PublishTest {
   }
 
   @Test
-  void goesOnAfterAShortWriteAndFailsWhenNothingIsWritten() throws Exception {
+  void continuesAfterAShortWriteAndFailsWhenNothingIsWritten() throws Exception {
     calls.failOnce(Op.FALLOCATE, Errno.EOPNOTSUPP).once(Op.PWRITE, real -> 512);
     assertThat(publish()).isInstanceOfSatisfying(Publication.Created.class, c -> c.store().close());
     Files.delete(path);

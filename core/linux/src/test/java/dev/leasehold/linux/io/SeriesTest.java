@@ -116,7 +116,7 @@ class SeriesTest {
   @Test
   void aWriteThatHangsIsTheEndOfIt() {
     Hang hang = calls.hangOnce(Op.PWRITE);
-    AtomicBoolean wentOn = new AtomicBoolean();
+    AtomicBoolean continued = new AtomicBoolean();
     CountDownLatch left = new CountDownLatch(1);
     BrokenOffException e =
         catchThrowableOfType(
@@ -126,7 +126,7 @@ class SeriesTest {
                     () -> {
                       try (Block block = store.block(512)) {
                         Outcome outcome = store.write(1024, block, SHORT);
-                        wentOn.set(true);
+                        continued.set(true);
                         return outcome;
                       } finally {
                         left.countDown();
@@ -140,7 +140,7 @@ class SeriesTest {
     hang.release();
     assertThat(store.awaitWritesSettled(LONG)).isTrue();
     Samples.until(() -> left.getCount() == 0);
-    assertThat(wentOn).as("what comes after the late transfer is not done").isFalse();
+    assertThat(continued).as("what comes after the late transfer is not done").isFalse();
     assertThat(writes("done")).isZero();
   }
 

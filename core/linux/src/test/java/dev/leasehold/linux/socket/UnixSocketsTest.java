@@ -92,12 +92,12 @@ class UnixSocketsTest {
   void aWriteToSomebodyWhoDoesNotReadEndsWithItsLimit() throws Exception {
     List<StreamConnection> pair = SocketPair.of(sockets);
     try (StreamConnection one = pair.get(0);
-        StreamConnection silent = pair.get(1)) {
+        StreamConnection idle = pair.get(1)) {
       byte[] much = new byte[4_000_000];
       assertThatThrownBy(() -> one.write(much, 0, much.length, SHORT))
           .isInstanceOf(SocketTimeoutException.class);
       assertThat(one.writeNow(much, 0, much.length)).isZero();
-      assertThat(silent.readNow(much, 0, 1)).isEqualTo(1);
+      assertThat(idle.readNow(much, 0, 1)).isEqualTo(1);
     }
   }
 

@@ -138,7 +138,7 @@ class DirectWatchdogTest {
   void aTestOfAFormerProgramRunsOn() throws Exception {
     DirectWatchdog watchdog = watchdog();
     long expiry = now.get() + 40;
-    Watchdog.Test former = watchdog.goOn("sanlock_A:1", expiry);
+    Watchdog.Test former = watchdog.resume("sanlock_A:1", expiry);
     until(watchdog, expiry + 20);
     assertThat(pings.getLast()).isLessThan(expiry);
     assertThat(done).containsExactly("open", "timeout 60", "abandon");
@@ -151,7 +151,7 @@ class DirectWatchdogTest {
   @Test
   void oneThatHasExpiredIsNotPutOff() throws Exception {
     DirectWatchdog watchdog = watchdog();
-    Watchdog.Test former = watchdog.goOn("sanlock_A:1", now.get() - 1);
+    Watchdog.Test former = watchdog.resume("sanlock_A:1", now.get() - 1);
     until(watchdog, now.get() + 20);
     assertThat(done).isEmpty();
     assertThat(pings).isEmpty();
@@ -165,7 +165,7 @@ class DirectWatchdogTest {
   @Test
   void aNewTestDoesNotPutOffTheResetForAnExpiredOne() throws Exception {
     DirectWatchdog watchdog = watchdog();
-    Watchdog.Test former = watchdog.goOn("sanlock_A:1", now.get() - 1);
+    Watchdog.Test former = watchdog.resume("sanlock_A:1", now.get() - 1);
     assertThatThrownBy(() -> watchdog.open("sanlock_B:1"))
         .isInstanceOf(Watchdog.WatchdogException.class);
     assertThat(done).isEmpty();
@@ -175,7 +175,7 @@ class DirectWatchdogTest {
   @Test
   void aTimerThatWasLeftRunningIsStopped() throws Exception {
     DirectWatchdog watchdog = watchdog();
-    Watchdog.Test former = watchdog.goOn("sanlock_A:1", now.get() + 40);
+    Watchdog.Test former = watchdog.resume("sanlock_A:1", now.get() + 40);
     former.clear();
     former.close();
     assertThat(watchdog.step()).isFalse();

@@ -49,7 +49,7 @@ class LateWritesTest {
 
   /** Those who ask, and the thread that looks, take the same two locks. */
   @Test
-  void whoAsksAndWhoLooksDoNotWaitForEachOther() throws Exception {
+  void whoAsksAndWhoScansDoNotWaitForEachOther() throws Exception {
     Path disk = Files.writeString(directory.resolve("disk"), "x");
     OpenFile file = onServer(disk, "rw");
     LateWrites lateWrites = new LateWrites();
@@ -65,7 +65,7 @@ class LateWritesTest {
           }
         };
     Thread asking = Thread.ofPlatform().daemon().start(ask);
-    Thread looking =
+    Thread scanning =
         Thread.ofPlatform()
             .daemon()
             .start(
@@ -75,7 +75,7 @@ class LateWritesTest {
                   }
                 });
     assertThat(asking.join(Duration.ofMinutes(5))).isTrue(); // seconds, if the machine is quiet
-    looking.join();
+    scanning.join();
   }
 
   /** Whoever takes it over opens nothing: here it has not even a name in the end. */
@@ -188,7 +188,7 @@ class LateWritesTest {
       while (scans.get() == 0) {
         Thread.sleep(1);
       }
-      writer.look();
+      writer.scan();
       assertThat(scans).hasValue(1);
     } finally {
       end.complete(true);
@@ -200,7 +200,7 @@ class LateWritesTest {
     CompletableFuture<Boolean> end = new CompletableFuture<>();
     LateWrites all = new LateWrites();
     try (Writer writer = new Writer(all, (int) ProcessHandle.current().pid(), end::join, false)) {
-      writer.look();
+      writer.scan();
       long now = System.nanoTime();
       assertThat(all.patience().grant(now)).isLessThan(ScanPatience.MOST / 2);
       all.patience().charge(now, now + ScanPatience.MOST);

@@ -24,5 +24,5 @@ sealed interface Answer {
   record Last(Reply reply, Runnable then) implements Answer {}
 
   /** The reply is sent, and from then on the connection receives events. */
-  record Subscribed(Reply reply, EventConnections.Subscriber place) implements Answer {}
+  record Subscribed(Reply reply, EventConnections.Subscriber subscriber) implements Answer {}
 }

@@ -84,9 +84,9 @@ record AreaGuard(LeaseManager manager) implements AreaCheck {
     T read() throws LeaseException;
   }
 
-  private static <T> Optional<T> unlessNothing(AreaQuery<T> look) throws LeaseException {
+  private static <T> Optional<T> unlessNothing(AreaQuery<T> query) throws LeaseException {
     try {
-      return Optional.of(look.read());
+      return Optional.of(query.read());
     } catch (LeaseException e) {
       if (NOTHING.contains(e.code())) {
         return Optional.empty();

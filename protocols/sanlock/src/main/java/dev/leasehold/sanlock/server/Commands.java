@@ -37,7 +37,7 @@ import java.util.Set;
  */
 final class Commands {
   /** The read-only commands: they change nothing, and open no file that the client names. */
-  private static final Set<WireCommand> LOOKS =
+  private static final Set<WireCommand> READ_ONLY =
       EnumSet.of(
           WireCommand.VERSION,
           WireCommand.STATUS,
@@ -169,7 +169,7 @@ final class Commands {
   }
 
   private void requireMay(Client client, WireCommand command) throws LeaseException {
-    if (!LOOKS.contains(command) && !context.daemon().isOperator(client.peer())) {
+    if (!READ_ONLY.contains(command) && !context.daemon().isOperator(client.peer())) {
       String user = Account.name(client.peer().uid());
       throw ErrorCode.EPERM.fault(
           ("user %s has read-only access; to let that user change everything and hold leases, add"

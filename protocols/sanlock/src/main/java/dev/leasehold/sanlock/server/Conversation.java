@@ -170,14 +170,14 @@ final class Conversation implements Runnable {
         }
         return farewell();
       }
-      case Answer.Subscribed(Answer.Reply reply, EventConnections.Subscriber place) -> {
+      case Answer.Subscribed(Answer.Reply reply, EventConnections.Subscriber subscriber) -> {
         try {
           send(reply);
         } catch (IOException e) {
-          context.events().abandon(place);
+          context.events().abandon(subscriber);
           throw e;
         }
-        return context.events().serve(client, place) ? Next.LISTEN : Next.END;
+        return context.events().serve(client, subscriber) ? Next.LISTEN : Next.END;
       }
     }
   }

@@ -19,12 +19,12 @@ import java.util.concurrent.ConcurrentHashMap;
 /** Connections that receive host events (docs/spec/wire.md 4.19). Thread-safe. */
 final class EventConnections {
   /** How soon a client that has gone without unsubscribing is noticed. */
-  private static final Duration LOOK = Duration.ofSeconds(1);
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
   private static final int NOTICE = 4;
 
   private final LeaseManager manager;
-  private final Set<Subscriber> places = ConcurrentHashMap.newKeySet();
+  private final Set<Subscriber> subscribers = ConcurrentHashMap.newKeySet();
 
   EventConnections(LeaseManager manager) {
     this.manager = manager;
@@ -45,7 +45,7 @@ final class EventConnections {
     }
 
     /** Ends the subscription if the client wants no more events. Does not wait. */
-    synchronized void look() {
+    synchronized void poll() {
       if (!client.registered() && wantsNoMore()) {
         subscription.close();
       }
@@ -69,9 +69,9 @@ final class EventConnections {
   /** REG_EVENT: subscribes the connection to the events of a lockspace. */
   Answer register(Call call) throws LeaseException {
     Name lockspace = call.lockspace().name();
-    Subscriber place = new Subscriber(call.client(), lockspace, subscribe(lockspace));
-    places.add(place);
-    return new Answer.Subscribed(call.done(), place);
+    Subscriber subscriber = new Subscriber(call.client(), lockspace, subscribe(lockspace));
+    subscribers.add(subscriber);
+    return new Answer.Subscribed(call.done(), subscriber);
   }
 
   private EventSubscription subscribe(Name lockspace) throws LeaseException {
@@ -81,13 +81,15 @@ final class EventConnections {
       if (e.code() != ErrorCode.ENOCSI) {
         throw e;
       }
-      lookAt(lockspace);
+      pollSubscribers(lockspace);
       return manager.lockspaces().subscribeEvents(lockspace);
     }
   }
 
-  private void lookAt(Name lockspace) {
-    places.stream().filter(place -> place.lockspace.sameName(lockspace)).forEach(Subscriber::look);
+  private void pollSubscribers(Name lockspace) {
+    subscribers.stream()
+        .filter(subscriber -> subscriber.lockspace.sameName(lockspace))
+        .forEach(Subscriber::poll);
   }
 
   /** END_EVENT: ends the subscriptions of clients that have said that they want no more events. */
@@ -99,7 +101,7 @@ final class EventConnections {
     if (manager.lockspaces().find(lockspace).isEmpty()) {
       throw ErrorCode.ENOENT.fault("lockspace " + lockspace + " is not joined");
     }
-    lookAt(lockspace);
+    pollSubscribers(lockspace);
     return call.done();
   }
 
@@ -109,36 +111,36 @@ final class EventConnections {
    *
    * @return whether further requests are to be read from the connection
    */
-  boolean serve(Client client, Subscriber place) {
+  boolean serve(Client client, Subscriber subscriber) {
     if (client.registered()) {
-      Thread.ofVirtual().name("events " + client.slot()).start(() -> tell(place));
+      Thread.ofVirtual().name("events " + client.slot()).start(() -> tell(subscriber));
       return true;
     }
     client.becomesEventConnection();
-    tell(place);
+    tell(subscriber);
     return false;
   }
 
-  private void tell(Subscriber place) {
+  private void tell(Subscriber subscriber) {
     try {
-      while (!place.subscription.ended()) {
-        Optional<ReceivedEvent> event = place.subscription.next(LOOK);
-        if (event.isPresent() && !place.client.push(message(event.get()))) {
+      while (!subscriber.subscription.ended()) {
+        Optional<ReceivedEvent> event = subscriber.subscription.next(POLL_INTERVAL);
+        if (event.isPresent() && !subscriber.client.push(message(event.get()))) {
           break;
         }
-        place.look();
+        subscriber.poll();
       }
     } catch (IOException e) {
       // The client is gone, so its subscription ends.
     } finally {
-      abandon(place);
+      abandon(subscriber);
     }
   }
 
   /** Ends a subscription and forgets its subscriber. */
-  void abandon(Subscriber place) {
-    place.subscription.close();
-    places.remove(place);
+  void abandon(Subscriber subscriber) {
+    subscriber.subscription.close();
+    subscribers.remove(subscriber);
   }
 
   private static byte[] message(ReceivedEvent event) {

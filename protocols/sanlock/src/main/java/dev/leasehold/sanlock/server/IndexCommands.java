@@ -3,7 +3,7 @@ package dev.leasehold.sanlock.server;
 
 import dev.leasehold.engine.AreaCheck;
 import dev.leasehold.engine.rindex.IndexEntry;
-import dev.leasehold.engine.rindex.IndexPlace;
+import dev.leasehold.engine.rindex.IndexLocation;
 import dev.leasehold.engine.rindex.ResourceIndexes;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
@@ -35,53 +35,53 @@ public record IndexCommands(ResourceIndexes indexes, AreaCheck guard) {
     Header header = request.header();
     WireIndex index = request.first(WireIndex.class);
     String path = LeaseTerms.pathSomewhere(index.disk());
-    IndexPlace place = new IndexPlace(index.lockspace(), path, index.disk().offset());
+    IndexLocation location = new IndexLocation(index.lockspace(), path, index.disk().offset());
     boolean alone = Flags.has(header.flags(), Flags.INDEX_NO_LOCKSPACE);
     if (command == WireCommand.FORMAT_RINDEX) {
       Optional<Geometry> wanted = LeaseTerms.wantedSizes(index.flags());
       Geometry geometry = wanted.isPresent() ? wanted.get() : indexes.defaultGeometry(path);
-      indexes.format(place, geometry, index.maxResources(), guard);
+      indexes.format(location, geometry, index.maxResources(), guard);
       return WireMessage.result(header, 0);
     }
     if (command == WireCommand.REBUILD_RINDEX) {
-      indexes.rebuild(place, alone);
+      indexes.rebuild(location, alone);
       return WireMessage.result(header, 0);
     }
     WireEntry entry = request.first(WireEntry.class);
     return switch (command) {
       case CREATE_RESOURCE -> {
         long numHosts = Integer.toUnsignedLong(header.data2());
-        long offset = indexes.create(place, entry.name(), numHosts, guard);
+        long offset = indexes.create(location, entry.name(), numHosts, guard);
         yield reply(header, 0, Name.EMPTY, offset);
       }
       case DELETE_RESOURCE -> {
-        indexes.delete(place, entry.name(), guard);
+        indexes.delete(location, entry.name(), guard);
         yield reply(header, 0, Name.EMPTY, 0);
       }
       case LOOKUP_RINDEX -> {
         IndexEntry found =
-            indexes.lookUp(place, new IndexEntry(entry.name(), entry.offset()), alone);
+            indexes.lookUp(location, new IndexEntry(entry.name(), entry.offset()), alone);
         boolean differs =
             entry.offset() != 0 && !entry.name().isEmpty() && !entry.name().sameName(found.name());
         yield reply(
             header, differs ? ErrorCode.RINDEX_DIFF.number() : 0, found.name(), found.offset());
       }
-      default -> update(place, header, entry, alone);
+      default -> update(location, header, entry, alone);
     };
   }
 
-  private WireMessage update(IndexPlace place, Header header, WireEntry wanted, boolean alone)
+  private WireMessage update(IndexLocation location, Header header, WireEntry wanted, boolean alone)
       throws LeaseException {
     boolean add = Flags.has(header.flags(), Flags.INDEX_ADD);
     boolean complete = wanted.offset() != 0 && (!add || !wanted.name().isEmpty());
     if ((!add && !Flags.has(header.flags(), Flags.INDEX_REM)) || !complete) {
       // A fault of the index itself is reported first.
-      indexes.check(place, alone);
+      indexes.check(location, alone);
       throw ErrorCode.EINVAL.fault(
           "an update adds a name at an offset, or removes what is at an offset");
     }
     Name name = add ? wanted.name() : Name.EMPTY;
-    indexes.put(place, new IndexEntry(name, wanted.offset()), alone);
+    indexes.put(location, new IndexEntry(name, wanted.offset()), alone);
     return reply(header, 0, name, add ? wanted.offset() : 0);
   }
 

@@ -119,7 +119,7 @@ public final class SanlockServer implements AutoCloseable {
    *
    * @param holder the client's registration, which the engine has already resumed
    */
-  public void goOn(StreamConnection connection, HolderSnapshot holder) {
+  public void resume(StreamConnection connection, HolderSnapshot holder) {
     try {
       Client client = context.clients().admit(connection);
       client.registered(holder.id());

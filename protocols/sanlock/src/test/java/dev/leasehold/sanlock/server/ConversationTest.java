@@ -388,7 +388,7 @@ class ConversationTest {
       holder.send(WireCommand.RESTRICT, Flags.RESTRICT_ALL, 0, -1);
       assertThat(holder.result(WireCommand.RESTRICT)).isZero();
       holder.send(WireCommand.VERSION, 0, 0, 0).send(WireCommand.RESTRICT, 0, 0, -1);
-      assertThat(holder.isSilent()).isTrue();
+      assertThat(holder.isUnresponsive()).isTrue();
       other.send(WireCommand.INQUIRE, 0, 0, PID);
       assertThat(other.result(WireCommand.INQUIRE)).isZero();
       assertThat(engine.count("unregister")).isZero();
@@ -451,9 +451,9 @@ class ConversationTest {
     beImpatient();
     List<WireLockspace> many = Collections.nCopies(600, WireLockspace.named(Name.of("LS")));
     engine.on("all", arguments -> many.stream().map(one -> Scripted.lockspace("LS")).toList());
-    try (RawClient silent = server.connect();
+    try (RawClient idle = server.connect();
         RawClient other = server.connect()) {
-      silent.send(WireCommand.GET_LOCKSPACES, 0, 0, 0);
+      idle.send(WireCommand.GET_LOCKSPACES, 0, 0, 0);
       server.daemon().awaitLine("did not get through in time");
       assertThat(other.isAlive()).isTrue();
     }

@@ -67,7 +67,7 @@ class HostileClientsTest {
 
   /** He can make a read take minutes, and renewals need the carriers of virtual threads. */
   @Test
-  void whoMayOnlyLookIsServedByAThreadOfTheSystem() throws Exception {
+  void whoMayOnlyReadIsServedByAThreadOfTheSystem() throws Exception {
     try (TestServer server = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT);
         RawClient client = server.connectAs(MALLORY)) {
       assertThat(client.isAlive()).isTrue();
@@ -78,7 +78,7 @@ class HostileClientsTest {
   }
 
   @Test
-  void whoMayOnlyLookLeavesConnectionsForRoot() throws Exception {
+  void whoMayOnlyReadLeavesConnectionsForRoot() throws Exception {
     ServerLimits limits = OtherLimits.withConnections(ServerLimits.DEFAULT, 100, 5);
     try (TestServer server = new TestServer(dir, engine.manager(), limits)) {
       List<RawClient> clients = new ArrayList<>();
@@ -99,7 +99,7 @@ class HostileClientsTest {
 
   /** A hundred logs that nobody reads are more than the daemon's memory. */
   @Test
-  void whoMayOnlyLookGetsFewLongAnswersAtATime() throws Exception {
+  void whoMayOnlyReadGetsFewLongAnswersAtATime() throws Exception {
     CountDownLatch mayEnd = new CountDownLatch(1);
     engine.on(
         "all",
@@ -158,7 +158,7 @@ class HostileClientsTest {
   /** Whatever they send with it. */
   @Test
   void onlyRootAndOperatorsChangeAnythingOrHaveFilesOpened() throws Exception {
-    Set<WireCommand> looks =
+    Set<WireCommand> readOnly =
         EnumSet.of(
             WireCommand.VERSION,
             WireCommand.STATUS,
@@ -170,7 +170,7 @@ class HostileClientsTest {
             WireCommand.GET_LOCKSPACES,
             WireCommand.GET_HOSTS);
     try (TestServer server = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT)) {
-      for (WireCommand command : EnumSet.complementOf(EnumSet.copyOf(looks))) {
+      for (WireCommand command : EnumSet.complementOf(EnumSet.copyOf(readOnly))) {
         try (RawClient mallory = server.connectAs(MALLORY)) {
           mallory.send(Header.request(command, 0, 0, 0, -1).encode());
           switch (command) {
@@ -196,11 +196,11 @@ class HostileClientsTest {
     try (TestServer server = new TestServer(dir, engine.manager(), ServerLimits.DEFAULT);
         RawClient holder = server.connect().register()) {
       assertThat(holder.isAlive()).isTrue();
-      for (WireCommand look :
+      for (WireCommand query :
           List.of(WireCommand.STATUS, WireCommand.GET_LOCKSPACES, WireCommand.INQUIRE)) {
         try (RawClient mallory = server.connectAs(MALLORY)) {
-          mallory.send(look, 0, 0, look == WireCommand.INQUIRE ? pid : 0);
-          assertThat(mallory.result(look)).as(look.name()).isZero();
+          mallory.send(query, 0, 0, query == WireCommand.INQUIRE ? pid : 0);
+          assertThat(mallory.result(query)).as(query.name()).isZero();
         }
       }
     }
@@ -401,14 +401,14 @@ class HostileClientsTest {
 
   @Test
   void whoLooksAtAProcessDoesNotKeepItsCommandsOut() throws Exception {
-    CountDownLatch looks = new CountDownLatch(1);
+    CountDownLatch scans = new CountDownLatch(1);
     CountDownLatch mayEnd = new CountDownLatch(1);
     engine.on("releaseAll", arguments -> null);
     engine.on(
         "inquire",
         arguments -> {
-          boolean mallorys = looks.getCount() > 0;
-          looks.countDown();
+          boolean mallorys = scans.getCount() > 0;
+          scans.countDown();
           if (mallorys) {
             mayEnd.await();
           }
@@ -421,7 +421,7 @@ class HostileClientsTest {
         RawClient holder = server.connect().register()) {
       assertThat(holder.isAlive()).isTrue();
       mallory.send(WireCommand.INQUIRE, 0, 0, pid);
-      looks.await();
+      scans.await();
       assertThat(releaseAll(holder)).isZero();
       mayEnd.countDown();
       assertThat(mallory.result(WireCommand.INQUIRE)).isZero();

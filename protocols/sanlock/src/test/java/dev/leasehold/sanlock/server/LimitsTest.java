@@ -71,7 +71,7 @@ class LimitsTest {
   }
 
   @Test
-  void whenAllAreInUseANewOneIsRefusedAndTheOthersGoOn() throws Exception {
+  void whenAllAreInUseANewOneIsRefusedAndTheOthersContinue() throws Exception {
     try (TestServer server = server(3, Duration.ofHours(1))) {
       List<RawClient> holders = new ArrayList<>();
       for (int i = 0; i < 3; i++) {

@@ -98,7 +98,7 @@ public final class RawClient implements AutoCloseable {
   }
 
   /** Whether nothing comes for a moment. */
-  public boolean isSilent() throws IOException {
+  public boolean isUnresponsive() throws IOException {
     try {
       connection.read(new byte[Header.SIZE], 0, Header.SIZE, Duration.ofMillis(30));
       return false;

@@ -247,7 +247,7 @@ class SharedDirectoryTest {
 
   /** As by a restart of the daemon: that nobody was seen until then allows nothing. */
   @Test
-  void noHostChangesOverWhenTheLookIsBrokenOff() throws IOException {
+  void noHostChangesOverWhenTheScanIsBrokenOff() throws IOException {
     Path next = Files.createDirectory(directory.resolve("next"));
     KnownStore known = KnownStore.at(two.system, StoreAddress.primary(next.toString()));
     PrimaryChange change = new PrimaryChange(two.system, known, new Timing(3, 60), _ -> false);

@@ -42,7 +42,7 @@ final class OrdinaryDay implements AutoCloseable {
   static final Duration LONG = Duration.ofMinutes(5);
 
   /** Between two looks at who writes; a guest writes 18 times a second. */
-  private static final long LOOK_MILLIS = 300;
+  private static final long POLL_MILLIS = 300;
 
   /** Between two starts that must be refused. Each start takes libvirt some processor time. */
   private static final long BETWEEN_STARTS_MILLIS = 4000;
@@ -179,7 +179,7 @@ final class OrdinaryDay implements AutoCloseable {
   private void watch() {
     Set<Writer> before = Set.of();
     while (!over) {
-      Set<Writer> now = look();
+      Set<Writer> now = scan();
       // Twice in a row: one may have ended, and the other begun, between two looks.
       for (Writer one : now) {
         for (Writer other : now) {
@@ -192,16 +192,16 @@ final class OrdinaryDay implements AutoCloseable {
       }
       before = now;
       writers = now;
-      LibvirtLab.pause(LOOK_MILLIS);
+      LibvirtLab.pause(POLL_MILLIS);
     }
   }
 
-  private Set<Writer> look() {
+  private Set<Writer> scan() {
     Set<Writer> found = new HashSet<>();
     try (Stream<Path> processes = Files.list(Path.of("/proc"))) {
       Map<Path, String> hosts = hosts();
       for (Path process : processes.filter(OrdinaryDay::isQemu).toList()) {
-        look(process, hosts, found);
+        scan(process, hosts, found);
       }
     } catch (IOException e) {
       throw new java.io.UncheckedIOException(e);
@@ -209,7 +209,7 @@ final class OrdinaryDay implements AutoCloseable {
     return found;
   }
 
-  private void look(Path process, Map<Path, String> hosts, Set<Writer> found) {
+  private void scan(Path process, Map<Path, String> hosts, Set<Writer> found) {
     try {
       String host = hosts.get(Files.readSymbolicLink(process.resolve("ns/pid")));
       Matcher bytes = WRITTEN.matcher(Files.readString(process.resolve("io")));

@@ -69,7 +69,7 @@ class SameDataLabTest {
   }
 
   @Test
-  void aGuestDoesNotGoOnWithMemoryOlderThanItsDisk() throws Exception {
+  void aGuestDoesNotResumeWithMemoryOlderThanItsDisk() throws Exception {
     try (OrdinaryDay day = OrdinaryDay.begin()) {
       LibvirtLab lab = day.lab();
       String saved = "disk " + day.guest("saved") + " ";

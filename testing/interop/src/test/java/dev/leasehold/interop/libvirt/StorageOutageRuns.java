@@ -69,7 +69,7 @@ class StorageOutageRuns {
   }
 
   @Test
-  void withoutANetworkOnlyAnAnnouncedOutageIsSurvivedAndStoppedGuestsRunAgain() throws Exception {
+  void withoutANetworkOnlyAnAnnouncedOutageIsSurvivedAndStoppedGuestsRestart() throws Exception {
     stories.await("announced");
   }
 

@@ -73,7 +73,7 @@ class TakeoverLabRuns {
   }
 
   @Test
-  void aKilledDaemonComesBackAndGoesOnWithItsGuests() throws Exception {
+  void aKilledDaemonComesBackAndResumesItsGuests() throws Exception {
     stories.await("daemons");
   }
 }

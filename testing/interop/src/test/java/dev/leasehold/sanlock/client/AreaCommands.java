@@ -63,10 +63,10 @@ public final class AreaCommands {
    * @param ioTimeout seconds to record; 0 for the daemon's default
    * @throws SanlockException ENODEV it cannot be opened; I/O
    */
-  public void writeLockspace(Name name, WireDisk place, Optional<Geometry> sizes, int ioTimeout)
+  public void writeLockspace(Name name, WireDisk location, Optional<Geometry> sizes, int ioTimeout)
       throws IOException, SanlockException {
     List<? extends WirePart> body =
-        List.of(new WireLockspace(name, 0, sizes.map(AreaCommands::bits).orElse(0), place));
+        List.of(new WireLockspace(name, 0, sizes.map(AreaCommands::bits).orElse(0), location));
     client.ask(WireCommand.WRITE_LOCKSPACE, 0, 0, ioTimeout, body);
   }
 
@@ -99,8 +99,8 @@ public final class AreaCommands {
    *
    * @throws SanlockException LEADER_MAGIC nothing is there; ENODEV; I/O
    */
-  public LockspaceFound readLockspace(WireDisk place) throws IOException, SanlockException {
-    WireLockspace any = new WireLockspace(Name.EMPTY, 0, 0, place);
+  public LockspaceFound readLockspace(WireDisk location) throws IOException, SanlockException {
+    WireLockspace any = new WireLockspace(Name.EMPTY, 0, 0, location);
     WireMessage reply = client.ask(WireCommand.READ_LOCKSPACE, 0, 0, 0, List.of(any));
     WireLockspace found = reply.first(WireLockspace.class);
     return new LockspaceFound(found, sizes(found.flags()), reply.header().data2());
@@ -111,8 +111,8 @@ public final class AreaCommands {
    *
    * @throws SanlockException LEADER_MAGIC nothing is there, or it was cleared; ENOENT; I/O
    */
-  public ResourceFound readResource(WireDisk place) throws IOException, SanlockException {
-    WireResource any = WireResource.of(Name.EMPTY, Name.EMPTY, List.of(place));
+  public ResourceFound readResource(WireDisk location) throws IOException, SanlockException {
+    WireResource any = WireResource.of(Name.EMPTY, Name.EMPTY, List.of(location));
     WireMessage reply = client.ask(WireCommand.READ_RESOURCE, 0, 0, 0, List.of(any));
     WireResource found = reply.first(WireResource.class);
     return new ResourceFound(found.lockspace(), found.name(), found.lver(), sizes(found.flags()));

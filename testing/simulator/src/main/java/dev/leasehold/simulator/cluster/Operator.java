@@ -95,7 +95,7 @@ final class Operator {
         if (process != daemon && world.checker().holdsSomething(process)) {
           guests++;
           SimGuest guest = new SimGuest(this, process);
-          tasks.start(process.name(), () -> finish(guest::goOn));
+          tasks.start(process.name(), () -> finish(guest::resume));
         }
       }
     } catch (NodeException e) {

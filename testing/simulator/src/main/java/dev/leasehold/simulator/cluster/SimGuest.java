@@ -55,7 +55,7 @@ final class SimGuest {
   }
 
   /** Continues the guest under a new daemon, after its daemon was killed. */
-  void goOn() {
+  void resume() {
     world.checker().usesOf(process).forEach(use -> held.put(use.resource(), use.shared()));
     try {
       Node.Client client = operator.node().connection(process);

@@ -75,7 +75,7 @@ final class Witnesses {
     manager.addListener(
         new LeaseListener() {
           @Override
-          public void ownerSilent(ResourceId lease, OwnerWait owner, HolderLabel who) {
+          public void ownerUnresponsive(ResourceId lease, OwnerWait owner, HolderLabel who) {
             if (areDisksWanted) {
               LeaderRecord leader = owner.leader();
               manager.outages().want(SPACE, new Member(leader.ownerId(), leader.ownerGeneration()));

@@ -173,10 +173,10 @@ public final class WorstCase implements SimDisk.Monitor {
       joiner.powerOn();
     } else {
       // The looks, one a second, are to come just after whole seconds of silence.
-      long silence = (scene.hostDead() - 5) * SECOND + 5 * SECOND / 1000;
+      long heartbeatAge = (scene.hostDead() - 5) * SECOND + 5 * SECOND / 1000;
       world
           .scheduler()
-          .after(contender.clock().trueNanos(silence), () -> start(contender, this::takeOver));
+          .after(contender.clock().trueNanos(heartbeatAge), () -> start(contender, this::takeOver));
     }
   }
 

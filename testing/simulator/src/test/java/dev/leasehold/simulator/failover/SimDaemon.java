@@ -144,7 +144,7 @@ final class SimDaemon {
   private void restart(Restarter restarter) throws IOException {
     Optional<Restarter.Cluster> hosts = lives.cluster();
     if (hosts.isPresent()) {
-      for (GuestRecord guest : restarter.look(hosts.get())) {
+      for (GuestRecord guest : restarter.poll(hosts.get())) {
         spawn("restart", () -> restarter.attempt(guest));
       }
     }

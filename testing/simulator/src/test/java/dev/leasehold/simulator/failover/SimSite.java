@@ -106,7 +106,7 @@ record SimSite(FailoverRun run, SimDaemon daemon) implements Restarter.Site {
   }
 
   @Override
-  public void wanted(String lockspace, Member silent) {}
+  public void wanted(String lockspace, Member unresponsive) {}
 
   @Override
   public Optional<Restarter.Start> claim(GuestRecord record) throws IOException {

@@ -187,8 +187,8 @@ final class Mutants {
             .patch(
                 "lease",
                 "SharedHolders",
-                "return (seenLeft || silent || age < 0) && provenOnDisk(hostId, generation, last,"
-                    + " silent);",
+                "return (seenLeft || unresponsive || age < 0) && provenOnDisk(hostId, generation,"
+                    + " last, unresponsive);",
                 "return true;")
             .causing("two-holders"),
         Mutant.of("our own name is always taken over at once, as sanlock does")
@@ -227,10 +227,10 @@ final class Mutants {
             .patch(
                 "lease",
                 "SharedHolders",
-                "return (seenLeft || silent || age < 0) && provenOnDisk(hostId, generation, last,"
-                    + " silent);",
-                "return seenLeft || ((silent || age < 0) && provenOnDisk(hostId, generation, last,"
-                    + " silent));")
+                "return (seenLeft || unresponsive || age < 0) && provenOnDisk(hostId, generation,"
+                    + " last, unresponsive);",
+                "return seenLeft || ((unresponsive || age < 0) && provenOnDisk(hostId, generation,"
+                    + " last, unresponsive));")
             .with(LATE_IO, STUCK_IO, STORAGE_LOSS, PATH_LOSS, FAILED_IO)
             .within(300),
         Mutant.of("a host name counts as unique to its machine (bug 2)")
@@ -262,7 +262,7 @@ final class Mutants {
             .inScene(Scenes.LATE_WRITE)
             .causing("late-write"),
         Mutant.of("the time that no clock of ours has counted is not looked for")
-            .patch("engine", "lockspace.RenewalLoop", "lease().missed(look.missed());", "")
+            .patch("engine", "lockspace.RenewalLoop", "lease().missed(scan.missed());", "")
             .inScene(Scenes.SAVED_HOST)
             .causing("late-write"),
         Mutant.of("nobody looks where the lockspace's name leads")
@@ -340,11 +340,11 @@ final class Mutants {
             .causing("liveness"),
         Mutant.of("lease files are made where the lockspace's file is gone")
             .patch("engine", "resource.LeaseFiles", "resource.member().ensureNamed();", "")
-            .patch("engine", "resource.LeaseFiles", "member.lookAtName();", "")
+            .patch("engine", "resource.LeaseFiles", "member.checkPath();", "")
             .patch(
                 "engine",
                 "resource.LeaseAcquirer",
-                "resource.member().lookAtName(); if (born.isEmpty())",
+                "resource.member().checkPath(); if (born.isEmpty())",
                 "if (born.isEmpty())")
             .inScene(Scenes.LOST_MOUNT)
             .causing("not-on-disk"),

@@ -19,7 +19,7 @@ import java.lang.foreign.MemorySegment;
 import java.util.Optional;
 
 /** {@code sanlock direct dump} and {@code next_free}, which scan a file or device area by area. */
-final class DirectLook {
+final class DirectScan {
   private static final long MIB = 1 << 20;
   private static final int AREAS = 1024;
   private static final int SHARER_COLUMN = 106;
@@ -36,7 +36,7 @@ final class DirectLook {
   /**
    * @param target {@code PATH[:OFFSET[:SIZE]]}, colons of the path escaped
    */
-  DirectLook(Line line, String target, PrintStream out) {
+  DirectScan(Line line, String target, PrintStream out) {
     this.line = line;
     this.out = out;
     this.detail = line.number('f', 0);
@@ -72,7 +72,7 @@ final class DirectLook {
       if (leader.isEmpty()) {
         return Optional.empty();
       }
-      Optional<Geometry> sizes = leader.filter(DirectLook::isLease).flatMap(LeaderRecord::geometry);
+      Optional<Geometry> sizes = leader.filter(DirectScan::isLease).flatMap(LeaderRecord::geometry);
       if (sizes.isPresent()) {
         return sizes;
       }
@@ -209,7 +209,7 @@ final class DirectLook {
         return 1;
       }
       long at = offset;
-      while (disk.leaderAt(at).filter(DirectLook::isUsed).isPresent()) {
+      while (disk.leaderAt(at).filter(DirectScan::isUsed).isPresent()) {
         at += sizes.get().alignSize();
       }
       out.println(at - offset);

@@ -6,12 +6,12 @@ import java.util.HashMap;
 import java.util.Map;
 
 /** Tracks since when the record of each host has been unchanged. Thread-safe. */
-final class SignsOfLife {
+final class LastHeartbeats {
   /**
    * The last record of each host. The key is the host id of the sector, which bounds the map,
    * because the host id inside a record may be anything.
    */
-  private final Map<Long, Sign> signs = new HashMap<>();
+  private final Map<Long, Sign> changes = new HashMap<>();
 
   private record Sign(LeaderRecord record, long since) {}
 
@@ -21,18 +21,18 @@ final class SignsOfLife {
    *
    * @param now the boot-time clock, in nanoseconds
    */
-  synchronized void look(long hostId, LeaderRecord record, long now) {
-    Sign before = signs.get(hostId);
+  synchronized void observe(long hostId, LeaderRecord record, long now) {
+    Sign before = changes.get(hostId);
     if (record.ownerId() != hostId) {
-      signs.remove(hostId);
+      changes.remove(hostId);
     } else if (before == null || !before.record().equals(record)) {
-      signs.put(hostId, new Sign(record, now));
+      changes.put(hostId, new Sign(record, now));
     }
   }
 
   /** When a host was last seen to have written its record; {@code now} if that is not known. */
   synchronized long last(long hostId, long now) {
-    Sign sign = signs.get(hostId);
+    Sign sign = changes.get(hostId);
     return sign == null ? now : sign.since();
   }
 }

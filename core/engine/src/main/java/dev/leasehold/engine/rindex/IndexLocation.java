@@ -10,4 +10,4 @@ import dev.leasehold.ondisk.Name;
  * @param path the file or block device
  * @param offset the index's offset in that file or device, in bytes
  */
-public record IndexPlace(Name lockspace, String path, long offset) {}
+public record IndexLocation(Name lockspace, String path, long offset) {}

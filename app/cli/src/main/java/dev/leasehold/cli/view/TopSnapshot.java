@@ -25,7 +25,7 @@ import java.util.Optional;
  * @param reads how long the last reads of the lockspace took, oldest first
  * @param fault why this poll failed; the other values are then those of an earlier poll
  */
-record TopLook(
+record TopSnapshot(
     Instant at,
     String directory,
     List<SeenHost> hosts,
@@ -123,8 +123,8 @@ record TopLook(
   }
 
   /** A copy that shows this poll's data with the fault of a later poll. */
-  TopLook failed(Instant when, String words) {
-    return new TopLook(
+  TopSnapshot failed(Instant when, String words) {
+    return new TopSnapshot(
         when, directory, hosts, runs, held, counts, List.of(), daemon, reads, Optional.of(words));
   }
 

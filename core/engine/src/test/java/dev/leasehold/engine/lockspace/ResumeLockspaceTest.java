@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
  * A program that goes on with a host lease is one whose last renewal is older
  * (docs/internals/design.md). N = 1, g = 5.
  */
-class GoingOnTest {
+class ResumeLockspaceTest {
   /** A program of host "a" has just renewed, and ended. */
   private static DeltaHold renewal(Lab lab, TestHost host) {
     long now = host.clock.monotonicSeconds();
@@ -34,7 +34,7 @@ class GoingOnTest {
   private static JoinOptions from(DeltaHold noted) {
     return JoinOptions.DEFAULT
         .withIoTimeout(1)
-        .goingOnFrom(
+        .resumingFrom(
             new JoinOptions.Former(
                 new ProcessId(7, 7),
                 new Resumption.Joined(
@@ -169,7 +169,7 @@ class GoingOnTest {
 
   /** Joined anew, it would have a new generation, and its leases were free for everybody. */
   @Test
-  void nobodyElseJoinsWhatIsToBeGoneOnWith() {
+  void nobodyElseJoinsWhatIsToBeResumed() {
     Lab.run(
         lab -> {
           lab.sleep(100);

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.TestInstance;
 @Tag("lab")
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Order(1)
-class GuestsRunAgainTest {
+class GuestFailoverTest {
   private static final Duration LONG = Duration.ofMinutes(8);
   private static final String FAULT = "/var/lib/libvirt/sanlock/.fault";
   private static final String VARIABLES = "/var/lib/libvirt/qemu/nvram/ofa_VARS.fd";
@@ -54,14 +54,14 @@ class GuestsRunAgainTest {
     assumeTrue(Programs.missingFuse().isEmpty(), () -> Programs.missingFuse().orElse(""));
     Path source =
         Path.of(System.getProperty("leasehold.root"), "testing", "lab", "faultfs", "faultfs.c");
-    stories.begin("dead", () -> play(Map.of("WDMD_FIRE", "30"), GuestsRunAgainTest::deadBesideNbd));
-    stories.begin("power", () -> play(Map.of(), GuestsRunAgainTest::power));
+    stories.begin("dead", () -> play(Map.of("WDMD_FIRE", "30"), GuestFailoverTest::deadBesideNbd));
+    stories.begin("power", () -> play(Map.of(), GuestFailoverTest::power));
     stories.begin(
         "storage",
         () ->
             play(
                 Map.of("WDMD_FIRE", "30", "LEASES_FS", FaultFs.compiled(source).toString()),
-                GuestsRunAgainTest::storage));
+                GuestFailoverTest::storage));
   }
 
   @AfterAll
@@ -70,7 +70,7 @@ class GuestsRunAgainTest {
   }
 
   @Test
-  void theGuestsOfADeadHostRunAgainAndItStartsNoOldCopy() throws Exception {
+  void theGuestsOfADeadHostFailOverAndItStartsNoOldCopy() throws Exception {
     stories.await("dead");
   }
 
@@ -80,7 +80,7 @@ class GuestsRunAgainTest {
   }
 
   @Test
-  void afterLostStorageGuestsRunAgainButNoneThatWasEndedByHand() throws Exception {
+  void afterLostStorageGuestsRestartButNoneThatWasEndedByHand() throws Exception {
     stories.await("storage");
   }
 
