@@ -437,6 +437,10 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
             ? "; if no host uses the lease, remove the file, and it is created again"
             : "; initialise the lease if no host uses it";
     Unusable asItIs = new Unusable(e, false);
+    String lockspace = resource.member().spec().path();
+    if (!lockspace.equals(path) && e.detail().startsWith(lockspace + ": ")) {
+      return asItIs; // The owner's delta lease could not be read. The lease file is not at fault.
+    }
     if (e.code() == ErrorCode.LEADER_RESOURCE && open.origin() != 0) {
       return Unusable.changing(
           e.code(), path + " was removed, and its area given to another lease; try again");

@@ -27,6 +27,9 @@ final class FakeLockspace implements MemberLockspace {
   private boolean dead;
   private boolean invalid;
 
+  /** Whether the file of the lockspace is too short for the delta leases. */
+  boolean isTruncated;
+
   FakeLockspace(World world, long hostId, long generation, Geometry geometry) {
     this.world = world;
     this.member = new Member(hostId, generation);
@@ -77,6 +80,9 @@ final class FakeLockspace implements MemberLockspace {
   @Override
   public LeaderRecord readDelta(long hostId) throws LeaseException {
     world.passMillis(1);
+    if (isTruncated) {
+      throw new LeaseException(ErrorCode.EMSGSIZE, spec().path() + ": the read was short");
+    }
     FakeDelta delta = world.deltas.get(hostId);
     if (delta == null) {
       return LeaderRecord.freshDelta(name(), Geometry.SECTOR_512, 10);

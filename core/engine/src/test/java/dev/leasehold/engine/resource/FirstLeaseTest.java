@@ -70,6 +70,20 @@ class FirstLeaseTest {
   }
 
   @Test
+  void aHeldLeaseIsNotBlamedForADamagedLockspace() throws Exception {
+    World.run(
+        world -> {
+          FakeHost owner = world.host(1);
+          owner.granted(owner.holder(10), created("a"));
+          FakeHost other = world.host(2);
+          other.lockspace.isTruncated = true;
+          assertThat(other.refused(other.holder(20), ErrorCode.EMSGSIZE, created("a")).message())
+              .contains(other.lockspace.spec().path())
+              .doesNotContain("remove the file");
+        });
+  }
+
+  @Test
   void aMissingFileIsNotMadeUnlessWanted() throws Exception {
     World.run(
         world -> {
