@@ -12,22 +12,23 @@ import java.util.function.Consumer;
  *
  * <h2>When a lease is lost</h2>
  *
- * <p>All times here are the defaults. A lease is lost when its last renewal is 80 s (eight io
- * timeouts) old, because the storage does not answer or this process was paused. It is also lost
- * when the daemon that holds it ends. A lost lease never becomes valid again. Then:
+ * <p>All times here are the defaults. A lease is lost when its last renewal is 80 s (eight
+ * {@linkplain Leasehold#open(java.nio.file.Path, java.time.Duration) io timeouts}) old, because the
+ * storage does not answer or this process was paused. It is also lost when the daemon that holds it
+ * ends. A lost lease never becomes valid again. Then:
  *
  * <ol>
  *   <li>{@link #isValid} returns false, and the {@linkplain #onLoss callbacks} are called.
  *   <li>The program has 15 s to stop its work and to {@link #close} the lease.
  *   <li><b>If the lease is still open then, the whole process is killed</b> with SIGKILL. No
- *       shutdown hook runs.
- *   <li>Another host can acquire the lease 60 s after it has expired, and not earlier.
+ *       shutdown hook runs, and child processes are not killed.
+ *   <li>Another host can acquire the lease 140 s after its last renewal, and not earlier.
  * </ol>
  *
- * <p>The 15 s count from the expiry, also if the process is paused meanwhile. They are skipped if
- * another host may have the lease already: when this host's record on the storage was overwritten,
- * or when a new daemon has joined in place of the one that ended. So the process may be killed
- * before a callback has run.
+ * <p>The 15 s count from the loss, also if the process is paused meanwhile. The process is killed
+ * at once if another host may have the lease already: when this host's heartbeat on the storage was
+ * overwritten, or when a new daemon has joined in place of the one that ended. So the process may
+ * be killed before a callback has run.
  *
  * <h2>What is guaranteed</h2>
  *
@@ -108,6 +109,10 @@ public final class HeldLease implements AutoCloseable {
    * happened already. Each callback runs on a new thread, and may block. It should stop the work,
    * for example by interrupting the working thread. The lease must be closed only when the work has
    * stopped.
+   *
+   * <p>The callbacks start a moment after {@link #isValid} has become false. If the lease is closed
+   * in that moment, they are not called. A callback that has started may still run after {@link
+   * #close}.
    *
    * @param callback receives the reason for the loss
    */

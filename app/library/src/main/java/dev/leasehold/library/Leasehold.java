@@ -92,7 +92,8 @@ public final class Leasehold implements AutoCloseable {
    *
    * <p>A live holder is not waited for; {@link #tryAcquire} does that. But if the holder's host is
    * unresponsive, this method waits until that host renews its lease or counts as dead. That takes
-   * up to 140 s by default, and longer if that host may keep its leases through a storage outage.
+   * up to 140 s by default, and longer in a directory that was converted with {@code leasehold
+   * stores convert}.
    *
    * @param name 1 to 40 ASCII letters, digits, dots, underscores and hyphens
    * @return the lease, which the caller must close
@@ -215,6 +216,9 @@ public final class Leasehold implements AutoCloseable {
   /**
    * Closes all leases that were acquired through this object, and leaves the directory. A thread
    * that is waiting for a lease gets an {@link IllegalStateException}. A second call does nothing.
+   *
+   * <p>The library installs no shutdown hook, because it cannot know when your work has stopped.
+   * Without a daemon, leases that are open when the JVM exits stay taken for 140 s.
    */
   @Override
   public void close() {
