@@ -31,10 +31,15 @@ public final class Faults {
     return new Failure(exitCode(e.code()), words(subject, e.code(), e.detail()), e);
   }
 
-  /** Returns a message of two lines: what is wrong, and what to do. */
+  /**
+   * Returns a message of two lines: what is wrong, and what to do. The subject and the remedy are
+   * said once, also if the detail has them already.
+   */
   public static String words(String subject, ErrorCode code, String detail) {
     String what = detail.isEmpty() ? code.sentence() : Printable.lines(detail);
-    return subject + ": " + what + "\n" + code.remedy() + " (" + code + ")";
+    String prefix = what.startsWith(subject + ": ") ? "" : subject + ": ";
+    String cause = what.replace("; " + code.remedy(), "");
+    return prefix + cause + "\n" + code.remedy() + " (" + code + ")";
   }
 
   /** Returns the exit code for an operation that ended with this error. */

@@ -139,7 +139,9 @@ record EngineSource(OwnEngine engine) implements LeaseSource {
         lease.ensureValid();
         return Optional.empty();
       } catch (LeaseException e) {
-        return Optional.of(e.detail());
+        // The users of the library know the directory, and not the name of its lockspace.
+        return Optional.of(
+            e.detail().replace("lockspace " + RunLeases.LOCKSPACE + " is lost: ", ""));
       }
     }
 

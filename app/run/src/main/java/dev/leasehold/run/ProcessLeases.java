@@ -5,6 +5,7 @@ import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.DiskMode;
@@ -120,7 +121,7 @@ public final class ProcessLeases {
    */
   public Answer acquire(String name, boolean shared, Optional<Duration> timeout)
       throws Failure, InterruptedException {
-    Disk wanted = Disk.named(name, shared ? DiskMode.SHARED : DiskMode.EXCLUSIVE);
+    Disk wanted = named(name, shared);
     long begin = HostPorts.clock().bootNanos();
     for (int tries = 1; ; tries++) {
       Denial denial;
@@ -147,6 +148,15 @@ public final class ProcessLeases {
       } else {
         return busy(name, explain(denial));
       }
+    }
+  }
+
+  private static Disk named(String name, boolean shared) {
+    try {
+      return Disk.named(name, shared ? DiskMode.SHARED : DiskMode.EXCLUSIVE);
+    } catch (IllegalArgumentException e) {
+      throw new IllegalArgumentException(
+          "\"%s\" is not valid: %s".formatted(Printable.line(name), e.getMessage()), e);
     }
   }
 
@@ -197,14 +207,15 @@ public final class ProcessLeases {
     return Uninterrupted.get(denial.explanation()::get);
   }
 
-  private static Busy busy(String name, Refusal refusal) {
+  /** A refusal has no culprit if, for example, the holder has released the lease since. */
+  static Busy busy(String name, Refusal refusal) {
     Instant now = HostPorts.clock().wallTime();
     ZoneId zone = ZoneId.systemDefault();
     return new Busy(
         refusal
             .culprit()
             .map(it -> it.sentence("lease " + name, now, zone))
-            .orElse(refusal.message()),
+            .orElse("lease " + name + " was in use, and its holder could not be found out"),
         refusal.culprit().map(it -> it.words(now, zone)));
   }
 

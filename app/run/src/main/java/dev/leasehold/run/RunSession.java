@@ -184,7 +184,7 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
       throw new Failure(
           denied ? ExitCode.NO_PERMISSION : ExitCode.CANNOT_CREATE,
           ("lease directory %s cannot be written to: %s\nGive this user the right to write"
-                  + " there, or name another one with --lease-dir.")
+                  + " there, or name another directory.")
               .formatted(directory.shown(), Printable.line(Reason.of(e))),
           e);
     }

@@ -40,6 +40,12 @@ class NewLockspaceTest {
   }
 
   @Test
+  void theRemedyCoversNamedLeases() throws Exception {
+    Files.createFile(directory.resolve(LeaseName.ofName("job")));
+    assertThatThrownBy(this::make).hasMessageContaining("and named-*");
+  }
+
+  @Test
   void isNotMadeBesideLeases() throws Exception {
     Path lease = Files.createFile(directory.resolve(LeaseName.ofPath("/srv/a.img")));
     assertThatThrownBy(this::make)

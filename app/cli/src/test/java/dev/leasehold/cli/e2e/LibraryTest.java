@@ -122,7 +122,8 @@ class LibraryTest {
           .doesNotHaveDuplicates()
           .allMatch(token -> token > first + 1);
 
-      assertThat(here.ask("acquire ../job")).startsWith("IllegalArgumentException");
+      assertThat(here.ask("acquire ../job"))
+          .startsWith("IllegalArgumentException: \"../job\" is not valid: ");
       here.must("leave");
       here.must("leave");
       assertThat(here.ask("acquire job")).startsWith("IllegalStateException");
@@ -207,7 +208,9 @@ class LibraryTest {
 
       obedient.process.awaitOut("callback: lease one is lost: ");
       stubborn.process.awaitOut("callback: lease two is lost: ").expect(KILLED);
-      assertThat(obedient.ask("ensure one")).startsWith("LeaseLostException: lease one is lost: ");
+      assertThat(obedient.ask("ensure one"))
+          .startsWith("LeaseLostException: lease one is lost: ")
+          .doesNotContain("lockspace __LIBVIRT__DISKS__ is lost");
       assertThat(obedient.ask("acquire one")).startsWith("LeaseholdException: ");
       obedient.process.input("").expect(0);
     }
