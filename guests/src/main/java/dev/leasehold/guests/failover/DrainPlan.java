@@ -131,7 +131,7 @@ final class DrainPlan {
           guest,
           takers.isEmpty()
               ? Placement.NO_HOST.words()
-              : "it needs %d MiB, and no other host has so much left".formatted(guest.memory()));
+              : "it needs %d MiB, and no other host has that much free".formatted(guest.memory()));
     }
     given.merge(best.get().machine(), guest.memory(), Long::sum);
     return Move.to(guest, best.get().host());

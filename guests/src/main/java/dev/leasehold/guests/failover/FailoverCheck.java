@@ -67,16 +67,14 @@ public final class FailoverCheck {
           "the cluster can lose any one host: %d of %d HA guests would fail over"
               .formatted(placed, all));
     }
-    boolean isCertain =
-        forecast.choices().stream().anyMatch(it -> it.target().isEmpty() && !it.isPending());
+    long down =
+        forecast.choices().stream().filter(it -> it.target().isEmpty() && !it.isPending()).count();
+    String count = "%d of %d HA guests would fail over".formatted(placed, all);
     return warning(
-        "%s: %d of %d HA guests would fail over"
-            .formatted(
-                isCertain
-                    ? "guests would stay down after the loss of a host"
-                    : "it is not known yet whether the cluster can lose any one host",
-                placed,
-                all),
+        down > 0
+            ? "the cluster is not ready to lose a host: %s, and %d would stay down"
+                .formatted(count, down)
+            : "it is not known yet whether the cluster can lose any one host: so far " + count,
         "");
   }
 

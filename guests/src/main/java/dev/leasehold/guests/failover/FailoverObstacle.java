@@ -25,6 +25,6 @@ public record FailoverObstacle(String cause, String remedy) {
   static FailoverObstacle inactivePool(String name) {
     return new FailoverObstacle(
         "storage pool " + name + " is not active",
-        "define and start the pool there, with autostart");
+        "define pool " + name + " on that host, start it, and enable its autostart");
   }
 }

@@ -413,9 +413,10 @@ public record GuestRecord(
     return newer.isEmpty()
         ? Optional.empty()
         : Optional.of(
-            ("the definition of guest %s on this host is OLDER than its data: it ran last on host"
-                 + " %s, with %s; take that definition: leasehold guests %4$s --xml | virsh define"
-                 + " /dev/stdin; or, if this one is meant: leasehold guests %4$s --forget")
+            ("the definition of guest %s on this host is OLDER than its data: on host %s the guest"
+                 + " last used %s, which this definition lacks; to get the newer definition:"
+                 + " leasehold guests %4$s --xml | virsh define /dev/stdin; or, to keep this"
+                 + " definition: leasehold guests %4$s --forget")
                 .formatted(name, run.host(), String.join(", ", newer), ShellWord.of(guest.name())));
   }
 
@@ -451,9 +452,9 @@ public record GuestRecord(
         .map(
             difference ->
                 ("the definition of guest %s on this host is OLDER than the cluster's: the guest"
-                        + " ran last on host %s, and now %s; take that definition: leasehold guests"
-                        + " %4$s --xml | virsh define /dev/stdin; or, if this one is meant:"
-                        + " leasehold guests %4$s --forget")
+                     + " last ran on host %s, and now %s; to get the newer definition: leasehold"
+                     + " guests %4$s --xml | virsh define /dev/stdin; or, to keep this definition:"
+                     + " leasehold guests %4$s --forget")
                     .formatted(name, run.host(), difference, ShellWord.of(guest.name())));
   }
 

@@ -69,19 +69,19 @@ public final class HostInventory {
           unless(
                   has(networks(), name),
                   "network " + name + " is not active",
-                  "define and start it there, with autostart")
+                  "define network " + name + " on that host, start it, and enable its autostart")
               .or(() -> LibvirtFiles.hostBridgeOf(networks(), name).flatMap(this::lacksInterface));
       case INTERFACE -> lacksInterface(name);
       case FILTER ->
           unless(
               has(root.resolve("etc/libvirt/nwfilter"), name),
               "network filter " + name + " is not defined",
-              "define it there: virsh nwfilter-define");
+              "define the filter on that host: virsh nwfilter-define");
       case SECRET ->
           unless(
               !has(secrets(), name) || hasValue(name),
               "secret " + name + " has no value",
-              "set it there: virsh secret-set-value");
+              "set the secret's value on that host: virsh secret-set-value");
       case POOL ->
           Optional.of(FailoverObstacle.inactivePool(name))
               .filter(_ -> !hasPoolState(name) && !has(root.resolve("etc/libvirt/storage"), name));
@@ -89,7 +89,7 @@ public final class HostInventory {
           unless(
               PROGRAMS.stream().anyMatch(it -> Files.exists(root.resolve(it).resolve(name))),
               "the program " + name + " is not installed",
-              "install it there");
+              "install " + name + " on that host");
       case PORT ->
           unless(
               !isListenedAt(Long.parseLong(name)),
@@ -155,7 +155,7 @@ public final class HostInventory {
     return unless(
         lines("proc/net/dev").stream().anyMatch(line -> line.strip().startsWith(name + ":")),
         "the bridge or interface " + name + " is missing",
-        "create it there");
+        "create " + name + " on that host");
   }
 
   private boolean isListenedAt(long port) {

@@ -177,7 +177,7 @@ public final class Hypervisor {
                 ? Optional.empty()
                 : obstacle(
                     "secret " + name + " is not defined",
-                    "define it there, with the same UUID and value"));
+                    "define the secret on that host, with the same UUID and value"));
   }
 
   /** Returns an obstacle if libvirt has no active storage pool with this name. */

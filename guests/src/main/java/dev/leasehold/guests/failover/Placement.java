@@ -36,8 +36,8 @@ public final class Placement {
 
   static final FailoverObstacle NO_HOST =
       new FailoverObstacle(
-          "no other host takes guests",
-          "see that another host runs, has HA on, and is neither paused nor drained");
+          "no other host is available",
+          "another host must be up, have HA on, and be neither drained nor paused");
 
   /**
    * The choice for one guest. It has either a target or an obstacle.

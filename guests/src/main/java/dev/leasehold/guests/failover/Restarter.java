@@ -720,11 +720,13 @@ public final class Restarter {
                   case PAUSED -> "its failover is paused until " + site.shown(paused.orElseThrow());
                   case UNFIT ->
                       record.guest().unfit()
-                          + "; find out which images have its data, and start it by hand";
+                          + "; make sure that its definition names the images with its newest data,"
+                          + " and start it by hand";
                   case DISKS_CHANGING ->
-                      ("its disks were being changed (a snapshot, a block job, a disk plugged in or"
-                              + " out), or somebody has had one of them since; find out which of %s"
-                              + " have its data, and start it by hand")
+                      ("it was lost while its disks were changing (a snapshot, a block job or a hot"
+                           + " plug), or somebody has used one of them since; its images were %s."
+                           + " Make sure that its definition names the images with its newest data,"
+                           + " and start it by hand")
                           .formatted(
                               String.join(
                                   ", ",

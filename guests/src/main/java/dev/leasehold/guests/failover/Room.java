@@ -28,7 +28,7 @@ public record Room(long memory, List<HugePages> hugePages) {
       return Optional.of(
           new FailoverObstacle(
               "it needs %d MiB, and %d MiB are left".formatted(guestMemory, Math.max(0, memory)),
-              "make room there, or name the guests that count most in restart_first"));
+              "free memory on that host, or put the most important guests into restart_first"));
     }
     return guestPages
         .filter(pages -> pages.count() > free(pages.sizeKiB()))
@@ -37,7 +37,7 @@ public record Room(long memory, List<HugePages> hugePages) {
                 new FailoverObstacle(
                     "it needs %d huge pages of %d KiB, and %d are left"
                         .formatted(pages.count(), pages.sizeKiB(), free(pages.sizeKiB())),
-                    "reserve more huge pages there"));
+                    "reserve more huge pages on that host"));
   }
 
   private long free(long sizeKiB) {

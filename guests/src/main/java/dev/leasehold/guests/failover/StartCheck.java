@@ -57,9 +57,11 @@ public final class StartCheck {
     }
     return Optional.of(
         need.kind() == Kind.FILE
-            ? new FailoverObstacle("the file " + need.name() + " is missing", "install it there")
+            ? new FailoverObstacle(
+                "the file " + need.name() + " is missing", "install the file on that host")
             : new FailoverObstacle(
-                "the directory " + need.name() + " is missing", "create it there"));
+                "the directory " + need.name() + " is missing",
+                "create the directory on that host"));
   }
 
   private static boolean isMissing(String path) {
@@ -94,7 +96,7 @@ public final class StartCheck {
     if (host.conflictsWith(record.uuid(), name)) {
       return Optional.of(
           new FailoverObstacle(
-              "another guest here has its name or its UUID", "undefine or rename that one"));
+              "another guest here has its name or its UUID", "undefine or rename the other guest"));
     }
     return missingFile.or(
         () -> needs.needs().stream().flatMap(need -> host.lacks(need).stream()).findFirst());

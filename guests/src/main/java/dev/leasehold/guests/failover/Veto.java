@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.failover;
 
+import dev.leasehold.ondisk.ShellWord;
 import java.time.Instant;
 import java.util.Optional;
 
@@ -61,12 +62,16 @@ enum Veto {
       case UNFIT -> new FailoverObstacle(record.guest().unfit(), "");
       case DISKS_CHANGING ->
           new FailoverObstacle("a snapshot or block job is changing its disks", "");
-      case BOUND -> new FailoverObstacle("it has " + record.guest().bound(), "");
+      case BOUND ->
+          new FailoverObstacle(
+              "it has " + record.guest().bound(),
+              "move that to the shared storage if you can, or remove it from the guest; to accept that the guest does not fail over: leasehold ha %s off"
+                  .formatted(ShellWord.of(record.guest().name())));
       case NOT_FENCED ->
           new FailoverObstacle(
               "it would need manual fencing, because %s has no watchdog"
                   .formatted(record.run().host()),
-              "load a driver there (modprobe softdog), or set fence_command");
+              "load a watchdog driver on that host (modprobe softdog), or set fence_command");
       case TOO_OFTEN ->
           new FailoverObstacle(
               "it was restarted %d times within an hour".formatted(Restarter.MOST_RESTARTS), "");

@@ -143,8 +143,8 @@ class FailoverForecastTest {
     offers(3, 1000, Map.of("net", "no network", "b", "no secret"));
     assertThat(check())
         .containsExactly(
-            "WARNING guests would stay down after the loss of a host: 1 of 6 HA guests would fail"
-                + " over",
+            "WARNING the cluster is not ready to lose a host: 1 of 6 HA guests would fail over, and"
+                + " 5 would stay down",
             "WARNING guest b on kvm1 would not fail over: on kvm2: it needs 600 MiB, and 400 MiB"
                 + " are left; on kvm3: no secret",
             "WARNING guest net on kvm1 would not fail over: on kvm2, kvm3: no network",

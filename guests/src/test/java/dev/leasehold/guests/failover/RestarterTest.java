@@ -374,7 +374,7 @@ class RestarterTest implements Restarter.Site {
     pass(30, Life.OFF);
     assertThat(told).hasSize(2);
     assertThat(restarter.downGuests().getFirst().cause())
-        .contains("which of /snap, /overlay have its data");
+        .contains("its images were /snap, /overlay.");
     assertThat(restarter.downGuests().getLast().cause())
         .contains("a TPM, which stays with host kvm1");
     records.clear();

@@ -573,7 +573,8 @@ public final class FailoverService implements Service {
       Restarter.AtBoot verdict =
           record.isPresent() ? restarter.atBoot(record.get(), hosts.get()) : Restarter.AtBoot.MOVED;
       if (verdict == Restarter.AtBoot.MOVED) {
-        String unread = "where it ran last cannot be read; see \"leasehold status\"";
+        String unread =
+            "its record, which names its last host, cannot be read; see \"leasehold status\"";
         notAutostarted(name, guest, record.map(this::whereItIs).orElse(unread));
       }
       return verdict;

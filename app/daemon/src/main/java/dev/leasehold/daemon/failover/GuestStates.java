@@ -94,8 +94,17 @@ final class GuestStates {
       return new Outlook(State.STOPPED, "");
     }
     String loss = end == End.CRASHED ? "its QEMU has crashed" : "it was lost with its host";
-    return new Outlook(
-        State.FAILED, loss + (known.hasHa() ? " without failover" : "") + "; " + remedy(record));
+    return new Outlook(State.FAILED, loss + whyNotRestarted(record, known) + "; " + remedy(record));
+  }
+
+  /** Explains why a guest that has HA now was not to be restarted at the time of its loss. */
+  private static String whyNotRestarted(GuestRecord record, Known known) {
+    if (!known.hasHa()) {
+      return "";
+    }
+    return record.run().paused()
+        ? " while it was suspended, and HA restarts no suspended guest"
+        : " before its HA took effect";
   }
 
   /**
@@ -105,7 +114,9 @@ final class GuestStates {
   private static String remedy(GuestRecord record) {
     GuestRecord.Traits guest = record.guest();
     if (!guest.unfit().isEmpty()) {
-      return guest.unfit() + ", so find out which images have its data before you start it by hand";
+      return guest.unfit()
+          + ", so make sure that its definition names the images with its newest data before you"
+          + " start it by hand";
     }
     return guest.bound().isEmpty()
         ? "start it by hand"

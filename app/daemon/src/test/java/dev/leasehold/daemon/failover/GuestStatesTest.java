@@ -22,6 +22,7 @@ class GuestStatesTest {
 
   private boolean hasHa = true;
   private boolean watchdog = true;
+  private boolean isSuspended;
   private String bound = "";
   private Optional<String> obstacle = Optional.empty();
   private Optional<Lost> lost = Optional.empty();
@@ -32,7 +33,7 @@ class GuestStatesTest {
         new GuestRecord.Traits(
             new UUID(1, 1),
             "web",
-            hasHa,
+            hasHa && !isSuspended,
             Definition.UNKNOWN,
             1,
             none,
@@ -45,7 +46,7 @@ class GuestStatesTest {
             "",
             0),
         new GuestRecord.Run(
-            "m1", "kvm1", new Member(1, 1), watchdog, 60, 42, FREE, FREE, false, end),
+            "m1", "kvm1", new Member(1, 1), watchdog, 60, 42, FREE, FREE, isSuspended, end),
         List.of(),
         List.of(),
         false,
@@ -83,6 +84,12 @@ class GuestStatesTest {
     assertThat(row(End.NONE, Life.DEAD).state()).isEqualTo(State.FAILED);
     assertThat(row(End.ON_PURPOSE, Life.DEAD).state()).isEqualTo(State.STOPPED);
     assertThat(row(End.HOST_SHUTDOWN, Life.LEFT).state()).isEqualTo(State.STOPPED);
+  }
+
+  @Test
+  void aSuspendedGuestIsSaidToStayDownForThatReason() {
+    isSuspended = true;
+    assertThat(row(End.NONE, Life.DEAD).cause()).contains("while it was suspended");
   }
 
   @Test

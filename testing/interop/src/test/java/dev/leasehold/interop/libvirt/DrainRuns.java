@@ -110,7 +110,7 @@ class DrainRuns {
           }
           lab.keepPage("b", "drained");
           assertThat(drain(lab, "b", "--dry-run").failed().output())
-              .contains("guest web would stay: no other host takes guests");
+              .contains("guest web would stay: no other host is available");
           drain(lab, "a", "--end").succeeded();
           await("laba takes guests", () -> drain(lab, "b", "--dry-run").code() == 0);
           await("the drain has ended", () -> !status(lab, "b").contains("is drained"));
