@@ -115,7 +115,8 @@ record OutageReporter(
   private String withoutTerms(OutageStanding standing) {
     OutageView view = standing.view();
     if (!view.hasLeaseholdFormat()) {
-      return "the store is not converted; to survive outages, unless a host uses sanlock's daemon: "
+      return "the store is not converted; if no host runs sanlock's daemon, this lets guests"
+                 + " survive outages: "
           + OutageText.CONVERT;
     }
     if (!view.unconverted().isEmpty()) {

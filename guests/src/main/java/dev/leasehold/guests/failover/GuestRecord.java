@@ -414,9 +414,9 @@ public record GuestRecord(
         ? Optional.empty()
         : Optional.of(
             ("the definition of guest %s on this host is OLDER than its data: on host %s the guest"
-                 + " last used %s, which this definition lacks; to get the newer definition:"
-                 + " leasehold guests %4$s --xml | virsh define /dev/stdin; or, to keep this"
-                 + " definition: leasehold guests %4$s --forget")
+                    + " last used %s, which this definition lacks; to get the newer definition:"
+                    + " leasehold guests %4$s --xml | virsh define /dev/stdin; or, to keep this"
+                    + " definition: leasehold guests %4$s --forget")
                 .formatted(name, run.host(), String.join(", ", newer), ShellWord.of(guest.name())));
   }
 

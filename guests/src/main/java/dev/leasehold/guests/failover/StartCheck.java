@@ -83,7 +83,7 @@ public final class StartCheck {
     if (host.runs(name)) {
       return Optional.of(
           new FailoverObstacle(
-              "a guest of that name has a process here",
+              "a guest of that name is running or paused already",
               "if that is a suspended old copy, end it: virsh destroy " + ShellWord.of(name)));
     }
     if (isHome || refusal.isPresent()) {

@@ -443,7 +443,7 @@ class GuestStoreTest {
     assertThat(moved.refusal("web", domain(rbd))).isEmpty();
     assertThat(moved.refusal("web", domain(rbd, "file='/web'"))).isEmpty();
     assertThat(moved.refusal("web", domain("file='/web'")).orElseThrow())
-        .contains("OLDER", "with rbd:pool/web;");
+        .contains("OLDER", "last used rbd:pool/web,");
   }
 
   private static Domain domain(String... sources) {

@@ -217,8 +217,8 @@ public final class CheckCommand implements Command {
                 ("watchdog_fire_timeout = %s: watchdogs usually fire after %s s, so this host could"
                         + " take the disks of another host before that host is reset")
                     .formatted(fireTimeout, DaemonWatchdog.USUAL),
-                "set it to %s, or for all hosts with \"leasehold settings\"; if it is the same on all hosts, say --accept watchdog"
-                    .formatted(DaemonWatchdog.USUAL)));
+                "set it back to %s, or make it a setting of the cluster: leasehold settings watchdog_fire_timeout %s; if the files of all hosts have this value, add --accept watchdog"
+                    .formatted(DaemonWatchdog.USUAL, fireTimeout)));
   }
 
   static Set<Topic> accepted(Arguments arguments) throws UsageException {

@@ -84,7 +84,7 @@ public final class DrainCommand implements Command {
     Optional<String> target = arguments.value("to");
     if (!config.restarts().isOn() && target.isEmpty() && !arguments.flag("end")) {
       throw new UsageException(
-          "without restart_guests, the other hosts do not publish which guests they can take\n"
+          "HA is not set up, so Leasehold does not know which host can take which guest\n"
               + "Name the host that is to get the guests: leasehold drain --to HOST");
     }
     try {

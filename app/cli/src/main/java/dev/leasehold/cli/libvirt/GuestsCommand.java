@@ -79,7 +79,7 @@ public final class GuestsCommand implements Command {
             Option.flag(
                 "lease",
                 "Print a <lease> element for GUEST, which protects its network disks (RBD, iSCSI,"
-                    + " NBD): libvirt asks for no leases of those. Needs no restart_guests."),
+                    + " NBD): libvirt asks for no leases of those. This works without HA."),
             Option.JSON)
         .taking("[GUEST]")
         .example("leasehold guests", "Shows the state and the host of each guest.")
@@ -178,7 +178,10 @@ public final class GuestsCommand implements Command {
       terminal.print("failover " + whose + " is " + how + "\n");
     } else if (arguments.flag("forget")) {
       store.keep(one(name, guests).forgotten(), GuestArchive.EMPTY);
-      terminal.print("guest " + Printable.line(name.orElseThrow()) + " is forgotten\n");
+      terminal.print(
+          "guest "
+              + Printable.line(name.orElseThrow())
+              + " is forgotten: no host starts it until you have started it by hand\n");
     } else if (arguments.flag("xml")) {
       terminal.print(
           newestXml(

@@ -42,8 +42,8 @@ public final class HaCommand implements Command {
                 + " leaves it to the cluster again.",
             "Without GUEST the command sets the cluster's default, which is the setting"
                 + " restart_guests: \"on\" for all guests, \"autostart\" for those that have"
-                + " autostart enabled, and \"off\" for none but those for which HA was enabled by"
-                + " name. Without operands it shows the default and the exceptions. Needs root.")
+                + " autostart enabled, and \"off\" for no guest. A guest's own choice overrides the"
+                + " default. Without operands it shows the default and the exceptions. Needs root.")
         .with(
             Option.value(
                 "apart",
@@ -162,16 +162,19 @@ public final class HaCommand implements Command {
     return GuestsCommand.one(Optional.of(name), known).uuid();
   }
 
+  /** Returns a line that explains the cluster's default. */
+  static String inWords(Which usual) {
+    return switch (usual) {
+      case NONE -> "HA is not set up. To give it to all guests: leasehold ha on\n";
+      case CHOSEN -> "By default, guests have no HA.\n";
+      case AUTOSTART -> "By default, the guests that have autostart enabled have HA.\n";
+      case ALL -> "By default, all guests have HA.\n";
+    };
+  }
+
   private static void show(LeaseholdConfig config, GuestStore store, Terminal terminal)
       throws Failure, IOException {
-    Which usual = SettingsCommand.restartGuests(config);
-    terminal.print(
-        switch (usual) {
-          case NONE -> "HA is not set up. To give it to all guests: leasehold ha on\n";
-          case CHOSEN -> "By default, guests have no HA.\n";
-          case AUTOSTART -> "By default, the guests that have autostart enabled have HA.\n";
-          case ALL -> "By default, all guests have HA.\n";
-        });
+    terminal.print(inWords(SettingsCommand.restartGuests(config)));
     Map<String, Policy> policies = store.policies();
     Table table = new Table("GUEST", "HA", "KEPT APART IN GROUP");
     for (GuestRecord guest : GuestsCommand.byName(store.records())) {

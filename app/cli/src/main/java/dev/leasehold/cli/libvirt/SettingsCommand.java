@@ -192,18 +192,16 @@ public final class SettingsCommand implements Command {
     if (key == Key.RESTART_GUESTS
         && Stream.of(before, after)
             .allMatch(it -> restartGuestsIn(it).orElse(Which.NONE) != Which.NONE)) {
-      terminal.print(
-          "The cluster's restart_guests is %s now. The hosts follow within seconds.\n"
-              .formatted(value));
+      terminal.print(announcement(key, value) + "This takes effect on all hosts within seconds.\n");
       return;
     }
     // A daemon starts from its host's copy of the settings. A daemon that is restarted before it
-    // has
-    // replaced that copy misses the change.
+    // has replaced that copy misses the change.
     HostPorts.pause().sleep(Cluster.settingsDelay(config));
     terminal.print(
-        "The cluster's %s is %s now.\nEach host takes that at the next restart of its daemon, during which guests keep running: systemctl restart leasehold\n"
-            .formatted(key.text(), value));
+        announcement(key, value)
+            + "To apply that, restart the daemon on each host; guests keep running: systemctl"
+            + " restart leasehold\n");
     boolean hasNewFireTimeout = !after.fireTimeout().equals(before.fireTimeout());
     if (key == Key.FAST_FAILOVER && hasNewFireTimeout) {
       terminal.print(
@@ -212,16 +210,24 @@ public final class SettingsCommand implements Command {
     }
     if (key == Key.IO_TIMEOUT || key == Key.WATCHDOG_FIRE_TIMEOUT || hasNewFireTimeout) {
       terminal.print(
-          "A host that has guests at that restart keeps its old timeout, until a restart without"
-              + " guests.\n");
+          "A host that has guests keeps its old timeout until its daemon is stopped and started"
+              + " while it has none.\n");
     }
     if (key == Key.RESTART_GUESTS && !List.of("none", UNSET).contains(value)) {
       terminal.print(
-          "Each host also needs the cluster key; \"leasehold key\" says whether it has it.\n");
+          "Each host also needs the cluster key; \"leasehold key\" says whether a host has it.\n");
     }
     if (key == Key.LEASE_IDENTITY) {
       terminal.print("Until all hosts have it, one disk under two paths may go unnoticed.\n");
     }
+  }
+
+  /** Returns the line that confirms a new value, and says what it means for HA. */
+  private static String announcement(Key key, String value) {
+    String line = "The cluster's %s is now %s.".formatted(key.text(), value);
+    return key == Key.RESTART_GUESTS && !List.of("none", UNSET).contains(value)
+        ? line + " " + HaCommand.inWords(Which.of(value))
+        : line + "\n";
   }
 
   /**

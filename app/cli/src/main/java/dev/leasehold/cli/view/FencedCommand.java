@@ -375,7 +375,12 @@ public final class FencedCommand implements Command {
     String host = Printable.line(name);
     switch (step) {
       case MARKED ->
-          terminal.say("if " + name + " writes nothing before " + then + ", its leases are free");
+          terminal.say(
+              "the leases of "
+                  + name
+                  + " will be free at "
+                  + then
+                  + ", unless it renews them before");
       case FREE -> {
         terminal.print(
             "the leases of %s are free since %s; \"leasehold status\" says which of its guests are down%n"

@@ -53,17 +53,18 @@ public final class RetireCommand implements Command {
     return CommandSpec.of("retire", "remove a host from the cluster for good")
         .described(
             "Run this as root on another host, after HOST was drained and shut down. The cluster"
-                + " then no longer shows HOST, expects it, or waits for it. If HOST has died"
-                + " instead, the command first frees its leases, as \"leasehold fenced\" does.",
-            "The command refuses while HOST is alive, and while there are guests that ran last on"
-                + " HOST. If the daemon of a retired host is started again, that host joins as"
-                + " usual.")
+                + " then no longer lists HOST, and no longer warns that it is offline. If HOST has"
+                + " died instead, the command first frees its leases, as \"leasehold fenced\""
+                + " does.",
+            "The command refuses while HOST is alive, and while it is the last host on which some"
+                + " guest has run. If the daemon of a retired host is started again, that host"
+                + " joins as usual.")
         .with(
             LeaseDirectories.READ_ONLY_OPTION,
             Option.flag(
                 "force",
-                "Retire HOST although guests ran last there. They stay down, and \"leasehold guests"
-                    + " GUEST --xml\" still prints their definitions."),
+                "Retire HOST although it is the last host of some guests. They stay down, and"
+                    + " \"leasehold guests GUEST --xml\" still prints their definitions."),
             Option.flag(
                 "yes", "If HOST has died, do not ask whether it is powered off. For scripts."))
         .taking("HOST")
@@ -211,10 +212,10 @@ public final class RetireCommand implements Command {
       }
       throw new Failure(
           ExitCode.NO,
-          ("these guests ran last on host %s, so nothing was changed:%s%n\"leasehold status\" says"
-                  + " what a failover waits for. To keep a stopped guest, define it here (leasehold"
-                  + " guests GUEST --xml | virsh define /dev/stdin), and start it once. To leave"
-                  + " these guests down: leasehold retire %s --force")
+          ("host %s is not retired, because it is the last host on which these guests have"
+               + " run:%s%n\"leasehold status\" says what a failover waits for. To keep a stopped"
+               + " guest, define it here (leasehold guests GUEST --xml | virsh define /dev/stdin),"
+               + " and start it once. To leave these guests down: leasehold retire %s --force")
               .formatted(host, list, ShellWord.of(name)));
     }
   }

@@ -143,7 +143,7 @@ public final class WhyCommand implements Command {
     String where =
         host.directory().isDefault()
             ? "No run of this machine uses a disk of this name."
-            : "No lease in %s is, or was, that of a guest or disk of this name."
+            : "No guest or disk of this name has a lease in %s."
                 .formatted(host.directory().shown());
     Failure failure =
         new Failure(

@@ -136,7 +136,7 @@ public final class ProblemText {
               + " leasehold.conf to a directory there, the same on all hosts";
       case STORAGE_UNSUITABLE -> cause + "; " + problem.get(Field.REMEDY);
       case SETTINGS_PENDING ->
-          ("the cluster's %s has changed; restart the daemon to take that, while guests keep"
+          ("the cluster's %s has changed; to apply it, restart the daemon, while guests keep"
                   + " running: systemctl restart leasehold (a timeout changes only if the daemon is"
                   + " stopped and started while this host has no guests)")
               .formatted(problem.get(Field.SETTINGS).replace(" ", " and "));

@@ -75,7 +75,12 @@ final class GuestStates {
     if (end == End.NONE && !record.tried()) {
       if (known.life() == Life.LIVES) {
         State state = record.run().paused() ? State.PAUSED : State.RUNNING;
-        return new Outlook(state, known.obstacle().orElse(""));
+        boolean isSuspended = state == State.PAUSED && known.hasHa() && !record.guest().wanted();
+        return new Outlook(
+            state,
+            known
+                .obstacle()
+                .orElse(isSuspended ? "it does not fail over while it is suspended" : ""));
       }
       if (known.life() == Life.UNRESPONSIVE) {
         return onUnresponsiveHost(record, known);

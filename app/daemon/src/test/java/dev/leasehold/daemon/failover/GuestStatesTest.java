@@ -89,6 +89,7 @@ class GuestStatesTest {
   @Test
   void aSuspendedGuestIsSaidToStayDownForThatReason() {
     isSuspended = true;
+    assertThat(row(End.NONE, Life.LIVES).cause()).contains("does not fail over");
     assertThat(row(End.NONE, Life.DEAD).cause()).contains("while it was suspended");
   }
 

@@ -242,7 +242,8 @@ class DrainRuns {
     drain(lab, "a").succeeded();
     drain(lab, "a", "--end").succeeded();
     drainWithoutHa(lab);
-    assertThat(lab.leasehold("b", "retire", "laba").failed().output()).contains("host laba lives");
+    assertThat(lab.leasehold("b", "retire", "laba").failed().output())
+        .contains("host laba is alive");
     drain(lab, "a").succeeded();
     shutDown(lab, "shutdown");
     await("web lives on labb", () -> lab.leasehold("b", "guests", "web").output().contains("labb"));
