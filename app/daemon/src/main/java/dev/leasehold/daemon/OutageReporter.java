@@ -116,7 +116,7 @@ record OutageReporter(
     OutageView view = standing.view();
     if (!view.hasLeaseholdFormat()) {
       return "the store is not converted; if no host runs sanlock's daemon, this lets guests"
-                 + " survive outages: "
+          + " survive outages: "
           + OutageText.CONVERT;
     }
     if (!view.unconverted().isEmpty()) {
