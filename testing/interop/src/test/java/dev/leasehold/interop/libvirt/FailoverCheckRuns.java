@@ -157,7 +157,7 @@ class FailoverCheckRuns {
                 said -> said.contains("HA is on for laba, but not for this host")))
         .contains("restart_guests is not set here", "it lacks the cluster key");
     assertThat(lab.leasehold("a", "check").output())
-        .containsPattern("warning +failover: .*: 0 of 10 HA guests would fail over");
+        .containsPattern("warning +failover: .* 0 of 10 HA guests would fail over");
     String key = lab.leasehold("a", "key", "export").succeeded().output();
     sh(lab, "b", "echo '%s' | %s key import".formatted(key, lab.leasehold()));
     restartB(lab, "sed -i s/^#restart_guests/restart_guests/ " + CONF_FILE);
