@@ -22,12 +22,14 @@ import java.util.function.Consumer;
  *   <li>The program has 15 s to stop its work and to {@link #close} the lease.
  *   <li><b>If the lease is still open then, the whole process is killed</b> with SIGKILL. No
  *       shutdown hook runs, and child processes are not killed.
- *   <li>Another host can acquire the lease 140 s after its last renewal, and not earlier.
+ *   <li>Another host can acquire the lease 140 s after its last renewal, and not earlier, except in
+ *       the two cases below.
  * </ol>
  *
- * <p>The 15 s count from the loss, also if the process is paused meanwhile. The process is killed
- * at once if another host may have the lease already: when this host's heartbeat on the storage was
- * overwritten, or when a new daemon has joined in place of the one that ended. So the process may
+ * <p>The 15 s count from the loss, also if the process is paused meanwhile. In two cases another
+ * host may get the lease early, so the process is killed at once. One is that somebody has
+ * overwritten this host's heartbeat on the storage. The other is that the daemon has ended and a
+ * new daemon has joined the directory. After a long pause and in these two cases, the process may
  * be killed before a callback has run.
  *
  * <h2>What is guaranteed</h2>
@@ -36,8 +38,8 @@ import java.util.function.Consumer;
  * assumes storage that neither caches nor loses writes, and that no administrator removes the lease
  * file or releases the lease by force.
  *
- * <p>That the <em>work</em> of two holders never overlaps needs more, because a process can be
- * paused just after it has checked its lease. If the host's {@linkplain Leasehold#usesDaemon
+ * <p>That alone does not keep the <em>work</em> of two holders from overlapping, because a process
+ * can be paused just after it has checked its lease. If the host's {@linkplain Leasehold#usesDaemon
  * daemon} holds the lease and has a watchdog, the process is dead or its host is reset before
  * another host gets the lease. Without a daemon, a paused process can kill itself only once it runs
  * again, and its other threads may work for a moment before that. In both cases a request that was
@@ -105,10 +107,10 @@ public final class HeldLease implements AutoCloseable {
   }
 
   /**
-   * Adds a callback that is called once if the lease is lost while it is open, even if that has
-   * happened already. Each callback runs on a new thread, and may block. It should stop the work,
-   * for example by interrupting the working thread. The lease must be closed only when the work has
-   * stopped.
+   * Adds a callback that is called once if the lease is lost before it is closed. If the lease was
+   * lost already, the callback is called at once. Each callback runs on a new thread, and may
+   * block. It should stop the work, for example by interrupting the working thread. Do not close
+   * the lease before the work has stopped.
    *
    * <p>The callbacks start a moment after {@link #isValid} has become false. If the lease is closed
    * in that moment, they are not called. A callback that has started may still run after {@link
