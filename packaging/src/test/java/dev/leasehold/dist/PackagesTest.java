@@ -391,7 +391,7 @@ class PackagesTest {
 
   /** So it is between an update of Java and the new cache: scripts read what commands print. */
   @Test
-  void aCacheThatDoesNotFitIsLeftAsideUnresponsively() throws Exception {
+  void aCacheThatDoesNotFitIsLeftAsideSilently() throws Exception {
     String option = "LEASEHOLD_JAVA_OPTS=-XX:AOTCache=" + ROOT + "/usr/lib/leasehold/leasehold.jar";
     String said = Tool.ok("env", option, ROOT + "/usr/bin/leasehold", "--version");
     assertThat(said).startsWith(Tool.VERSION).hasLineCount(2);

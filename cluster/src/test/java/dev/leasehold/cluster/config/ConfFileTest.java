@@ -55,7 +55,7 @@ class ConfFileTest {
   }
 
   @Test
-  void refusesWhereLibvirtGoesWrongUnresponsively() {
+  void refusesWhereLibvirtGoesWrongSilently() {
     assertThatThrownBy(() -> parse("x = 9223372036854775808"))
         .hasMessage("f:1: number out of range; accepted is at most 63 bits");
     assertThatThrownBy(() -> ConfFile.parse("f", new byte[] {'x', '=', '"', (byte) 0xff, '"'}))

@@ -224,7 +224,7 @@ class ReleaseTest {
   }
 
   @Test
-  void retriesEndUnresponsivelyWithTheLockspace() throws Exception {
+  void retriesEndSilentlyWithTheLockspace() throws Exception {
     World.run(
         world -> {
           world.format("a");
