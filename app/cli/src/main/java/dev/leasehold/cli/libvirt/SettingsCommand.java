@@ -213,7 +213,7 @@ public final class SettingsCommand implements Command {
           "A host that has guests keeps its old timeout until its daemon is stopped and started"
               + " while it has none.\n");
     }
-    if (key == Key.RESTART_GUESTS && !List.of("none", UNSET).contains(value)) {
+    if (setsUpHa(key, value)) {
       terminal.print(
           "Each host also needs the cluster key; \"leasehold key\" says whether a host has it.\n");
     }
@@ -225,9 +225,12 @@ public final class SettingsCommand implements Command {
   /** Returns the line that confirms a new value, and says what it means for HA. */
   private static String announcement(Key key, String value) {
     String line = "The cluster's %s is now %s.".formatted(key.text(), value);
-    return key == Key.RESTART_GUESTS && !List.of("none", UNSET).contains(value)
-        ? line + " " + HaCommand.inWords(Which.of(value))
-        : line + "\n";
+    return setsUpHa(key, value) ? line + " " + HaCommand.inWords(Which.of(value)) : line + "\n";
+  }
+
+  /** Whether this value of a setting makes the hosts take part in failover. */
+  private static boolean setsUpHa(Key key, String value) {
+    return key == Key.RESTART_GUESTS && !List.of("none", UNSET).contains(value);
   }
 
   /**
