@@ -485,8 +485,8 @@ public final class FencingService implements Service, LeaseListener {
       long last = begun;
       long least = begun + finalWatch(seen).toNanos();
       long most = begun + Timing.longestPause(ioTimeout(seen)).toNanos();
-      // By this time the host should have renewed. Any other host that has not
-      // is unresponsive, too.
+      // The host that is to be fenced should have renewed its lease by this time. Any other host
+      // whose last heartbeat is older than this time is unresponsive, too.
       long due = lastHeartbeat(record.ownerId()) + 2 * finalWatch(seen).toNanos();
       Optional<HostView> alsoUnresponsive = unresponsiveSince(due, ownId);
       while (last < least || alsoUnresponsive.isPresent()) {
