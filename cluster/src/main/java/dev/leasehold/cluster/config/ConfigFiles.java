@@ -38,7 +38,7 @@ public final class ConfigFiles {
   /**
    * A value, and where it was set.
    *
-   * @param place {@code FILE:LINE}
+   * @param place {@code FILE:LINE}, or {@link ClusterSettings#SOURCE}
    */
   record Found(String place, ConfValue value) {}
 
@@ -123,12 +123,15 @@ public final class ConfigFiles {
         RecordDirectory.readableByAll(state.resolve(ClusterSettings.MEMORY)));
   }
 
-  /** Like {@link #withClusterSettings(Path)}, with the records that have the copy. */
+  /**
+   * Like {@link #withClusterSettings(Path)}, but reads this host's copy of the settings from {@code
+   * memory}.
+   */
   public ConfigFiles withClusterSettings(Records memory) {
     return new ConfigFiles(this, ClusterSettings.remembered(memory, config.diskLeaseDir()));
   }
 
-  /** These files as they count for a host that does not belong to the cluster. */
+  /** Returns the values of the files alone, without the cluster's settings that override them. */
   public ConfigFiles withoutClusterSettings() {
     return alone.orElse(this);
   }
@@ -153,7 +156,10 @@ public final class ConfigFiles {
     return place(key).equals(Optional.of(ClusterSettings.SOURCE));
   }
 
-  /** Returns the {@code FILE:LINE} where a key was set; empty if it has its default. */
+  /**
+   * Returns where a key was set: {@code FILE:LINE}, or the words "the cluster's settings". The
+   * result is empty if the key has its default.
+   */
   public Optional<String> place(Key key) {
     return Optional.ofNullable(found.get(key)).map(Found::place);
   }

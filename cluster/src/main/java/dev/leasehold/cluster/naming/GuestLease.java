@@ -5,9 +5,9 @@ import java.util.UUID;
 
 /**
  * The single lease that protects all network disks of a guest. libvirt does not report network
- * disks to a lock manager, so the guest has a {@code <lease>} element instead. Its key stands for a
- * disk named {@code network:UUID}, so that the lease is created, shown, cleaned up and taken over
- * like that of any other disk.
+ * disks to a lock manager, so the guest has a {@code <lease>} element instead. Leasehold treats
+ * this lease as the lease of an imaginary disk named {@code network:UUID}, so that it is created,
+ * shown, cleaned up and taken over like that of any other disk.
  */
 public record GuestLease(UUID guest) {
   private static final String PREFIX = "network:";

@@ -7,7 +7,7 @@ public enum LockspaceUse {
   USED,
   /** Withdraws {@link #USED}. */
   UNUSED,
-  /** Orphaned leases count as use. */
+  /** The lockspace counts as in use while it has orphaned leases. */
   USED_BY_ORPHANS,
   /** Withdraws {@link #USED_BY_ORPHANS}. */
   UNUSED_BY_ORPHANS

@@ -14,15 +14,17 @@ import java.util.OptionalLong;
  * @param spec its name, location and our host id
  * @param state whether it is joined, being removed or being added
  * @param generation of our host lease; 0 while it is being added
- * @param ioTimeout the io timeout in seconds. During the join it is that of the host id's previous
- *     owner if that is longer, because the join waits by it
+ * @param ioTimeout the io timeout in seconds. During the join, this is the longer of our io timeout
+ *     and that of the host id's previous owner, because the longer one determines how long the join
+ *     waits
  * @param geometry sizes, once they have been read
  * @param dead whether it is failing or being removed: no new lease is granted in it
  * @param missing whether its name led to no file at the last check: other hosts cannot see it, and
  *     no new lease is granted in it
  * @param killing whether its holders are being killed
- * @param used whether it was declared used
- * @param usedByOrphans whether orphans count as use
+ * @param used whether a client has declared that it uses the lockspace, which then counts as in use
+ *     even if no lease is held ({@link LockspaceUse#USED})
+ * @param usedByOrphans whether the lockspace counts as in use while it has orphaned leases
  * @param corruptResult the first renewal result that showed our record overwritten
  * @param lastSuccess CLOCK_MONOTONIC seconds of the last successful renewal (as on disk); 0 if none
  * @param lastAttempt CLOCK_MONOTONIC seconds of the last attempt; 0 if none

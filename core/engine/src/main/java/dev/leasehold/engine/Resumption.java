@@ -51,8 +51,9 @@ public record Resumption(ProcessId program, List<Joined> lockspaces, ResourceSna
    * @param renewed a renewal that reached the disk; later ones may have followed
    * @param lost whether the lockspace was being left, or the host lease was lost: its holders were
    *     being stopped
-   * @param used whether the lockspace was declared used
-   * @param usedByOrphans whether orphans count as use
+   * @param used whether a client has declared that it uses the lockspace, which then counts as in
+   *     use even if no lease is held ({@link LockspaceUse#USED})
+   * @param usedByOrphans whether the lockspace counts as in use while it has orphaned leases
    * @param file the id of the lockspace's file, as {@link dev.leasehold.storage.BlockStore#fileId}
    *     has it
    * @param hosts what was seen of the other hosts

@@ -15,9 +15,9 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Finds the settings with which guests would get I/O errors in a storage outage that they otherwise
- * survive, and the settings that delay a fast failover (docs/guide/outages.md). It does not touch
- * the shared storage.
+ * Checks this host's NFS and multipath settings (docs/guide/outages.md). It warns of settings that
+ * turn a storage outage into I/O errors for the guests, and of settings that delay a fast failover.
+ * It does not touch the shared storage.
  */
 public final class OutageCheck {
   private static final String RECOVER_LOST_LOCKS = "/sys/module/nfs/parameters/recover_lost_locks";

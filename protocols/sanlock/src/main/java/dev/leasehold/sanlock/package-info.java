@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * The sanlock socket: in {@code .wire} the bytes, in {@code .text} the text formats around them, in
- * {@code .server} the server for unmodified sanlock clients, in {@code .client} a client for
+ * The sanlock socket. The package {@code .wire} has its messages and their text formats, {@code
+ * .server} has the server for unmodified sanlock clients, and {@code .client} has a client for
  * programs that talk to any sanlock daemon.
  */
 @NullMarked

@@ -13,7 +13,7 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
-/** The programs that the proofs need, and how to run one to its end. */
+/** Finds and runs the external programs that the tests need. */
 public final class Programs {
 
   /** The interpreter that Debian's python3-sanlock is built for. */
@@ -22,7 +22,7 @@ public final class Programs {
   private Programs() {}
 
   /**
-   * What is missing for the proofs with the C daemon.
+   * What is missing for the tests with sanlock's daemon.
    *
    * @return a sentence naming the package, or empty when all is there
    */
@@ -37,7 +37,7 @@ public final class Programs {
     return Optional.empty();
   }
 
-  /** What is missing for the proofs with the faulty file system. */
+  /** What is missing for the tests with the faulty file system. */
   public static Optional<String> missingFuse() {
     if (find("gcc").isEmpty() || find("pkg-config").isEmpty()) {
       return Optional.of("gcc or pkg-config is missing (Debian packages gcc, pkg-config)");
@@ -62,7 +62,10 @@ public final class Programs {
         .findFirst();
   }
 
-  /** Runs a program to its end (at most two minutes) and collects what it prints. */
+  /**
+   * Runs a program to its end and collects what it prints. The limit of two minutes begins only
+   * when the program has closed its output.
+   */
   public static Result run(Map<String, String> environment, List<String> command) {
     ProcessBuilder builder = new ProcessBuilder(resolve(command)).redirectErrorStream(true);
     builder.environment().putAll(environment);

@@ -49,8 +49,9 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 
 /**
- * One host of the demo: a real engine with its promises and its failover, but without libvirt and
- * without a watchdog. Each method for a command of {@link DemoHostCommand} returns its answer.
+ * One host of the demo. It has the real engine, the real failover, and the promises by which hosts
+ * survive a storage outage, but neither libvirt nor a watchdog. Each method for a command of {@link
+ * DemoHostCommand} returns its answer.
  */
 final class DemoHost implements AutoCloseable {
   static final String GUEST = "web1";

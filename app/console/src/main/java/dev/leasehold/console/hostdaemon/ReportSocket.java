@@ -16,8 +16,8 @@ import java.time.Duration;
 /** The client's side of the socket at which a daemon serves its {@link Report}. */
 public final class ReportSocket {
   /**
-   * The socket's file name. It is no longer than "sanlock.sock", so that its path fits into a
-   * socket address, too.
+   * The socket's file name. The length of a socket's path is limited, so this name must not be
+   * longer than "sanlock.sock": it then fits in every directory in which that socket fits.
    */
   private static final String NAME = "report.sock";
 

@@ -18,9 +18,9 @@ import java.util.OptionalLong;
 /**
  * The entry of one host in a {@link HostStatusTable}. It is used only under the lock of that table.
  *
- * <p>Only a record that passes the checks is trusted. But any change of its owner, generation or
- * timestamp counts as a renewal (docs/spec/algorithms.md 8, item 22), because a sector torn by the
- * storage was being written by some host.
+ * <p>Only a record that passes the checks is trusted. But a change of the owner, generation or
+ * timestamp counts as a renewal even in a record that fails the checks (docs/spec/algorithms.md 8,
+ * item 22). Such a record may be a torn write, which shows that some host is still writing.
  */
 final class HostEntry {
   private static final LeaderRecord NEVER_USED = LeaderRecord.ofHost(0, 0, Name.EMPTY);
@@ -98,7 +98,8 @@ final class HostEntry {
   }
 
   /**
-   * The time that our clocks have missed according to the record just read; see {@link
+   * Returns for how many nanoseconds this machine was paused with its clocks stopped, judging by
+   * the timestamp in the other host's record; 0 if no pause is proven. See {@link
    * PauseDetector#observe}.
    */
   long missedTime(LeaderRecord record, OptionalLong previousScan, long now) {

@@ -37,8 +37,9 @@ public final class UnixSockets implements AutoCloseable {
 
   /**
    * Closes connections that hold descriptors sent by the client; the client can make such a close
-   * block for any time. The queue is bounded by the backlog that a listener had before this process
-   * inherited it.
+   * block for any time. The queue needs no limit: only connections that were already waiting when
+   * this process inherited a listener can get here, and the backlog of that listener limits their
+   * number.
    */
   private static final Executor CLOSER =
       new ThreadPoolExecutor(
@@ -169,7 +170,8 @@ public final class UnixSockets implements AutoCloseable {
   /**
    * Sets the owner, group and mode of a socket file; {@link #listen} does so by itself.
    *
-   * @throws IOException if it may not be given away, or is not there
+   * @throws IOException if the file is missing or is not a socket, or if this process may not
+   *     change its owner, group or mode
    */
   public static void own(SocketFile file) throws IOException {
     // Whoever may write to the directory can put a link there at any moment.
