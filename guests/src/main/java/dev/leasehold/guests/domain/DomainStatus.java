@@ -253,9 +253,12 @@ public record DomainStatus(
     return is(Operation.SAVE) || isPausedByPerson();
   }
 
-  /** Whether a person has suspended the guest, or started it paused. */
+  /** Whether a person has suspended the guest, or has started or restored it paused. */
   public boolean isPausedByPerson() {
-    return state.equals("paused") && (reason.equals("user") || reason.equals("from snapshot"));
+    // "virsh restore --paused" leaves the reason of the restore (docs/spec/libvirt-lockd.md).
+    boolean wasRestoredPaused = reason.equals("migration") && is(Operation.NONE);
+    return state.equals("paused")
+        && (reason.equals("user") || reason.equals("from snapshot") || wasRestoredPaused);
   }
 
   /** Whether the process is new, and libvirt is still setting it up or loading its memory. */

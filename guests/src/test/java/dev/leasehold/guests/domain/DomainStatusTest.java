@@ -90,6 +90,22 @@ class DomainStatusTest {
   }
 
   @Test
+  void aGuestThatWasRestoredPausedIsSuspendedButOneThatMigratesIsNot() {
+    assertThat(pausedForMigration("").isSuspended()).isTrue();
+    for (String job : List.of("start", "migration in", "migration out")) {
+      assertThat(pausedForMigration("<job type='none' async='" + job + "'/>").isSuspended())
+          .as(job)
+          .isFalse();
+    }
+  }
+
+  private static DomainStatus pausedForMigration(String job) {
+    String xml =
+        "<domstatus state='paused' reason='migration' pid='7'>%s%s<devices/></domain></domstatus>";
+    return DomainStatus.parse(xml.formatted(job, HEAD), GOLDEN).orElseThrow();
+  }
+
+  @Test
   void whatOnlyLooksLikeADeviceIsNone() {
     String xml =
         HEAD

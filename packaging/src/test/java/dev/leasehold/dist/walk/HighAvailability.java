@@ -199,7 +199,7 @@ final class HighAvailability {
 
   private static Row row(Guest guest, Host observer) {
     Result shown = observer.inspect("leasehold guests " + guest.name);
-    if (shown.out().contains("nothing is kept of a guest")) {
+    if (shown.out().contains("there is no record of a guest")) {
       return new Row(NO_RECORD, "", NO_RECORD);
     }
     Matcher row =

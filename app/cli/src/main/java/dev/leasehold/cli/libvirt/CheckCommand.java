@@ -168,8 +168,8 @@ public final class CheckCommand implements Command {
   }
 
   /**
-   * The most urgent findings: guests that run without the daemon or without leases, and what keeps
-   * the daemon from joining.
+   * The most urgent findings: guests that run without the daemon or without leases, a coming reset,
+   * and what keeps the daemon from joining.
    *
    * @param known the findings that need not be repeated
    */
@@ -184,6 +184,7 @@ public final class CheckCommand implements Command {
         .filter(words -> known.stream().noneMatch(finding -> words.equals(finding.words())))
         .map(words -> Finding.warning(Topic.DAEMON, words, "no guest can be started here"))
         .ifPresent(found::add);
+    facts.map(DaemonReport::watchdog).flatMap(CheckCommand::comingReset).ifPresent(found::add);
     host.abandoned()
         .ifPresent(it -> found.add(Finding.unsafe(Topic.DAEMON, it.words(now), it.remedy(now))));
     for (ProblemText.Line line :
@@ -202,6 +203,11 @@ public final class CheckCommand implements Command {
       }
     }
     return found;
+  }
+
+  /** Reports that the watchdog is going to reset this host. */
+  static Optional<Finding> comingReset(DaemonWatchdog watchdog) {
+    return watchdog.resetIn().map(_ -> Finding.unsafe(Topic.WATCHDOG, watchdog.words(), ""));
   }
 
   /**
