@@ -200,8 +200,23 @@ final class DeltaAcquire {
         found.record().isClaim()
             && predecessor.filter(member -> member.holds(found.record())).isPresent();
     long now = clock.monotonicSeconds();
-    return write(
-        found, found.record().deltaAcquired(own.hostId(), own.name(), now, timing.ioTimeout()));
+    LeaderRecord before = withoutLostGenerations(found.record());
+    return write(found, before.deltaAcquired(own.hostId(), own.name(), now, timing.ioTimeout()));
+  }
+
+  /**
+   * Raises the generation of a record to that of our predecessor. A late write may have put an
+   * older record back, and a generation must not be used twice: the leases that the predecessor has
+   * left behind would seem to be held by a live host (docs/spec/algorithms.md 8, item 33).
+   */
+  private LeaderRecord withoutLostGenerations(LeaderRecord record) {
+    long found = record.ownerGeneration();
+    // Generation 0 means that the lockspace was formatted anew.
+    return predecessor
+        .map(Predecessor::generation)
+        .filter(used -> found != 0 && Long.compareUnsigned(used, found) > 0)
+        .map(used -> record.toBuilder().ownerGeneration(used).build())
+        .orElse(record);
   }
 
   /**

@@ -11,6 +11,7 @@ import dev.leasehold.ondisk.Name;
 import dev.leasehold.storage.Block;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -24,8 +25,7 @@ import java.util.stream.Stream;
  * @param givenBack whether that owner has released the lease although it is still named ({@link
  *     BallotArea#isGivenBack})
  * @param sharers the hosts whose mode block says SHARED, except that owner, by ascending host id
- * @param proposed the owner that an unfinished ballot has proposed for the next version. It does
- *     not hold the lease, but the next ballot gives that version to it
+ * @param ballot the newest ballot for a version that the leader record does not show
  */
 public record LeaseOwners(
     LeaderRecord leader,
@@ -33,7 +33,7 @@ public record LeaseOwners(
     Optional<Owner> exclusive,
     boolean givenBack,
     List<Owner> sharers,
-    Optional<Owner> proposed) {
+    Optional<Proposal> ballot) {
   private static final int LEADER_READ = 4096;
 
   /**
@@ -44,6 +44,15 @@ public record LeaseOwners(
    * @param timestamp seconds of its own clock; 0 for a shared holder
    */
   public record Owner(long hostId, long generation, long timestamp) {}
+
+  /**
+   * The outcome of a ballot that the leader record does not show. Either the ballot is unfinished,
+   * or a late write has set the leader record back. The next ballot gives this version to this
+   * owner, so any other host gets a later version.
+   *
+   * @param givenUp whether the owner's dblock proves that it does not hold that version
+   */
+  public record Proposal(Owner owner, long lver, boolean givenUp) {}
 
   /** Copies the list. */
   public LeaseOwners {
@@ -106,17 +115,25 @@ public record LeaseOwners(
           }
         });
     return new LeaseOwners(
-        leader, geometry, exclusive, area.isGivenBack(), sharers, proposed(leader, area));
+        leader, geometry, exclusive, area.isGivenBack(), sharers, ballot(leader, area));
   }
 
-  private static Optional<Owner> proposed(LeaderRecord leader, BallotArea area) {
+  private static Optional<Proposal> ballot(LeaderRecord leader, BallotArea area) {
     List<Dblock> dblocks = new ArrayList<>();
     area.forEachUsed((_, sector) -> dblocks.add(sector.dblock()));
     return dblocks.stream()
         .filter(
-            dblock -> dblock.isValid() && dblock.lver() == leader.lver() + 1 && dblock.inp() != 0)
-        .max((a, b) -> Long.compareUnsigned(a.bal(), b.bal()))
-        .map(dblock -> new Owner(dblock.inp(), dblock.inp2(), dblock.inp3()));
+            dblock -> dblock.isValid() && Long.compareUnsigned(dblock.lver(), leader.lver()) > 0)
+        .filter(dblock -> dblock.inp() >= 1 && dblock.inp() <= leader.numHosts())
+        .max(
+            Comparator.comparing(Dblock::lver, Long::compareUnsigned)
+                .thenComparing(Dblock::bal, Long::compareUnsigned))
+        .map(
+            dblock ->
+                new Proposal(
+                    new Owner(dblock.inp(), dblock.inp2(), dblock.inp3()),
+                    dblock.lver(),
+                    area.dblock(dblock.inp()).provesGivenUp(dblock.lver())));
   }
 
   /**

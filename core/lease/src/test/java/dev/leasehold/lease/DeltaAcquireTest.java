@@ -175,6 +175,17 @@ class DeltaAcquireTest {
     assertThat(left).containsExactly(joined);
   }
 
+  @ParameterizedTest(name = "generation {0} is on the disk, and the predecessor had 5")
+  @CsvSource({"0, 1", "4, 6", "5, 6", "8, 9"})
+  void usesNoGenerationTwiceAfterALateWrite(long found, long taken) throws Exception {
+    lockspace.record(r -> r.ownerId(1).ownerGeneration(found));
+    Optional<Predecessor> before = Optional.of(Predecessor.unproven(Name.ofOwner("host-a"), 5));
+    DeltaHold joined =
+        joiner.lease.acquire(
+            ReacquirePolicy.WAIT, before, joiner.pause, AreaObserver.NONE, _ -> {});
+    assertThat(joined.member()).isEqualTo(new Member(1, taken));
+  }
+
   @Test
   void noticesATwinOfItsName() {
     lockspace.taken("host-a", 4, 9001, 10);

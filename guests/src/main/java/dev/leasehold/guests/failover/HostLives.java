@@ -151,18 +151,17 @@ public final class HostLives {
     return read(() -> Restarter.Leader.of(manager.leases().readResource(store.lease(lease))));
   }
 
-  /** See {@link Restarter.Site#leaderAfterBallot}. */
-  public Optional<Restarter.Leader> leaderAfterBallot(String lease) throws IOException {
-    return read(
-        () -> Restarter.Leader.afterBallot(manager.leases().readOwners(store.lease(lease))));
+  /** See {@link Restarter.Site#wholeLease}. */
+  public Optional<Restarter.LeaseState> wholeLease(String lease) throws IOException {
+    return read(() -> Restarter.LeaseState.of(manager.leases().readOwners(store.lease(lease))));
   }
 
   @FunctionalInterface
-  private interface LeaderRead {
-    Optional<Restarter.Leader> get() throws LeaseException;
+  private interface LeaseRead<T> {
+    Optional<T> get() throws LeaseException;
   }
 
-  private static Optional<Restarter.Leader> read(LeaderRead read) throws IOException {
+  private static <T> Optional<T> read(LeaseRead<T> read) throws IOException {
     try {
       return read.get();
     } catch (LeaseException e) {

@@ -4,6 +4,7 @@ package dev.leasehold.guests.failover;
 import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
 import dev.leasehold.guests.failover.Restarter.Cluster;
 import dev.leasehold.guests.failover.Restarter.Leader;
+import dev.leasehold.guests.failover.Restarter.LeaseState;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -18,7 +19,8 @@ import java.util.Optional;
  * <p>A lease is <i>untouched</i> if no guest has used it since the recorded run, and the run has
  * not released it on purpose. That is so if the run still has it, or if the host that tried to
  * restart the guest (the record's starter) has acquired it: the record would have been replaced if
- * the guest had run then.
+ * the guest had run then. After a failed restart, it is also so if the next version has only a
+ * ballot that its host has abandoned: a lease is granted only after its leader record is written.
  *
  * <p>A lease that is free in the recorded version needs an explanation. A host that loses one store
  * stops the guest, and releases its leases in the other stores as it does after a shutdown. It
@@ -34,41 +36,59 @@ record LeaseEvidence(List<RecordedLease> untouched, boolean inUse) {
   /** Reads the leases of a record. */
   static LeaseEvidence read(GuestRecord record, Cluster hosts, Restarter.Site site)
       throws IOException {
-    Map<RecordedLease, Leader> leaders = new LinkedHashMap<>();
+    Map<RecordedLease, LeaseState> states = new LinkedHashMap<>();
     for (RecordedLease lease : record.leases()) {
-      Optional<Leader> read = record.tried() ? site.leaderAfterBallot(lease) : site.leader(lease);
-      read.ifPresent(leader -> leaders.put(lease, leader));
+      stateOf(record, lease, site).ifPresent(state -> states.put(lease, state));
     }
     GuestRecord.End end = record.run().end();
     boolean isExplained = record.tried() || end.isUnintended() || end == GuestRecord.End.STORE_LOST;
     boolean hasLostPrimary =
-        leaders.entrySet().stream()
+        states.entrySet().stream()
             .anyMatch(
                 it ->
                     it.getKey().additional().isEmpty()
-                        && isStillHeld(record, it.getKey(), it.getValue()));
+                        && isStillHeld(record, it.getKey(), it.getValue().newest()));
     List<RecordedLease> untouched = new ArrayList<>();
     boolean inUse = false;
-    for (Map.Entry<RecordedLease, Leader> found : leaders.entrySet()) {
+    for (Map.Entry<RecordedLease, LeaseState> found : states.entrySet()) {
       RecordedLease lease = found.getKey();
-      Leader leader = found.getValue();
-      inUse |=
-          !leader.free()
+      LeaseState state = found.getValue();
+      Leader newest = state.newest();
+      boolean mayBeHeld =
+          !newest.free()
               && hosts
                   .in(lease.lockspace())
-                  .filter(it -> it.life(leader.owner()).isOver())
+                  .filter(it -> it.life(newest.owner()).isOver())
                   .isEmpty();
+      inUse |= mayBeHeld && state.ballot().isEmpty();
       boolean mayBeFree = isExplained || (hasLostPrimary && lease.additional().isPresent());
-      boolean isStarters =
-          leader.lver() == lease.lver() + 1
-              && record.starterOf(lease).equals(Optional.of(leader.owner()));
-      if (isStillHeld(record, lease, leader)
-          || (mayBeFree && leader.lver() == lease.lver())
+      boolean isNext = newest.lver() == lease.lver() + 1;
+      boolean isStarters = isNext && record.starterOf(lease).equals(Optional.of(newest.owner()));
+      // The write of a ballot can land after its host has recorded that the restart failed.
+      boolean isAbandoned = isNext && state.leader().lver() == lease.lver() && !mayBeHeld;
+      if (isStillHeld(record, lease, newest)
+          || (mayBeFree && newest.lver() == lease.lver())
+          || isAbandoned
           || isStarters) {
-        untouched.add(lease.with(leader.lver(), Optional.empty()));
+        untouched.add(lease.with(newest.lver(), Optional.empty()));
       }
     }
     return new LeaseEvidence(untouched, inUse);
+  }
+
+  /**
+   * Reads a lease. Its leader record is enough, unless a restart may have left an unfinished
+   * ballot, or a late write has set the leader record back.
+   */
+  private static Optional<LeaseState> stateOf(
+      GuestRecord record, RecordedLease lease, Restarter.Site site) throws IOException {
+    if (record.tried()) {
+      return site.wholeLease(lease);
+    }
+    Optional<Leader> leader = site.leader(lease);
+    return leader.filter(it -> it.lver() < lease.lver()).isPresent()
+        ? site.wholeLease(lease)
+        : leader.map(it -> new LeaseState(it, Optional.empty()));
   }
 
   /** Whether the recorded run has not released a lease, and nobody has taken it over. */

@@ -116,15 +116,32 @@ public final class Restarter {
       Member owner = new Member(record.ownerId(), record.ownerGeneration());
       return Optional.of(new Leader(owner, record.lver(), record.isFree()));
     }
+  }
 
-    /** The leader of a lease as it will be once an unfinished ballot is completed. */
-    static Optional<Leader> afterBallot(LeaseOwners lease) {
-      long next = lease.leader().lver() + 1;
-      return lease
-          .proposed()
-          .filter(owner -> owner.hostId() >= 1)
-          .map(owner -> new Leader(new Member(owner.hostId(), owner.generation()), next, true))
-          .or(() -> of(lease.leader()));
+  /**
+   * What a whole lease says.
+   *
+   * @param ballot the outcome of a ballot for a later version than the leader record's. That ballot
+   *     is unfinished, or a late write has set the leader record back
+   */
+  public record LeaseState(Leader leader, Optional<Leader> ballot) {
+    /** Converts a lease that was read; empty if the lease was never taken. */
+    static Optional<LeaseState> of(LeaseOwners lease) {
+      Optional<Leader> ballot =
+          lease
+              .ballot()
+              .map(
+                  it ->
+                      new Leader(
+                          new Member(it.owner().hostId(), it.owner().generation()),
+                          it.lver(),
+                          it.givenUp()));
+      return Leader.of(lease.leader()).map(leader -> new LeaseState(leader, ballot));
+    }
+
+    /** The newest version. The next start gets the version after it. */
+    Leader newest() {
+      return ballot.orElse(leader);
     }
   }
 
@@ -171,12 +188,8 @@ public final class Restarter {
      */
     Optional<Leader> leader(RecordedLease lease) throws IOException;
 
-    /**
-     * Like {@link #leader}, but reads the whole lease, and counts the version for which a host has
-     * begun a ballot. If that host has failed or died in the ballot, the next start skips that
-     * version.
-     */
-    Optional<Leader> leaderAfterBallot(RecordedLease lease) throws IOException;
+    /** Like {@link #leader}, but reads the whole lease, which takes longer. */
+    Optional<LeaseState> wholeLease(RecordedLease lease) throws IOException;
 
     /** Reads the policy of a guest, by its UUID, or of a host, by its machine id. */
     Policy policy(String guestOrMachine) throws IOException;

@@ -118,10 +118,10 @@ public final class StoreLives {
     return store.isPresent() ? store.get().leader(lease.name()) : Optional.empty();
   }
 
-  /** Like {@link #leader}; see {@link Restarter.Site#leaderAfterBallot}. */
-  public Optional<Restarter.Leader> leaderAfterBallot(RecordedLease lease) throws IOException {
+  /** Like {@link #leader}; see {@link Restarter.Site#wholeLease}. */
+  public Optional<Restarter.LeaseState> wholeLease(RecordedLease lease) throws IOException {
     Optional<HostLives> store = storeOf(lease);
-    return store.isPresent() ? store.get().leaderAfterBallot(lease.name()) : Optional.empty();
+    return store.isPresent() ? store.get().wholeLease(lease.name()) : Optional.empty();
   }
 
   /** The store of a lease; empty if it was removed from the cluster. */

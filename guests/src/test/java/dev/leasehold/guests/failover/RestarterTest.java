@@ -662,8 +662,9 @@ class RestarterTest implements Restarter.Site {
   }
 
   @Override
-  public Optional<Leader> leaderAfterBallot(GuestRecord.RecordedLease lease) throws IOException {
-    return leader(lease);
+  public Optional<Restarter.LeaseState> wholeLease(GuestRecord.RecordedLease lease)
+      throws IOException {
+    return leader(lease).map(it -> new Restarter.LeaseState(it, Optional.empty()));
   }
 
   @Override

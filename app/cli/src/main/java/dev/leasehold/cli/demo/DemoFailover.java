@@ -125,9 +125,9 @@ final class DemoFailover implements Restarter.Site {
   }
 
   @Override
-  public Optional<Restarter.Leader> leaderAfterBallot(GuestRecord.RecordedLease lease)
+  public Optional<Restarter.LeaseState> wholeLease(GuestRecord.RecordedLease lease)
       throws IOException {
-    return lives.leaderAfterBallot(lease);
+    return lives.wholeLease(lease);
   }
 
   @Override

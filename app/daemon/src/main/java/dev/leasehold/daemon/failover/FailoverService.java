@@ -649,9 +649,9 @@ public final class FailoverService implements Service {
     }
 
     @Override
-    public Optional<Restarter.Leader> leaderAfterBallot(GuestRecord.RecordedLease lease)
+    public Optional<Restarter.LeaseState> wholeLease(GuestRecord.RecordedLease lease)
         throws IOException {
-      return lives.leaderAfterBallot(lease);
+      return lives.wholeLease(lease);
     }
 
     @Override

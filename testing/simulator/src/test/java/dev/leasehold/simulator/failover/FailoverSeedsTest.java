@@ -9,6 +9,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Plays simulated {@link FailoverRun}s. {@code -Dleasehold.simulate.failovers=N} sets how many, and
@@ -54,6 +56,17 @@ class FailoverSeedsTest {
               "reset: watchdog",
               "write over an unseen record");
     }
+  }
+
+  /**
+   * The seeds have a ballot whose write lands after the failed restart was recorded, a leader
+   * record that is set back, and a late write of {@code fenced} over the record of the next
+   * generation.
+   */
+  @ParameterizedTest
+  @ValueSource(longs = {2788, 5273, 8746})
+  void aLateWriteKeepsNoGuestDown(long seed) {
+    assertThat(FailoverRun.play(seed, false).violation()).isEmpty();
   }
 
   @Test

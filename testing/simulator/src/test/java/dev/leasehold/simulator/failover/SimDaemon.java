@@ -19,6 +19,7 @@ import dev.leasehold.guests.failover.StoreLives;
 import dev.leasehold.lease.DeltaRecords;
 import dev.leasehold.lease.FencedHost;
 import dev.leasehold.lease.LeaseArea;
+import dev.leasehold.lease.Predecessor;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -44,6 +45,7 @@ import dev.leasehold.storage.StorageException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.EnumMap;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -72,6 +74,10 @@ final class SimDaemon {
   private final SharedRecords records;
   private final SimKeeper keeper;
   private final SimLibvirt libvirt;
+
+  /** Each join names the previous membership in its store, as {@code StoreMembership} does. */
+  private final Map<StoreAddress, JoinOptions> nextJoin = new HashMap<>();
+
   private boolean isShuttingDown;
 
   SimDaemon(FailoverRun run, FailoverHost host, int boot, Dice dice) {
@@ -136,7 +142,10 @@ final class SimDaemon {
     Name name = Name.of(store.lockspace());
     if (!isShuttingDown && manager.lockspaces().find(name).isEmpty()) {
       LockspaceSpec spec = new LockspaceSpec(name, host.id(), store.lockspacePath(), 0);
-      LockspaceView joined = manager.lockspaces().addLockspace(spec, JoinOptions.DEFAULT);
+      JoinOptions options = nextJoin.getOrDefault(store, JoinOptions.DEFAULT);
+      LockspaceView joined = manager.lockspaces().addLockspace(spec, options);
+      Predecessor self = Predecessor.unproven(manager.config().hostName(), joined.generation());
+      nextJoin.put(store, JoinOptions.DEFAULT.withPredecessor(self));
       host.say("has joined " + store.path() + " in generation " + joined.generation());
     }
   }

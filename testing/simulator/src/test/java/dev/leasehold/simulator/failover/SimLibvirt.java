@@ -138,6 +138,7 @@ final class SimLibvirt {
       // Without a watchdog, a lease does not prove that its holder has ended. A person knows that.
       if (failover.isEmpty()
           && guest.running().filter(it -> !it.host().hasWatchdog()).isPresent()) {
+        guest.isTakenInHand();
         throw new IOException("the administrator has seen the guest run");
       }
       qemu.startCpus(failover.isPresent());

@@ -70,9 +70,9 @@ record SimSite(FailoverRun run, SimDaemon daemon) implements Restarter.Site {
   }
 
   @Override
-  public Optional<Restarter.Leader> leaderAfterBallot(GuestRecord.RecordedLease lease)
+  public Optional<Restarter.LeaseState> wholeLease(GuestRecord.RecordedLease lease)
       throws IOException {
-    return daemon.lives().leaderAfterBallot(lease);
+    return daemon.lives().wholeLease(lease);
   }
 
   @Override

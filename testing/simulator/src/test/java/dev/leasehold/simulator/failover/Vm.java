@@ -120,6 +120,11 @@ final class Vm {
     intent = running().isPresent() ? intent : Intent.OPEN;
   }
 
+  /** A start by hand has acquired the leases, which ends the wait for a failover. */
+  void isTakenInHand() {
+    intent = Intent.OPEN;
+  }
+
   /** A failed start may have replaced the record, which its host must then put back. */
   void awaitsPutBack(boolean awaits) {
     awaitsPutBack = awaits;

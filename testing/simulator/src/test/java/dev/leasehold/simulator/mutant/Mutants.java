@@ -467,8 +467,8 @@ final class Mutants {
             .patch(
                 "guests",
                 "failover.LeaseEvidence",
-                "(mayBeFree && leader.lver() == lease.lver())",
-                "leader.lver() == lease.lver()")
+                "(mayBeFree && newest.lver() == lease.lver())",
+                "newest.lver() == lease.lver()")
             .inScene(Scenes.FAILOVER)
             .within(500)
             .causing("was-stopped"),
@@ -481,11 +481,7 @@ final class Mutants {
             .causing("runs-twice"),
         Mutant.of("failover: an unfinished ballot is not counted")
             .from(36)
-            .patch(
-                "guests",
-                "failover.LeaseEvidence",
-                "record.tried() ? site.leaderAfterBallot(lease) : site.leader(lease)",
-                "site.leader(lease)")
+            .patch("guests", "failover.LeaseEvidence", "if (record.tried()) {", "if (false) {")
             .inScene(Scenes.FAILOVER)
             .within(500)
             .causing("stays-down"),
