@@ -27,6 +27,10 @@ import java.util.stream.Collectors;
  * and waiters are served in no particular order. <b>A process that keeps a lost lease open is
  * killed</b>; see {@link HeldLease}.
  *
+ * <p>Whoever holds leases must first <em>join</em> the directory, and then writes a heartbeat
+ * there. This process can do that by itself. If Leasehold's <em>daemon</em>, the service {@code
+ * leasehold}, runs on this host and has joined the directory, it can hold the leases instead.
+ *
  * <p>Thread-safe. Open a directory once, and use the object for all leases in it. The library needs
  * Linux, and the JVM option {@code --enable-native-access=dev.leasehold.library}, or {@code
  * =ALL-UNNAMED} on the class path. It logs to the {@link System.Logger} {@code dev.leasehold}.
