@@ -14,8 +14,9 @@ import java.util.function.Consumer;
  *
  * <p>All times here are the defaults. A lease is lost when its last renewal is 80 s (eight
  * {@linkplain Leasehold#open(java.nio.file.Path, java.time.Duration) io timeouts}) old, because the
- * storage does not answer or this process was paused. It is also lost when the daemon that holds it
- * ends. A lost lease never becomes valid again. Then:
+ * storage does not answer or this process was paused. If a daemon holds the lease, it is also lost
+ * when the connection to that daemon ends. Under systemd, the connection outlasts a restart or a
+ * crash of the daemon. A lost lease never becomes valid again. Then:
  *
  * <ol>
  *   <li>{@link #isValid} returns false, and the {@linkplain #onLoss callbacks} are called.
@@ -28,9 +29,9 @@ import java.util.function.Consumer;
  *
  * <p>The 15 s count from the loss, also if the process is paused meanwhile. In two cases another
  * host may get the lease early, so the process is killed at once. One is that somebody has
- * overwritten this host's heartbeat on the storage. The other is that the daemon has ended and a
- * new daemon has joined the directory. After a long pause and in these two cases, the process may
- * be killed before a callback has run.
+ * overwritten this host's heartbeat on the storage. The other is that the connection to the daemon
+ * has ended, and a new daemon has joined the directory. After a long pause and in these two cases,
+ * the process may be killed before a callback has run.
  *
  * <h2>What is guaranteed</h2>
  *
@@ -86,7 +87,8 @@ public final class HeldLease implements AutoCloseable {
 
   /**
    * Checks the lease without accessing the storage, which is cheap enough for every step of the
-   * work. Time in which the process was paused or the host was suspended counts.
+   * work. The lease also expires while the process is paused or the host is suspended, and this
+   * check notices that.
    *
    * @return whether the lease is neither lost nor closed
    */

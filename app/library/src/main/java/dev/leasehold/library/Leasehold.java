@@ -95,9 +95,9 @@ public final class Leasehold implements AutoCloseable {
    * does not exist yet.
    *
    * <p>A live holder is not waited for; {@link #tryAcquire} does that. But if the holder's host is
-   * unresponsive, this method waits until that host renews its lease or counts as dead. That takes
-   * up to 140 s by default, and longer in a directory that was converted with {@code leasehold
-   * stores convert}.
+   * unresponsive, this method waits until that host writes a heartbeat again or counts as dead.
+   * That takes up to 140 s by default, and longer in a directory that was converted with {@code
+   * leasehold stores convert}.
    *
    * @param name 1 to 40 ASCII letters, digits, dots, underscores and hyphens
    * @return the lease, which the caller must close
