@@ -130,7 +130,7 @@ final class RunDirectory implements AutoCloseable {
    * Whether only a read lock is in the way. A daemon has a write lock on the whole file. The file
    * of sanlock's daemon is readable by all, so any user can take a read lock once that daemon ends.
    * Only a write lock refuses another read lock. /proc/locks would tell the same, but any user can
-   * make that file endless.
+   * make that file too long to read by taking many locks.
    */
   private static boolean isLockedByReader(FileChannel channel) throws IOException {
     try {

@@ -24,8 +24,9 @@ final class HelperJvm {
   }
 
   /**
-   * Like {@link #commandLine}, for a JVM that the start of the command waits for. It uses the
-   * start-up cache of this JVM, and writes no warnings to the output of the command.
+   * Like {@link #commandLine}, for a JVM that must start quickly, because the run's command starts
+   * only after it. It uses the start-up cache of this JVM, and writes no warnings to the output of
+   * the command.
    */
   static List<String> quickCommandLine() throws IOException {
     List<String> line = new ArrayList<>(commandLine());

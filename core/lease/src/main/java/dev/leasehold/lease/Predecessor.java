@@ -35,9 +35,9 @@ public record Predecessor(Name owner, long generation, OptionalLong renewed, boo
   }
 
   /**
-   * Whether this proven predecessor still holds the record. If its last renewal is known, only that
-   * record counts: a write that landed later may have wiped out the record of a host that had taken
-   * the id.
+   * Whether this predecessor is proven, and the record is still its own. If its last renewal is
+   * known, the record must have that timestamp. A record with another timestamp may be a late
+   * write, which may have replaced the record of a host that had taken the id.
    */
   public boolean holds(LeaderRecord record) {
     return isProven && signed(record) && renewed.orElse(record.timestamp()) == record.timestamp();
@@ -51,8 +51,8 @@ public record Predecessor(Name owner, long generation, OptionalLong renewed, boo
   }
 
   /**
-   * Whether the record is the last record that this predecessor wrote. Then it has not been renewed
-   * since, as it would have been by a clone of this machine.
+   * Whether the record is the last record that this predecessor wrote. If so, no clone of this
+   * machine is renewing it, because a renewal would have changed the timestamp.
    */
   boolean wroteLast(LeaderRecord record) {
     return renewed.isPresent() && holds(record);

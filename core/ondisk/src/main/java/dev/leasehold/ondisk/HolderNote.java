@@ -169,7 +169,10 @@ public record HolderNote(
         && leader.lver() == lver;
   }
 
-  /** Whether this is the note of the shared holder that this host's sector names now. */
+  /**
+   * Whether this is the note of the shared holder that the sector of host {@code sectorHostId}
+   * names now.
+   */
   public boolean describes(long sectorHostId, HostSector sector) {
     return shared
         && sectorHostId == hostId

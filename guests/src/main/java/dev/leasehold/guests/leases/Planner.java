@@ -85,7 +85,10 @@ final class Planner {
     return wanted instanceof Wanted.Disk disk && !GuestLease.is(disk.path());
   }
 
-  /** Whether a disk holds the guest's own data beyond this run. */
+  /**
+   * Whether a disk belongs to this guest alone and outlasts its process: it is neither shareable
+   * nor a transient overlay.
+   */
   static boolean isLasting(Wanted.Disk disk) {
     return !disk.shared() && !Domain.isTransientOverlay(disk.path());
   }

@@ -141,8 +141,8 @@ final class InheritedWatchdog implements Watchdog {
   }
 
   /**
-   * A resumed watchdog test. If it is closed without being cleared, it keeps running for the next
-   * attempt.
+   * A resumed watchdog test. If it is closed without being cleared, it keeps running, and the next
+   * attempt to resume the lockspace gets it.
    */
   private final class FormerTest implements Test {
     private final String name;

@@ -72,8 +72,8 @@ public record NotedHolders(boolean running, boolean guarded, Resumption left) {
   }
 
   /**
-   * Drops the lost lockspaces without leases, which the daemon has left without freeing its host
-   * id.
+   * Drops each lockspace that is lost and has no leases. The daemon has left such a lockspace, but
+   * the journal still lists it, because the host id could not be freed.
    */
   private static Resumption inUse(Resumption left) {
     Predicate<Resumption.Joined> hasLeases =

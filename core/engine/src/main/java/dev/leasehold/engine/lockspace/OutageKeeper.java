@@ -126,8 +126,8 @@ final class OutageKeeper {
   private volatile boolean isGoing;
 
   /**
-   * How many generations older than the current one the saved witness notes may be, and still prove
-   * that no other machine has had the host id in between.
+   * The greatest age of usable witness notes, in generations of this host id. If the saved notes
+   * are older, another machine may have had the host id since they were written.
    */
   private volatile int notesBehind = 1;
 
@@ -187,8 +187,9 @@ final class OutageKeeper {
       hosts.sighting(hostId).ifPresent(seen -> witness.observe(hostId, seen.record()));
     }
     if (port().isEmpty()) {
-      // Without a port this host cannot change its terms. Its record still follows the lockspace's
-      // format, because the other hosts can state terms only when all records are converted.
+      // Without an OutagePort this host cannot change its terms. Its record still follows the
+      // lockspace's format, because the other hosts can state terms only when all records are
+      // converted.
       if (term.counted().isEmpty()) {
         term.offer(new Offer(hasLeaseholdFormat, Optional.empty()));
       }
@@ -374,7 +375,7 @@ final class OutageKeeper {
   private void prolong() {
     Optional<HostLease> lease = lockspace.membership().map(Membership::lease);
     // The host lease may have expired for a reason that the term does not know, such as a pause of
-    // this machine. The check then freezes the term.
+    // this machine. The check then freezes the term, so that it cannot be prolonged any more.
     lease.ifPresent(HostLease::check);
     if (!term.prolong()) {
       return;
@@ -482,8 +483,8 @@ final class OutageKeeper {
   }
 
   /**
-   * Whether to poll quickly for the port. After a restart it may be set a moment later, and the
-   * lease cannot wait long for it.
+   * Whether to poll quickly for the {@link OutagePort}. A restarted daemon may provide it a moment
+   * after it has begun to resume the lockspace, and the lease cannot be prolonged without it.
    */
   private boolean isRecalling() {
     return port().isEmpty() && lockspace.state() == LockspaceState.ADDING;

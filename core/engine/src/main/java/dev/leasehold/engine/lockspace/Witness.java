@@ -40,8 +40,8 @@ final class Witness implements Promises {
   private static final Duration SLACK = Duration.ofSeconds(5);
 
   /**
-   * One renewal may have been in flight when a farewell was given, so only the second renewal is
-   * certain to have ended the farewell.
+   * A host stops relying on a farewell with the first renewal that it begins afterwards. The first
+   * renewal that is seen may have begun before the farewell, so two must be seen.
    */
   private static final int RENEWALS_THAT_END_DOUBT = 2;
 
@@ -65,7 +65,9 @@ final class Witness implements Promises {
 
     Doubt after(LeaderRecord record) {
       if (record.isClaim()) {
-        return this; // A claim may be a late write of another machine, and is not a renewal.
+        // A claim, the record that a join writes, is not a renewal. It may even be a late write of
+        // another machine.
+        return this;
       }
       if (newest.isEmpty()) {
         return new Doubt(Optional.of(record), 0);
@@ -136,8 +138,8 @@ final class Witness implements Promises {
   public synchronized boolean spares(long hostId, LeaderRecord record, long usualEnd) {
     long now = clock.bootNanos();
     boolean isProlonged = promised.getOrDefault(hostId, Long.MIN_VALUE) > Math.max(now, usualEnd);
-    // A claim may have landed on the record of another host,
-    // which still has its leases and keeps running.
+    // A claim (the record that a join writes) may have landed late, on the record of another host
+    // that still has its leases and keeps running.
     return record.isClaim()
         || (record.outageTerms().isPresent()
             && (isProlonged || isAnnounced || isReconnecting(now)));
@@ -263,15 +265,15 @@ final class Witness implements Promises {
     if (current.isPresent() && !isReconnecting(now)) {
       long io = Duration.ofSeconds(timing.orOwn(current.get().record().ioTimeout())).toNanos();
       long heartbeatAge = now - current.get().since();
-      // A request for the asker's disks counts only after one of our reads has shown that the asker
-      // missed a renewal. Until then the outage may affect all hosts, and a host with a longer io
-      // timeout than the asker's notices that late.
+      // The asker's disks count as wanted only if this host has read the storage after the asker
+      // missed a renewal. Without such a read, this host may have lost the storage too, and may not
+      // know it yet because its io timeout is longer than the asker's.
       boolean isWanted =
           current.get().record().equals(wanted.get(hostId))
               && current.get().lastRead() - current.get().since() >= 3 * io;
       // A promise that ends 8 io timeouts after the asker's renewal delays no failover. A longer
-      // promise is given only if nobody wants the asker's disks after 5 io timeouts, by when a
-      // failover would have asked for them.
+      // promise is given only if that renewal is 5 io timeouts old and nobody wants the asker's
+      // disks. By that time a failover would have asked for them.
       if (isWanted || heartbeatAge < 5 * io) {
         until = Math.min(until, current.get().since() + 8 * io);
       }

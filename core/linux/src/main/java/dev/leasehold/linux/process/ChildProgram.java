@@ -45,8 +45,8 @@ public final class ChildProgram {
   }
 
   /**
-   * Starts a program that reads those lines from its standard input. Its output and errors go where
-   * those of this process go.
+   * Starts a program that reads the lines of {@link #tell} from its standard input. Its output and
+   * errors go where those of this process go.
    *
    * @param argv path of the program, and its arguments
    * @param inherited descriptors of this process that it is to have, from {@link #INHERITED} on
