@@ -36,8 +36,8 @@ import java.util.function.Consumer;
  * <h2>What is guaranteed</h2>
  *
  * <p>While an exclusive lease is valid, no other lease of its name is valid, on any host. This
- * assumes storage that neither caches nor loses writes, and that no administrator removes the lease
- * file or releases the lease by force.
+ * assumes storage that neither caches nor loses writes, and that no administrator resets the lease
+ * or releases it by force.
  *
  * <p>That alone does not keep the <em>work</em> of two holders from overlapping, because a process
  * can be paused just after it has checked its lease. If the host's {@linkplain Leasehold#usesDaemon
@@ -73,7 +73,8 @@ public final class HeldLease implements AutoCloseable {
    * system that remembers the highest token it has seen can reject late requests of former holders.
    *
    * <p>Tokens are positive, and may skip numbers. They survive restarts of all hosts and {@code
-   * leasehold cleanup}, but begin again if the lease's file is removed by other means.
+   * leasehold cleanup}. If the lease's file is removed by other means, the lease is refused until
+   * an administrator resets it.
    *
    * @return the token, which stays the same after the lease was lost or closed
    * @throws IllegalStateException if the lease is shared, because its holders have no order

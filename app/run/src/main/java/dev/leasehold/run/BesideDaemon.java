@@ -13,6 +13,7 @@ import dev.leasehold.console.disk.DiskMode;
 import dev.leasehold.console.disk.OwnDirectory;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.engine.resource.LeaseCreation;
 import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.lease.LeaseDisk;
 import dev.leasehold.lease.LeaseOwners;
@@ -81,7 +82,9 @@ final class BesideDaemon {
     try {
       int hosts = options.creation().numHosts(sizes, highest, LOCKSPACE);
       AreaImage image = AreaImages.resource(LOCKSPACE, Name.of(disk.leaseName()), sizes, hosts);
-      switch (storage.publish(path, likeLockspace(image), timeout.multipliedBy(2))) {
+      LeaseCreation creation =
+          new LeaseCreation(storage, timeout.multipliedBy(2), HostPorts.pause());
+      switch (creation.publish(path, likeLockspace(image))) {
         case Publication.Created created -> created.store().close();
         case Publication.NameTaken _ -> {
           // Another host has just created the lease file.

@@ -85,8 +85,8 @@ public record NewLockspace(HostSystem host, StoreAddress store) {
             + " of the directory was put back. Hosts may still use it, and with a new one their"
             + " disks could be taken from running guests. End all guests that have leases"
             + " there, and all programs that do, on all hosts; then remove the lease files, too"
-            + " (those with names of 32 hexadecimal digits, and named-*): everything is created"
-            + " again as needed")
+            + " (those with names of 32 hexadecimal digits, named-* and .named-*): everything"
+            + " is created again as needed")
         .formatted(
             directory, leases, leases == 1 ? " lease" : " leases", LeaseholdConfig.LOCKSPACE);
   }

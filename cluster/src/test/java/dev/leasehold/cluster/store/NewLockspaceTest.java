@@ -42,7 +42,7 @@ class NewLockspaceTest {
   @Test
   void theRemedyCoversNamedLeases() throws Exception {
     Files.createFile(directory.resolve(LeaseName.ofName("job")));
-    assertThatThrownBy(this::make).hasMessageContaining("and named-*");
+    assertThatThrownBy(this::make).hasMessageContaining("named-* and .named-*");
   }
 
   @Test

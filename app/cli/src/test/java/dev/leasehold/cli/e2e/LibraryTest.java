@@ -251,6 +251,32 @@ class LibraryTest {
     }
   }
 
+  @ParameterizedTest(name = "with a daemon: {0}")
+  @ValueSource(booleans = {false, true})
+  void aRemovedLeaseFileIsNotCreatedAgainUntilTheLeaseIsReset(boolean withDaemon) throws Exception {
+    try (Sandbox box = Sandbox.create()) {
+      User here = user(box, withDaemon);
+      User there = user(box.otherMachine("two"), false);
+      Path file = box.leases().resolve("named-job");
+      Path marker = box.leases().resolve(".named-job");
+      here.must("acquire job");
+      Files.delete(file);
+      box.start("cleanup", "--lease-dir", "" + box.leases(), "--older-than", "0").expect(0);
+
+      assertThat(there.ask("acquire job"))
+          .startsWith("LeaseholdException: ")
+          .contains(file + " was removed", "remove " + marker);
+      assertThat(here.ask("valid job")).isEqualTo("true");
+      here.must("close job");
+      assertThat(here.ask("try-share job 60")).contains(file + " was removed");
+      assertThat(file).doesNotExist();
+
+      Files.delete(marker);
+      there.must("acquire job");
+      assertThat(marker).exists();
+    }
+  }
+
   @Test
   void aMissingDirectoryIsNotCreated() {
     Path missing = Path.of("target/no-such-leases").toAbsolutePath();

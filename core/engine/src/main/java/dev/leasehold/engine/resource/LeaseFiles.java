@@ -251,7 +251,8 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
     String path = resource.firstDisk().path();
     member.checkPath();
     member.ensureValid();
-    return switch (ports.storage().publish(path, file, member.timing().renewal())) {
+    LeaseCreation creation = new LeaseCreation(ports.storage(), member.timing().renewal(), wait);
+    return switch (creation.publish(path, file)) {
       case Publication.Created created -> {
         OpenLease open = lease(resource, List.of(created.store()));
         open.lease().adopt(born.hold());
