@@ -99,12 +99,20 @@ final class DaemonHolder {
             Flags.OWNER_NOWAIT,
             name);
         taken.add(resource);
-        if (beside.isHeldThere(disk) || tries >= LONG_RETRIES) {
+        if (beside.isHeldThere(disk)) {
           return;
         }
         // The file was removed, and perhaps made anew, while the daemon had it open.
         holder.release(List.of(resource));
         taken.remove(resource);
+        if (tries >= LONG_RETRIES) {
+          throw new Failure(
+              ExitCode.IO_ERROR,
+              ("the lease file %s was removed or replaced while this host's daemon has it open, so"
+                      + " other hosts cannot see that the lease is held\n"
+                      + "Stop the programs on this host that share this lease, then try again.")
+                  .formatted(Printable.line(path)));
+        }
       } catch (SanlockException e) {
         if (!e.is(ErrorCode.ENOENT) || tries >= LONG_RETRIES) {
           throw e;

@@ -277,6 +277,21 @@ class LibraryTest {
     }
   }
 
+  /** The daemon adds a sharer to a lease that it already shares without opening the file again. */
+  @Test
+  void aShareOfARemovedLeaseFileIsNotGranted() throws Exception {
+    try (Sandbox box = Sandbox.create()) {
+      User first = user(box, true);
+      first.must("share job");
+      Path file = box.leases().resolve("named-job");
+      Files.delete(file);
+
+      assertThat(new User(box).ask("share job"))
+          .startsWith("LeaseholdException: ")
+          .contains(file + " was removed or replaced");
+    }
+  }
+
   @Test
   void aMissingDirectoryIsNotCreated() {
     Path missing = Path.of("target/no-such-leases").toAbsolutePath();
