@@ -93,6 +93,9 @@ public final class DrainCommand implements Command {
       if (target.filter(machine.name()::equalsIgnoreCase).isPresent()) {
         throw new UsageException("--to names this host; name another one");
       }
+      if (target.isPresent()) {
+        requireReachable(target.get(), config);
+      }
       ThisHost host = new ThisHost(config, machine, terminal);
       Drain drain = new Drain(host, machine.id(), target, arguments.flag("cold"));
       if (arguments.flag("dry-run")) {
@@ -119,6 +122,21 @@ public final class DrainCommand implements Command {
           "the drain cannot continue: %s\nSee \"leasehold status\", and run this again."
               .formatted(Reason.of(e)),
           e);
+    }
+  }
+
+  /**
+   * Refuses a mistyped host before this host is marked as drained. The cluster's records cannot
+   * tell, because the user may name a host that has no HA.
+   */
+  private static void requireReachable(String host, LeaseholdConfig config)
+      throws Failure, IOException {
+    Optional<String> failure = VirshRun.failureOf(config.maintenance().uriOf(host), "uri");
+    if (failure.isPresent()) {
+      throw new Failure(
+          ExitCode.NO,
+          "libvirt on host %s cannot be reached, so nothing was changed: %s\nCheck the name after --to."
+              .formatted(Printable.line(host), Printable.line(failure.get())));
     }
   }
 

@@ -239,6 +239,9 @@ class DrainRuns {
     guest(lab, "web");
     guest(lab, "off");
     virsh(lab, "a", "start web; start off; destroy off");
+    assertThat(drain(lab, "a", "--to", "mistyped").failed().output())
+        .contains("libvirt on host mistyped cannot be reached")
+        .doesNotContain("is drained");
     drain(lab, "a").succeeded();
     drain(lab, "a", "--end").succeeded();
     drainWithoutHa(lab);
