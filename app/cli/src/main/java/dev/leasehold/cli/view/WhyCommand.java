@@ -19,6 +19,7 @@ import dev.leasehold.daemon.verdict.RecordedGuests;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.daemon.verdict.StopOutcome;
+import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.ondisk.ShellWord;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -196,7 +197,9 @@ public final class WhyCommand implements Command {
     }
     if (running.isPresent()) {
       String where = running.get().inWords().place(now, ZoneId.systemDefault());
-      return StatusVerdict.ok(subject.guest() + " runs" + where, "")
+      String state =
+          isPaused(subject.operand(), view.host()) ? " is paused, and has its disks" : " runs";
+      return StatusVerdict.ok(subject.guest() + state + where, "")
           .claiming(StatusVerdict.Claim.GUEST_RUNS)
           .with(reasons);
     }
@@ -235,6 +238,17 @@ public final class WhyCommand implements Command {
     return StatusVerdict.ok(
         subject.words() + (leases.isEmpty() ? " can be used: " + subject.nobody() : " is free"),
         "");
+  }
+
+  /**
+   * Whether a guest that has its leases is paused. The leases do not show that, so for a guest of
+   * another host it is known only in a cluster with HA.
+   */
+  private static boolean isPaused(String guest, LocalHost host) {
+    return GuestFiles.of(guest)
+        .filter(_ -> host.runs(guest))
+        .map(here -> here.status().isPaused())
+        .orElseGet(() -> host.recordedGuests().isPaused(guest));
   }
 
   /** The verdict for a lease whose file cannot be read, so that its holder is unknown. */

@@ -48,6 +48,11 @@ public record RecordedGuests(Optional<Report> report) {
     return named(guest).findAny().isPresent();
   }
 
+  /** Whether the guest is known to be paused, for example by {@code virsh suspend}. */
+  public boolean isPaused(String guest) {
+    return named(guest).anyMatch(it -> it.state() == State.PAUSED);
+  }
+
   /** Whether the guest has high availability, so that nobody is advised to start it by hand. */
   public boolean hasHa(String guest) {
     return named(guest).anyMatch(it -> it.ha() != Guest.Ha.OFF);

@@ -64,6 +64,9 @@ class GuestStatesRuns {
     awaitRow(lab, "b", "plain +running +laba +protected +off\n");
     virsh(lab, "a", "suspend plain");
     awaitRow(lab, "b", "plain +paused +laba");
+    for (String host : List.of("a", "b")) {
+      assertThat(lab.leasehold(host, "why", "plain").output()).contains("guest plain is paused");
+    }
     virsh(lab, "a", "resume plain");
   }
 
