@@ -208,16 +208,28 @@ public final class RetireCommand implements Command {
       for (GuestRecord guest : retirement.guests()) {
         list.append("\n  ")
             .append(Printable.line(guest.guest().name()))
-            .append(guest.wantsFailover() ? "  waits for its failover" : "  is stopped");
+            .append("  ")
+            .append(state(guest.wantsFailover(), guest.run().end()));
       }
       throw new Failure(
           ExitCode.NO,
           ("host %s is not retired, because it is the last host on which these guests have"
-               + " run:%s%n\"leasehold status\" says what a failover waits for. To keep a stopped"
+               + " run:%s%n\"leasehold status\" says what a failover waits for. To keep any other"
                + " guest, define it here (leasehold guests GUEST --xml | virsh define /dev/stdin),"
                + " and start it once. To leave these guests down: leasehold retire %s --force")
               .formatted(host, list, ShellWord.of(name)));
     }
+  }
+
+  /** Describes a guest whose last host is to be retired. */
+  static String state(boolean wantsFailover, GuestRecord.End end) {
+    if (wantsFailover) {
+      return "waits for its failover";
+    }
+    return switch (end) {
+      case ON_PURPOSE, HOST_SHUTDOWN, DRAINED -> "is stopped";
+      case NONE, STORE_LOST, CRASHED -> "was not shut down, and does not fail over";
+    };
   }
 
   private static void requireFenceable(String name, Seat held, boolean mayFence) throws Failure {
