@@ -288,6 +288,13 @@ public final class GuestsCommand implements Command {
               .put("restarts", record.restarts())
               .put("paused_until", paused));
     }
+    if (!config.restarts().isOn() && !rows.isEmpty()) {
+      terminal.say(
+          "HA is off on this host: its guests do not fail over, and it restarts no guests of other"
+              + " hosts\n"
+              + "The list shows only what hosts with HA have recorded. \"leasehold ha\" says"
+              + " more.");
+    }
     if (json) {
       terminal.print(new Json().put("lease_dir", directory).put("guests", all));
     } else {

@@ -230,6 +230,8 @@ class DrainRuns {
   private static void drainWithoutHa(LibvirtLab lab) {
     sh(lab, "b", "sed -i 's/^restart_guests/#&/' " + CONF);
     assertThat(drain(lab, "b").failed().output()).contains("--to HOST");
+    assertThat(lab.leasehold("b", "guests").succeeded().output())
+        .contains("HA is off on this host");
     drain(lab, "b", "--to", "laba").succeeded();
     assertThat(running(lab, "a")).containsExactly("web");
     sh(lab, "b", "sed -i 's/^#restart_guests/restart_guests/' " + CONF);
