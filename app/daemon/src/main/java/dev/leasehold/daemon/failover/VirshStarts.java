@@ -20,10 +20,12 @@ import dev.leasehold.guests.failover.ReplacedFile;
 import dev.leasehold.guests.failover.StartCheck;
 import dev.leasehold.guests.failover.StartPlan;
 import dev.leasehold.linux.SystemProgram;
+import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -58,9 +60,10 @@ record VirshStarts(
   /**
    * The script of a failover. It uses {@code create}, because {@code start} would restore stale
    * memory state that was saved on this host. A snapshot that libvirt does not accept into its list
-   * does not keep the guest down.
+   * does not keep the guest down; the script leaves libvirt's reason in the file {@code
+   * refused-snapshots}.
    */
-  private static final String RESTART =
+  static final String RESTART =
       """
       cd "$LEASEHOLD_FILES" || exit
       if [ -e defined.xml ]; then v define defined.xml || exit; fi
@@ -68,7 +71,8 @@ record VirshStarts(
       for snapshot in snapshot-*; do
         case $snapshot in *-current) current=--current ;; *) current= ;; esac
         [ ! -e "$snapshot" ] ||
-          v snapshot-create "$LEASEHOLD_GUEST" "$snapshot" --redefine $current >/dev/null 2>&1
+          said=$(v snapshot-create "$LEASEHOLD_GUEST" "$snapshot" --redefine $current 2>&1) ||
+          printf '%s\\n' "${said:-virsh gave no reason}" | tail -n 1 >>refused-snapshots
       done
       v create running.xml
       """;
@@ -134,10 +138,35 @@ record VirshStarts(
       clear(files);
       refreshPools(files, kept);
       List<String> leftOut = prepare(files, kept, isHome, lostAt);
-      return new Started(restart.run(MOST_SECONDS, calledOff), leftOut);
+      ConfiguredCommand.Result result = restart.run(MOST_SECONDS, calledOff);
+      refusedSnapshots(files, kept.record().guest().name()).ifPresent(context.log()::warn);
+      return new Started(result, leftOut);
     } finally {
       clear(files);
       Files.delete(files);
+    }
+  }
+
+  /**
+   * Returns the warning about the snapshots that libvirt has refused in {@link #RESTART}. It gives
+   * only the first cause, because the children of a refused snapshot are refused too. It throws
+   * nothing, because the guest may be running by now.
+   */
+  static Optional<String> refusedSnapshots(Path files, String guest) {
+    try {
+      List<String> causes = Files.readAllLines(files.resolve("refused-snapshots"));
+      return causes.stream()
+          .findFirst()
+          .map(
+              cause ->
+                  "libvirt on this host does not list %d of the snapshots of guest %s, whose data is unchanged: %s"
+                      .formatted(causes.size(), guest, cause.replaceFirst("^error: ", "")));
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
+    } catch (IOException e) {
+      return Optional.of(
+          "libvirt on this host may not list all snapshots of guest %s: %s"
+              .formatted(guest, Reason.of(e)));
     }
   }
 
