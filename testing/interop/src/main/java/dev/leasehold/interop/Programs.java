@@ -7,6 +7,7 @@ import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -18,6 +19,9 @@ public final class Programs {
 
   /** The interpreter that Debian's python3-sanlock is built for. */
   public static final String PYTHON = "/usr/bin/python3";
+
+  /** Long enough for the slowest program, which downloads packages from Debian. */
+  private static final Duration LIMIT = Duration.ofMinutes(10);
 
   private Programs() {}
 
@@ -63,21 +67,33 @@ public final class Programs {
   }
 
   /**
-   * Runs a program to its end and collects what it prints. The limit of two minutes begins only
-   * when the program has closed its output.
+   * Runs a program to its end and collects what it prints.
+   *
+   * @throws IllegalStateException if the program had to be killed after ten minutes
    */
   public static Result run(Map<String, String> environment, List<String> command) {
+    return run(environment, command, LIMIT);
+  }
+
+  static Result run(Map<String, String> environment, List<String> command, Duration limit) {
     ProcessBuilder builder = new ProcessBuilder(resolve(command)).redirectErrorStream(true);
     builder.environment().putAll(environment);
     try {
-      Process process = builder.start();
-      process.getOutputStream().close();
-      String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-      if (!process.waitFor(2, TimeUnit.MINUTES)) {
-        process.destroyForcibly();
-        throw new IllegalStateException(command + " did not end: " + output);
+      // The output goes to a file, because reading a pipe has no time limit.
+      Path file = Files.createTempFile("leasehold-program", ".out");
+      try {
+        Process process = builder.redirectOutput(file.toFile()).start();
+        process.getOutputStream().close();
+        boolean hasEnded = process.waitFor(limit);
+        String output = new String(Files.readAllBytes(file), StandardCharsets.UTF_8);
+        if (!hasEnded) {
+          OurJvm.kill(process);
+          throw new IllegalStateException(command + " did not end: " + output);
+        }
+        return new Result(process.exitValue(), output);
+      } finally {
+        Files.delete(file);
       }
-      return new Result(process.exitValue(), output);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     } catch (InterruptedException e) {
