@@ -46,7 +46,7 @@ final class DaemonHolder {
   private final SanlockClient client;
   private final HolderClient holder;
   private final DaemonReader reader;
-  private final BesideDaemon beside;
+  private final DirectLeaseAccess leaseFiles;
   private final Clock clock = HostPorts.clock();
   private final List<WireResource> taken = new ArrayList<>();
 
@@ -57,7 +57,7 @@ final class DaemonHolder {
     this.client = DaemonLeases.client(daemon);
     this.holder = holder;
     this.reader = daemon.reader();
-    this.beside = new BesideDaemon(options, daemon.space());
+    this.leaseFiles = new DirectLeaseAccess(options, daemon.space());
   }
 
   /** A lease that the daemon refused. */
@@ -99,7 +99,7 @@ final class DaemonHolder {
             Flags.OWNER_NOWAIT,
             name);
         taken.add(resource);
-        if (beside.isHeldThere(disk)) {
+        if (leaseFiles.isHeldThere(disk)) {
           return;
         }
         // The file was removed, and perhaps made anew, while the daemon had it open.
@@ -117,7 +117,8 @@ final class DaemonHolder {
         if (!e.is(ErrorCode.ENOENT) || tries >= LONG_RETRIES) {
           throw e;
         }
-        beside.make(disk, reader.geometry(directory).orElse(Geometry.SECTOR_512), highestHostId());
+        leaseFiles.make(
+            disk, reader.geometry(directory).orElse(Geometry.SECTOR_512), highestHostId());
       }
     }
   }
@@ -133,7 +134,7 @@ final class DaemonHolder {
     SanlockException why = refused.why();
     ErrorCode code = refused.code();
     Optional<LeaseHolder> culprit =
-        code.isInUse() ? new Culprit(client, reader, directory).of(request) : Optional.empty();
+        code.isInUse() ? new HolderSearch(client, reader, directory).of(request) : Optional.empty();
     String words;
     if (culprit.isPresent()) {
       words = culprit.get().sentence(request.described(), clock.wallTime(), ZoneId.systemDefault());

@@ -62,7 +62,7 @@ final class DaemonLeases implements RunLeases {
   private final DaemonConnection connection;
   private final DaemonHolder holder;
   private final DaemonReader reader;
-  private final BesideDaemon beside;
+  private final DirectLeaseAccess leaseFiles;
   private final Clock clock = HostPorts.clock();
   private volatile long goodUntil;
 
@@ -83,7 +83,7 @@ final class DaemonLeases implements RunLeases {
     int pid = HostPorts.processes().self().pid();
     this.holder = new DaemonHolder(run.options(), daemon, client(daemon).process(pid));
     this.reader = daemon.reader();
-    this.beside = new BesideDaemon(run.options(), daemon.space());
+    this.leaseFiles = new DirectLeaseAccess(run.options(), daemon.space());
     this.goodUntil = goodUntil(daemon.report().askedNanos(), daemon.space());
     this.goodFor = goodFor(daemon.space());
   }
@@ -138,7 +138,7 @@ final class DaemonLeases implements RunLeases {
       Threads.sleep(millis);
       for (Disk disk : run.options().leases()) {
         if (!over) {
-          beside.note(disk, command, since);
+          leaseFiles.note(disk, command, since);
         }
       }
     }
@@ -198,7 +198,7 @@ final class DaemonLeases implements RunLeases {
       case ACQUIRE_OWNED_RETRY ->
           inTime || run.options().patience().isZero() ? Pause.FOR_DEAD_HOST : Pause.NONE;
       case LEADER_MAGIC ->
-          tries < DaemonHolder.LONG_RETRIES && beside.isBeingRemoved(refused.disk())
+          tries < DaemonHolder.LONG_RETRIES && leaseFiles.isBeingRemoved(refused.disk())
               ? Pause.MOMENT
               : Pause.NONE;
       case EAGAIN, EBUSY, ACQUIRE_OWNED, ACQUIRE_OTHER, ACQUIRE_SHRETRY, ESTALE ->

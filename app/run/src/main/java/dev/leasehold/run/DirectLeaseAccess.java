@@ -49,7 +49,7 @@ import java.util.OptionalInt;
  * checks that the daemon holds the lease in the file that other hosts see, and writes the holder
  * note. It never writes a sector that the daemon reads, except in a new file that has no name yet.
  */
-final class BesideDaemon {
+final class DirectLeaseAccess {
 
   private static final int GROUP_READS_AND_WRITES = 0060;
   private static final int READ_AND_WRITE = 0666;
@@ -63,7 +63,7 @@ final class BesideDaemon {
   /**
    * @param space the lockspace that the daemon has joined
    */
-  BesideDaemon(RunOptions options, DaemonSpace space) {
+  DirectLeaseAccess(RunOptions options, DaemonSpace space) {
     this.options = options;
     this.space = space;
     this.timeout = Duration.ofSeconds(Math.max(1, space.ioTimeout()));

@@ -29,7 +29,7 @@ import java.util.OptionalInt;
  * the lease file, the holder note, and what the daemon knows of hosts and of its own clients. The
  * result is used only in messages.
  */
-record Culprit(SanlockClient client, DaemonReader reader, LeaseDirectory directory) {
+record HolderSearch(SanlockClient client, DaemonReader reader, LeaseDirectory directory) {
 
   /** The exclusive owner, else a sharer that is alive; empty if nothing is known. */
   Optional<LeaseHolder> of(LeaseRequest wanted) {
