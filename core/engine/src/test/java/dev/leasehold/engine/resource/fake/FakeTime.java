@@ -52,7 +52,7 @@ public final class FakeTime implements Tasks, Clock {
     over = false;
     root = result;
     synchronized (lock) {
-      ready.add(
+      Strand first =
           strand(
               "test",
               () -> {
@@ -64,7 +64,9 @@ public final class FakeTime implements Tasks, Clock {
                   over = true;
                   result.completeExceptionally(t);
                 }
-              }));
+              });
+      first.endsRun = true;
+      ready.add(first);
       next();
     }
     try {
@@ -215,6 +217,7 @@ public final class FakeTime implements Tasks, Clock {
     private final Semaphore turn = new Semaphore(0);
     private final FakeSignal end = new FakeSignal();
     private long epoch;
+    private boolean endsRun;
     private volatile boolean ended;
 
     Strand(String name) {
@@ -229,7 +232,10 @@ public final class FakeTime implements Tasks, Clock {
       synchronized (lock) {
         ended = true;
         end.raiseLocked();
-        next();
+        // After the end of a run, the turn may belong to a task of the next run already.
+        if (!endsRun) {
+          next();
+        }
       }
     }
 
