@@ -32,7 +32,11 @@ public final class PollCalls {
   /** poll(2) of one descriptor without waiting: 1 if it is readable, 0 if not. */
   public static int readable(int fd) {
     ByteBuffer pollfd = struct(8).putInt(0, fd).putShort(4, POLLIN);
-    int result = callInt("poll", pollfd, 1, 0);
+    int result;
+    do {
+      // A signal can interrupt the call although it does not wait.
+      result = callInt("poll", pollfd, 1, 0);
+    } while (result == -Errno.EINTR);
     return result <= 0 ? result : pollfd.getShort(6) & POLLIN;
   }
 
