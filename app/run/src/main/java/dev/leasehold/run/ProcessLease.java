@@ -51,7 +51,7 @@ public final class ProcessLease {
     this.whenReleased = whenReleased;
   }
 
-  /** The grace period is the same with and without a daemon, and ends before the daemon's. */
+  /** The grace period is the same with and without a daemon. */
   static int graceSeconds(RunOptions options) {
     return options.graceWhenLost(/* byDaemon= */ true);
   }

@@ -213,7 +213,8 @@ record RunOptions(
    * timeout, because the other half is needed to cut off unresponsive storage before the reset.
    *
    * @param byDaemon whether the daemon holds the leases; it kills this process after half of the
-   *     timeout, so the grace period is then at most a quarter
+   *     timeout at the latest, so the grace period is then at most a quarter. A daemon with a
+   *     timeout below 30 s kills at once, unless it has a {@code grace_period}
    */
   int graceWhenLost(boolean byDaemon) {
     return Math.min(grace, watchdogFire / (byDaemon ? 4 : 2));

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** docs/internals/design.md, "Cheap leases" and "Lease files without races". */
+/** docs/internals/design.md, "A disk's first lease needs no ballot". */
 class FirstLeaseTest {
   private static final Predicate<Op> PUBLISH = op -> op.kind() == Op.Kind.PUBLISH;
 

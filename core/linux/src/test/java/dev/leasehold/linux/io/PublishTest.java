@@ -37,7 +37,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** docs/internals/design.md, "Lease files without races". */
+/** docs/internals/design.md, "Lease files are created and removed without races". */
 class PublishTest {
 
   private static final NewFile FILE =
