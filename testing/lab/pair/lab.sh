@@ -53,7 +53,8 @@
 #   VIRSH_TIMEOUT  seconds per virsh call      (default 600)
 #   LAB_RACE       1: start both libvirtd at once on the empty lease directory
 #   LAB_LIMIT      seconds for a test-* command (default 600)
-#   For define: DOMUUID, ON_LOCKFAILURE, LEASE_XML (raw XML put into <devices>)
+#   For define: DOMUUID, ON_LOCKFAILURE, LEASE_XML (raw XML put into <devices>),
+#     DOMROM (a file that replaces the BIOS; the guest then has no interval timer)
 set -u
 HERE=$(cd "$(dirname "$0")" && pwd)
 LAB=${LAB:-/tmp/libvirt-lab}
@@ -327,7 +328,10 @@ define() { # define HOST NAME DISK...
     echo "<domain type='$DOMTYPE'><name>$n</name>"
     [ -n "${DOMUUID:-}" ] && echo "<uuid>$DOMUUID</uuid>"
     echo "<memory unit='MiB'>64</memory><vcpu>1</vcpu>"
-    echo "<os><type arch='x86_64' machine='pc'>hvm</type></os>"
+    echo "<os><type arch='x86_64' machine='pc'>hvm</type>"
+    [ -n "${DOMROM:-}" ] && echo "<loader type='rom'>$DOMROM</loader>"
+    echo "</os>"
+    [ -n "${DOMROM:-}" ] && echo "<clock offset='utc'><timer name='pit' present='no'/></clock>"
     echo "<features><acpi/></features>"
     [ -n "${ON_LOCKFAILURE:-}" ] && echo "<on_lockfailure>$ON_LOCKFAILURE</on_lockfailure>"
     echo "<devices><emulator>$([ "${QEMU_NOLOCK:-1}" = 1 ] && echo /var/lib/libvirt/qemu-lab || echo /usr/bin/qemu-system-x86_64)</emulator>"

@@ -60,7 +60,8 @@ public final class OtherHosts {
 
   /** One of the other hosts, with the holder of the leases of all its guests. */
   private record Host(Member member, LeaseholdConfig config, LeaseManager engine, HolderId holder) {
-    RecordedLease acquire(String disk) throws LeaseException {
+    /** Acquires the lease of a disk, and returns the name of that lease. */
+    String acquire(String disk) throws LeaseException {
       String name = LeaseName.ofPath(disk);
       LeaseRequest request =
           LeaseRequest.of(config.primary().lease(name), HoldMode.EXCLUSIVE)
@@ -72,7 +73,7 @@ public final class OtherHosts {
           instanceof AcquireResult.Refused(Refusal refusal)) {
         throw new LeaseException(refusal.code(), refusal.message());
       }
-      return new RecordedLease(name, disk, 1);
+      return name;
     }
   }
 
@@ -142,7 +143,9 @@ public final class OtherHosts {
     GuestStore.Kept real = store.kept(store.records().getFirst().uuid()).orElseThrow();
     for (int i = 0; i < count; i++) {
       Host host = hosts.get(i % hosts.size());
-      RecordedLease lease = host.acquire("/var/lib/libvirt/images/copy" + i + ".raw");
+      String name = host.acquire("/var/lib/libvirt/images/copy" + i + ".raw");
+      // A guest can fail over only if its record has a lease for each disk of its definition.
+      RecordedLease lease = new RecordedLease(name, real.record().guest().disks().getFirst(), 1);
       store.keep(copy(real.record(), "copy" + i, host.member(), lease), real.archive());
     }
   }
