@@ -40,10 +40,15 @@ public record RunningGuest(String name, int pid, List<String> disks) {
    * @param leases the leases that this host holds
    */
   public boolean hasLeases(List<LeaseSnapshot> leases) {
-    List<LeaseSnapshot> held =
-        leases.stream()
-            .filter(lease -> lease.holders().stream().anyMatch(share -> share.pid() == pid))
-            .toList();
+    // The daemon asks this for all guests every few seconds, and loops cost less than streams.
+    List<LeaseSnapshot> held = new ArrayList<>();
+    for (LeaseSnapshot lease : leases) {
+      for (LeaseSnapshot.Share share : lease.holders()) {
+        if (share.pid() == pid) {
+          held.add(lease);
+        }
+      }
+    }
     return !held.isEmpty()
         && (held.stream().noneMatch(RunningGuest::isOfDisk)
             || disks.stream().allMatch(disk -> held.stream().anyMatch(it -> isOf(it, disk))));
@@ -81,7 +86,7 @@ public record RunningGuest(String name, int pid, List<String> disks) {
   }
 
   /**
-   * Like {@link #writers(Path)}, for a poller. Only the status files that have changed are parsed.
+   * Like {@link #writers(Path)}, for a poller. Only the status files that have changed are read.
    *
    * @param files the status files by name, which the caller keeps from one call to the next
    */
@@ -102,7 +107,7 @@ public record RunningGuest(String name, int pid, List<String> disks) {
     for (String name : names) {
       files
           .computeIfAbsent(name, _ -> new StatusFile(directory, name))
-          .read()
+          .readIfWritten()
           .filter(state)
           // A status file may be left over from a guest that has ended while libvirt was down.
           .filter(status -> Files.exists(Path.of("/proc", Integer.toString(status.pid()))))

@@ -11,13 +11,13 @@ import java.time.Duration;
  */
 final class HeapTrimmer {
   /** A heap of this size is not worth a full collection. */
-  private static final long SMALL = 48 << 20;
+  private static final long SMALL = 32 << 20;
 
-  private static final Duration POLL = Duration.ofMinutes(1);
+  private static final Duration POLL = Duration.ofSeconds(5);
 
   private HeapTrimmer() {}
 
-  /** From now on, collects all garbage whenever the heap has grown by half. */
+  /** From now on, collects all garbage whenever the heap has grown by a quarter. */
   static void start(Tasks tasks) {
     tasks.start(
         "heap",
@@ -28,7 +28,7 @@ final class HeapTrimmer {
             tasks.sleep(POLL);
             if (runtime.totalMemory() > limit) {
               runtime.gc();
-              limit = Math.max(SMALL, runtime.totalMemory() * 3 / 2);
+              limit = Math.max(SMALL, runtime.totalMemory() * 5 / 4);
             }
           }
         });

@@ -31,12 +31,12 @@ public final class TimedCalls implements BoundedCalls {
   private final int most;
   private final Semaphore free;
 
-  /** A thread is reused for a call that comes within a second, because a guest has many disks. */
+  /** A thread is reused for ten seconds, because starting one costs more than most calls do. */
   private final Executor threads =
       new ThreadPoolExecutor(
           0,
           Integer.MAX_VALUE,
-          1,
+          10,
           TimeUnit.SECONDS,
           new SynchronousQueue<>(),
           Thread.ofPlatform().daemon().name("file access").stackSize(STACK).factory());

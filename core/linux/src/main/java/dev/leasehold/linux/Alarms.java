@@ -44,8 +44,15 @@ public final class Alarms {
     private final LongSupplier left;
     private volatile boolean rung;
 
+    /**
+     * When the scanning thread next asks how much time is left, by {@link System#nanoTime}. Reading
+     * the clock of a deadline costs far more than that comparison.
+     */
+    private long askAt;
+
     Alarm(LongSupplier left) {
       this.left = left;
+      this.askAt = System.nanoTime();
     }
   }
 
@@ -110,7 +117,7 @@ public final class Alarms {
         VarHandle.fullFence();
         // Read the clock first, because this thread may have to wait for a processor.
         long now = System.nanoTime();
-        long next = ringDue();
+        long next = ringDue(now);
         nextScan = now + next;
         planned = next != NEVER;
         LockSupport.parkNanos(nextScan - System.nanoTime());
@@ -121,16 +128,21 @@ public final class Alarms {
   }
 
   /** Wakes the waiters that are due, and returns the nanoseconds until the next scan. */
-  private static long ringDue() {
+  private static long ringDue(long now) {
+    // All long waits are checked in the same scan, at the beginning of each interval.
+    long restOfInterval = SCAN_INTERVAL - Math.floorMod(now, SCAN_INTERVAL);
     long next = NEVER;
     for (Alarm alarm : ALARMS) {
-      long left = alarm.left.getAsLong();
-      if (left <= 0) {
-        alarm.rung = true;
-        LockSupport.unpark(alarm.waiter);
-      } else {
-        next = Math.min(next, Math.min(left, SCAN_INTERVAL));
+      if (alarm.askAt - now <= 0) {
+        long left = alarm.left.getAsLong();
+        if (left <= 0) {
+          alarm.rung = true;
+          LockSupport.unpark(alarm.waiter);
+          continue;
+        }
+        alarm.askAt = now + Math.min(left, restOfInterval);
       }
+      next = Math.min(next, alarm.askAt - now);
     }
     return next;
   }

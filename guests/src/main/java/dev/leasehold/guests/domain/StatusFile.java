@@ -15,6 +15,9 @@ public final class StatusFile {
   private final String name;
   private volatile Parsed last = new Parsed("", Optional.empty());
 
+  /** The modification time of the last text, unless the file could change again in that tick. */
+  private volatile Optional<Instant> settled = Optional.empty();
+
   private record Parsed(String text, Optional<DomainStatus> status) {}
 
   /**
@@ -37,6 +40,22 @@ public final class StatusFile {
       last = known;
     }
     return known.status();
+  }
+
+  /**
+   * Like {@link #read}, but does not read a file that has kept its modification time. Use this only
+   * for reports, because it misses a change that keeps that time, such as one after the clock was
+   * set back.
+   */
+  public Optional<DomainStatus> readIfWritten() {
+    Optional<Instant> written = written();
+    if (written.isPresent() && written.equals(settled)) {
+      return last.status();
+    }
+    Instant recently = Instant.now().minus(DirectoryChanges.SETTLING);
+    Optional<DomainStatus> status = read();
+    settled = written.filter(time -> time.isBefore(recently) && status.isPresent());
+    return status;
   }
 
   /** When libvirt has written the file; empty if it is missing. */

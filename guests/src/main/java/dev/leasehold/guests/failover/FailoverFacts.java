@@ -49,7 +49,12 @@ public record FailoverFacts(
 
   /** Returns the last offer of a machine, however old it is. */
   public Optional<Offer> offerOf(String machine) {
-    return offers.stream().filter(offer -> offer.machine().equals(machine)).findAny();
+    for (Offer offer : offers) {
+      if (offer.machine().equals(machine)) {
+        return Optional.of(offer);
+      }
+    }
+    return Optional.empty();
   }
 
   /** Returns the offers of the hosts on which failover works now, sorted by name. */

@@ -4,7 +4,6 @@ package dev.leasehold.guests.failover;
 import dev.leasehold.guests.failover.GuestStore.Offer;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -75,17 +74,15 @@ public final class Placement {
             .filter(offer -> takesGuests(facts.policyOf(offer.machine()), facts))
             .toList();
     for (GuestRecord guest : facts.running()) {
-      groupOn(guest, guest.run().machine()).ifPresent(it -> mates.merge(it, 1, Integer::sum));
+      String group = facts.policyOf(guest).apart();
+      if (!group.isEmpty()) {
+        mates.merge(new Group(group, guest.run().machine()), 1, Integer::sum);
+      }
     }
   }
 
   static boolean takesGuests(Policy host, FailoverFacts facts) {
     return !host.drained() && host.pauseAt(facts.now()).isEmpty();
-  }
-
-  private Optional<Group> groupOn(GuestRecord guest, String machine) {
-    String name = facts.policyOf(guest).apart();
-    return name.isEmpty() ? Optional.empty() : Optional.of(new Group(name, machine));
   }
 
   /** Places all guests that run on a machine, with or without HA, as a drain of it needs. */
@@ -113,61 +110,80 @@ public final class Placement {
     return facts.offerOf(guest.run().machine()).flatMap(it -> it.verdicts().hugePages(guest));
   }
 
+  /** A host that takes guests, with the room that it has left in one placement. */
+  private static final class Taker {
+    private final Offer offer;
+    private Room room;
+
+    Taker(Offer offer) {
+      this.offer = offer;
+      this.room = offer.room();
+    }
+
+    Optional<FailoverObstacle> obstacle(GuestRecord guest, Optional<HugePages> pages) {
+      if (!offer.verdicts().hasChecked(guest)) {
+        return Optional.of(UNCHECKED);
+      }
+      return offer.verdicts().obstacle(guest).or(() -> room.lacks(guest.guest().memory(), pages));
+    }
+  }
+
   /** What the hosts have taken so far in one placement. */
   private final class Round {
-    private final Map<String, Room> rooms = new HashMap<>();
+    private final List<Taker> hosts = takers.stream().map(Taker::new).toList();
     private final Map<Group, Integer> groups = new HashMap<>(mates);
+
+    /** The hosts to which the guests of a machine may go, by the id of that machine. */
+    private final Map<String, List<Taker>> othersThan = new HashMap<>();
 
     Choice place(GuestRecord guest) {
       Optional<HugePages> pages = hugePagesOf(guest);
-      List<Offer> others =
-          takers.stream().filter(host -> !host.machine().equals(guest.run().machine())).toList();
-      Optional<Offer> best =
-          others.stream()
-              .filter(host -> obstacle(guest, pages, host).isEmpty())
-              .min(
-                  Comparator.<Offer>comparingInt(host -> matesOn(guest, host))
-                      .thenComparingLong(host -> -room(host).memory()));
-      if (best.isEmpty()) {
+      String group = facts.policyOf(guest).apart();
+      List<Taker> others =
+          othersThan.computeIfAbsent(
+              guest.run().machine(),
+              own -> hosts.stream().filter(host -> !host.offer.machine().equals(own)).toList());
+      Taker best = null;
+      for (Taker host : others) {
+        // The search for an obstacle comes last, because it costs most.
+        if ((best == null || isBetter(host, best, group))
+            && host.obstacle(guest, pages).isEmpty()) {
+          best = host;
+        }
+      }
+      if (best == null) {
         return Choice.nowhere(
             guest,
-            others.isEmpty() ? NO_HOST : summary(others, host -> obstacle(guest, pages, host)),
-            others.stream().anyMatch(host -> !host.verdicts().hasChecked(guest)));
+            others.isEmpty() ? NO_HOST : summary(others, host -> host.obstacle(guest, pages)),
+            others.stream().anyMatch(host -> !host.offer.verdicts().hasChecked(guest)));
       }
-      Offer target = best.get();
-      boolean isBesideMate = matesOn(guest, target) > 0;
-      rooms.put(target.machine(), room(target).less(guest.guest().memory(), pages));
-      groupOn(guest, target.machine()).ifPresent(group -> groups.merge(group, 1, Integer::sum));
-      return new Choice(guest, best, Optional.empty(), false, isBesideMate);
-    }
-
-    private Room room(Offer host) {
-      return rooms.getOrDefault(host.machine(), host.room());
-    }
-
-    private int matesOn(GuestRecord guest, Offer host) {
-      return groupOn(guest, host.machine()).map(group -> groups.getOrDefault(group, 0)).orElse(0);
-    }
-
-    private Optional<FailoverObstacle> obstacle(
-        GuestRecord guest, Optional<HugePages> pages, Offer host) {
-      if (!host.verdicts().hasChecked(guest)) {
-        return Optional.of(UNCHECKED);
+      boolean isBesideMate = matesOn(best, group) > 0;
+      best.room = best.room.less(guest.guest().memory(), pages);
+      if (!group.isEmpty()) {
+        groups.merge(new Group(group, best.offer.machine()), 1, Integer::sum);
       }
-      return host.verdicts()
-          .obstacle(guest)
-          .or(() -> room(host).lacks(guest.guest().memory(), pages));
+      return new Choice(guest, Optional.of(best.offer), Optional.empty(), false, isBesideMate);
+    }
+
+    private boolean isBetter(Taker host, Taker than, String group) {
+      int moreMates = matesOn(host, group) - matesOn(than, group);
+      return moreMates == 0 ? host.room.memory() > than.room.memory() : moreMates < 0;
+    }
+
+    private int matesOn(Taker host, String group) {
+      return group.isEmpty() ? 0 : groups.getOrDefault(new Group(group, host.offer.machine()), 0);
     }
   }
 
   /** Combines the obstacles of several hosts into one: {@code on kvm2, kvm3: ...; on kvm4: ...}. */
   private static FailoverObstacle summary(
-      List<Offer> hosts, Function<Offer, Optional<FailoverObstacle>> obstacleOf) {
+      List<Taker> hosts, Function<Taker, Optional<FailoverObstacle>> obstacleOf) {
     Map<FailoverObstacle, List<String>> names = new LinkedHashMap<>();
-    for (Offer host : hosts) {
+    for (Taker host : hosts) {
       obstacleOf
           .apply(host)
-          .ifPresent(it -> names.computeIfAbsent(it, _ -> new ArrayList<>()).add(host.host()));
+          .ifPresent(
+              it -> names.computeIfAbsent(it, _ -> new ArrayList<>()).add(host.offer.host()));
     }
     String cause =
         names.entrySet().stream()

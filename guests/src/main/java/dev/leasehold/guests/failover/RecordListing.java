@@ -21,14 +21,15 @@ import java.util.function.LongSupplier;
  * <p>After each change, its writer replaces the record {@value #MARK} with a random value. A daemon
  * reads that change mark first, and lists the records only if the mark is new. Opening a file makes
  * an NFS client ask its server, whatever attributes it has cached. A writer may die before it sets
- * the mark, or have an older version, so no listing is used for longer than {@link #LONGEST_USE}.
- * The mark has no seal, because forging it can only delay a poll by that time. Thread-safe.
+ * the mark, or have an older version, so a listing is used only for a {@link PollInterval}. The
+ * mark has no seal, because forging it can only delay a poll by that time. Thread-safe.
  */
 final class RecordListing {
   /** The name of the change mark. */
   static final String MARK = "changed";
 
-  static final Duration LONGEST_USE = Duration.ofSeconds(20);
+  /** How often the records of a small cluster are listed while the change mark stays the same. */
+  static final Duration INTERVAL = Duration.ofSeconds(20);
 
   private static final int MARK_BYTES = 36;
 
@@ -67,7 +68,7 @@ final class RecordListing {
     if (clock.isEmpty()
         || isOutdated
         || !mark.equals(lastMark)
-        || now - listedAt >= LONGEST_USE.toNanos()) {
+        || now - listedAt >= PollInterval.of(INTERVAL, last.stamps().size()).toNanos()) {
       isOutdated = false; // before the listing, so that a change during it is not lost
       try {
         last = new Listed(last.number() + 1, directory.stamps(""));

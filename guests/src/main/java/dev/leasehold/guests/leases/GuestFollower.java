@@ -28,8 +28,11 @@ import java.util.stream.Stream;
  * its own, so storage that hangs holds up only the guests that use it. Thread-safe.
  */
 final class GuestFollower implements AutoCloseable {
-  /** How often a status file is polled without a notification from the kernel. */
+  /** How often a status file is polled while the kernel does not notify of changes. */
   private static final Duration POLL = Duration.ofSeconds(2);
+
+  /** How often a status file is polled although the kernel notifies of changes. */
+  private static final Duration POLL_WHILE_WATCHING = Duration.ofSeconds(10);
 
   private static final Duration FIRST_RETRY = Duration.ofMillis(20);
 
@@ -51,6 +54,7 @@ final class GuestFollower implements AutoCloseable {
   private final DiskLeases.World world;
   private final Log log;
   private final Map<GuestHolder, Follow> followed = new ConcurrentHashMap<>();
+  private volatile boolean isWatching;
   private volatile boolean closed;
 
   GuestFollower(DiskLeases.World world, Log log) {
@@ -68,13 +72,16 @@ final class GuestFollower implements AutoCloseable {
       try (WatchService watcher = world.guests().getFileSystem().newWatchService()) {
         // libvirt replaces a status file by a rename, which shows as a new entry.
         WatchKey key = world.guests().register(watcher, ENTRY_CREATE);
+        isWatching = true;
         while (!closed && key.isValid()) {
           if (watcher.poll(POLL.toMillis(), TimeUnit.MILLISECONDS) != null) {
             key.pollEvents().forEach(this::notice);
             key.reset();
           }
         }
+        isWatching = false;
       } catch (IOException e) {
+        isWatching = false;
         world.tasks().sleep(POLL); // libvirt has not made the directory yet
       } catch (InterruptedException e) {
         return;
@@ -88,6 +95,8 @@ final class GuestFollower implements AutoCloseable {
       followed.keySet().stream()
           .filter(holder -> name.filter(holder.guest().name()::equals).isPresent())
           .forEach(this::wake);
+    } else {
+      followed.keySet().forEach(this::wake); // The kernel has dropped notifications.
     }
   }
 
@@ -172,7 +181,8 @@ final class GuestFollower implements AutoCloseable {
 
     /** The tasks of all guests poll at the same moment, so that the daemon wakes only once. */
     private Duration untilNextPoll() {
-      return POLL.minusNanos(Math.floorMod(world.clock().bootNanos(), POLL.toNanos()));
+      Duration poll = isWatching ? POLL_WHILE_WATCHING : POLL;
+      return poll.minusNanos(Math.floorMod(world.clock().bootNanos(), poll.toNanos()));
     }
 
     /**

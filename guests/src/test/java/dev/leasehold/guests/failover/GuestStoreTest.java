@@ -200,7 +200,7 @@ class GuestStoreTest {
 
     Files.delete(file.resolveSibling("guest-" + db.uuid()));
     assertThat(store.records()).containsExactly(db);
-    nanos.addAndGet(RecordListing.LONGEST_USE.toNanos());
+    nanos.addAndGet(RecordListing.INTERVAL.toNanos());
     assertThat(store.records()).isEmpty();
   }
 

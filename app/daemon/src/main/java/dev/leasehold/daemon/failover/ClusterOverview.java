@@ -18,6 +18,7 @@ import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestStore;
 import dev.leasehold.guests.failover.GuestStore.Offer;
 import dev.leasehold.guests.failover.Placement;
+import dev.leasehold.guests.failover.PollInterval;
 import dev.leasehold.guests.failover.Restarter;
 import dev.leasehold.guests.failover.Restarter.Life;
 import dev.leasehold.guests.failover.StoreLives;
@@ -42,9 +43,6 @@ import java.util.stream.Collectors;
 final class ClusterOverview {
   /** After this long without an update, the states of guests count as unknown. */
   private static final Duration STALE = Duration.ofSeconds(30);
-
-  /** The offers are cached for this duration times the number of guests in the cluster. */
-  private static final Duration OFFERS_PER_GUEST = Duration.ofMillis(5);
 
   private final DaemonContext context;
   private final LeaseholdConfig config;
@@ -107,10 +105,7 @@ final class ClusterOverview {
         facts.offers().stream()
             .filter(offer -> hosts.life(offer.member()).isOver() && !isBack(offer))
             .toList();
-    Map<UUID, Restarter.Lost> lost = new HashMap<>();
-    for (GuestRecord record : facts.records()) {
-      restarter.lost(record, hosts).ifPresent(it -> lost.put(record.uuid(), it));
-    }
+    Map<UUID, Restarter.Lost> lost = lost(records, hosts);
     last = Optional.of(new Seen(facts, hosts, offline, lost, context.clock().bootNanos()));
     for (Offer host : offline) {
       if (hosts.life(host.member()) == Life.LEFT
@@ -127,6 +122,20 @@ final class ClusterOverview {
     }
   }
 
+  private Map<UUID, Restarter.Lost> lost(List<GuestRecord> records, Restarter.Cluster hosts) {
+    // A guest becomes lost only by a change of its record or of the state of its host.
+    if (last.filter(seen -> seen.lost().isEmpty() && seen.hosts().equals(hosts))
+        .filter(seen -> seen.facts().records().equals(records))
+        .isPresent()) {
+      return Map.of();
+    }
+    Map<UUID, Restarter.Lost> lost = new HashMap<>();
+    for (GuestRecord record : records) {
+      restarter.lost(record, hosts).ifPresent(it -> lost.put(record.uuid(), it));
+    }
+    return lost;
+  }
+
   /**
    * Finding the offers means listing the records of all guests. So a large cluster reads them less
    * often, unless the state of a host has changed.
@@ -135,7 +144,7 @@ final class ClusterOverview {
       throws IOException {
     long now = context.clock().bootNanos();
     Optional<Seen> same = last.filter(seen -> seen.hosts().equals(hosts));
-    if (same.isPresent() && now - offersReadAt < OFFERS_PER_GUEST.multipliedBy(guests).toNanos()) {
+    if (same.isPresent() && now - offersReadAt < PollInterval.of(Duration.ZERO, guests).toNanos()) {
       return same.get().facts().offers();
     }
     List<Offer> offers = store.offers();

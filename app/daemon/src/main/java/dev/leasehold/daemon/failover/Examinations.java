@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
-import dev.leasehold.linux.Threads;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
@@ -11,15 +10,17 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 
 /**
- * Runs each examination of a guest's storage on a thread of its own, so that a mount which hangs
- * holds up no guest on other storage. While one examination hangs, guests with the same mounts are
- * not examined. Not thread-safe.
+ * Runs each examination of a guest's storage on another thread, so that a mount which hangs holds
+ * up no guest on other storage. While one examination hangs, guests with the same mounts are not
+ * examined. Not thread-safe.
  */
 final class Examinations {
   private static final int MOST_HANGING = 8;
@@ -27,6 +28,10 @@ final class Examinations {
 
   /** The examinations that have not ended in time, by the mount points of their guests. */
   private final Map<Set<String>, FutureTask<?>> hanging = new HashMap<>();
+
+  private final Executor threads =
+      Executors.newCachedThreadPool(
+          Thread.ofPlatform().daemon().name("leasehold-examination").factory());
 
   /** Returns the sets of mount points on which an examination hangs. */
   Set<Set<String>> hanging() {
@@ -49,7 +54,7 @@ final class Examinations {
       throw new IOException(HANGS);
     }
     FutureTask<T> task = new FutureTask<>(examination);
-    Threads.start("leasehold-examination", task);
+    threads.execute(task);
     try {
       return task.get(limit.toNanos(), TimeUnit.NANOSECONDS);
     } catch (ExecutionException e) {

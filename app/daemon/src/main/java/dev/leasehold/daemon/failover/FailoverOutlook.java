@@ -14,6 +14,7 @@ import dev.leasehold.guests.failover.FailoverWarnings;
 import dev.leasehold.guests.failover.GuestChecker;
 import dev.leasehold.guests.failover.GuestStore;
 import dev.leasehold.guests.failover.HostLives;
+import dev.leasehold.guests.failover.PollInterval;
 import dev.leasehold.guests.failover.Restarter;
 import dev.leasehold.guests.failover.Restarter.Life;
 import dev.leasehold.guests.failover.StoreLives;
@@ -34,10 +35,8 @@ import java.util.Optional;
 final class FailoverOutlook {
   private static final Duration ROUND = Duration.ofSeconds(1);
 
-  /** The forecast is made this often, plus a millisecond for each pair of a guest and a host. */
+  /** How often the forecast is made in a small cluster. */
   private static final Duration FORECAST = Duration.ofSeconds(2);
-
-  private static final Duration SLOWEST_FORECAST = Duration.ofSeconds(20);
 
   private final DaemonContext context;
   private final LeaseholdConfig config;
@@ -118,8 +117,7 @@ final class FailoverOutlook {
             config.restarts()::rank,
             context.clock().wallTime());
     long now = context.clock().bootNanos();
-    Duration pause = FORECAST.plusMillis((long) facts.records().size() * facts.offers().size());
-    forecastDue = now + Math.min(pause.toNanos(), SLOWEST_FORECAST.toNanos());
+    forecastDue = now + PollInterval.of(FORECAST, facts.records().size()).toNanos();
     List<Problem> found = new ArrayList<>();
     List<Member> others =
         hosts.all().keySet().stream()

@@ -257,7 +257,9 @@ public final class FailoverService implements Service {
             } catch (IOException | RuntimeException e) {
               fault(name, config.diskLeaseDir() + ": " + Reason.of(e));
             }
-            boolean _ = hurry.await(seen, POLL_INTERVAL);
+            // All threads poll at the same moment, so that the daemon wakes only once.
+            long late = Math.floorMod(context.clock().bootNanos(), POLL_INTERVAL.toNanos());
+            boolean _ = hurry.await(seen, POLL_INTERVAL.minusNanos(late));
           }
         });
   }

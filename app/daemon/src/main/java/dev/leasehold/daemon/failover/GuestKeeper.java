@@ -139,6 +139,11 @@ final class GuestKeeper implements DiskLeases.Witness {
    */
   private final Map<UUID, Followed> followed = new HashMap<>();
 
+  // Only the thread that calls follow() uses these three, in dueForComparison().
+  private List<Object> hostState = List.of();
+  private long hostChangedAt;
+  private List<GuestFiles> withFirmwareState = List.of();
+
   /** The versions of the record and the definition that {@link #recordEdits} has compared last. */
   private final Map<UUID, List<Object>> comparedEdits = new HashMap<>();
 
@@ -453,9 +458,9 @@ final class GuestKeeper implements DiskLeases.Witness {
     List<GuestRecord> settled = gone.stream().filter(record -> !isEnding(record)).toList();
     packings.keySet().retainAll(all);
     pauses.retain(all);
-    outlines.refresh();
-    Map<Integer, List<LeaseSnapshot>> leases = leasesByPid();
-    for (GuestFiles files : guests) {
+    List<GuestFiles> due = dueForComparison(guests, keys);
+    Map<Integer, List<LeaseSnapshot>> leases = due.isEmpty() ? Map.of() : leasesByPid();
+    for (GuestFiles files : due) {
       Guest guest = new Guest(files.uuid(), files.name(), files.pid());
       try {
         // A guest that is starting has leases, but its start may still fail.
@@ -476,6 +481,27 @@ final class GuestKeeper implements DiskLeases.Witness {
                     .filter(it -> it.uuid().equals(record.uuid()))
                     .isEmpty())
         .forEach(record -> written.remove(record.uuid(), record));
+  }
+
+  /**
+   * Returns the guests that this poll compares with their records. Those are all guests, except
+   * while the host is quiet: then libvirt has written nothing for a while, and only the UEFI
+   * variables and the TPM state, which a guest changes by itself, are compared at each poll.
+   */
+  private List<GuestFiles> dueForComparison(List<GuestFiles> guests, List<String> keys) {
+    long now = context.clock().bootNanos();
+    List<Long> lvers =
+        leases().stream().filter(LeaseSnapshot::granted).map(LeaseSnapshot::lver).toList();
+    List<Object> state = List.of(guests, lvers, keys, ha.version(), context.watchdog().protects());
+    if (!state.equals(hostState)) {
+      hostState = state;
+      hostChangedAt = now;
+      withFirmwareState =
+          guests.stream().filter(it -> FirmwareState.isUsedBy(it.domain())).toList();
+    }
+    // The outlines are refreshed at least every ten seconds, so no guest is left out for longer.
+    boolean mayHaveNewOutlines = outlines.refresh();
+    return mayHaveNewOutlines || now - hostChangedAt < CHECK.toNanos() ? guests : withFirmwareState;
   }
 
   /** Whether a guest has ended whose end {@link #follow} has yet to record. */

@@ -10,6 +10,7 @@ import dev.leasehold.guests.failover.GuestStore;
 import dev.leasehold.guests.failover.Policy;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
@@ -58,6 +59,11 @@ final class HaChoice {
   /** Returns the policy of a guest or a machine, as it was read last. */
   Policy policy(String guestOrMachine) {
     return policies.orElse(Map.of()).getOrDefault(guestOrMachine, Policy.USUAL);
+  }
+
+  /** Returns a value that changes whenever an answer of {@link #isOn} may change. */
+  Object version() {
+    return List.of(usual, policies);
   }
 
   /** Whether a guest has high availability. */

@@ -24,13 +24,18 @@ final class Outlines {
     this.autostart = new DirectoryChanges(GuestFiles.AUTOSTART, nanos);
   }
 
-  /** Drops the outlines that may be stale. Call this at the beginning of each poll. */
-  void refresh() {
+  /**
+   * Drops the outlines that may be stale. Call this at the beginning of each poll.
+   *
+   * @return whether any outline may have changed without a new status file
+   */
+  boolean refresh() {
     boolean hasNewDefinitions = definitions.isScanDue();
     boolean hasNewLinks = autostart.isScanDue();
     if (hasNewDefinitions || hasNewLinks) {
       byName.clear();
     }
+    return hasNewDefinitions || hasNewLinks;
   }
 
   List<Object> of(GuestFiles files) {

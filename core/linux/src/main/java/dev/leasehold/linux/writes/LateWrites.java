@@ -13,6 +13,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
@@ -38,6 +40,11 @@ public final class LateWrites {
   private final Map<Writer, Integer> watched = new ConcurrentHashMap<>();
   private final Map<String, ServerMount> mounts = new HashMap<>();
   private final ScanPatience patience = new ScanPatience();
+
+  /** The threads of the periodic scans. Starting a thread costs more than a scan does. */
+  private final Executor scanThreads =
+      Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("leasehold-scan").factory());
+
   private boolean scanning;
   private volatile Consumer<String> log = _ -> {};
 
@@ -121,7 +128,7 @@ public final class LateWrites {
         int age = Optional.ofNullable(watched.computeIfPresent(writer, (_, n) -> n + 1)).orElse(0);
         if (age < YOUNG_TICKS || age % TICKS_BETWEEN_SCANS == 0) {
           // A scan may take its time here, because no signal to a process waits for this thread.
-          writer.scan(ScanPatience.MOST);
+          writer.scan(ScanPatience.MOST, scanThreads);
         }
       }
       releaseUnused();

@@ -14,7 +14,6 @@ import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -22,6 +21,12 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -112,7 +117,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
    *
    * @param deadline by {@link System#nanoTime}; the scan is not waited for beyond this time
    */
-  private record Scan(Thread thread, long deadline) {}
+  private record Scan(Future<?> result, long deadline) {}
 
   /** The state of one file of the process. */
   private static final class Watched {
@@ -146,7 +151,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
    */
   public void scan() {
     long begin = System.nanoTime();
-    scan(owner.patience().grant(begin));
+    scan(owner.patience().grant(begin), task -> Threads.start("leasehold-scan-" + pid, task));
     owner.patience().charge(begin, System.nanoTime());
   }
 
@@ -156,19 +161,22 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
    * for only during its first second.
    *
    * @param patience the longest wait, in nanoseconds
+   * @param threads runs the scan on another thread, at once
    */
-  void scan(long patience) {
+  void scan(long patience, Executor threads) {
     Scan running;
     synchronized (owner) {
-      if (scan == null || !scan.thread().isAlive()) {
+      if (scan == null || scan.result().isDone()) {
         long deadline = System.nanoTime() + ScanPatience.MOST;
-        scan = new Scan(Threads.start("leasehold-scan-" + pid, this::scanNow), deadline);
+        scan = new Scan(CompletableFuture.runAsync(this::scanNow, threads), deadline);
       }
       running = scan;
     }
     try {
       long nanos = Math.min(patience, running.deadline() - System.nanoTime());
-      boolean _ = running.thread().join(Duration.ofNanos(nanos));
+      running.result().get(nanos, TimeUnit.NANOSECONDS);
+    } catch (TimeoutException | ExecutionException e) {
+      // The result of the previous scan stays valid.
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
