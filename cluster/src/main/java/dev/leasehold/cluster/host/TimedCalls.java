@@ -31,7 +31,9 @@ public final class TimedCalls implements BoundedCalls {
   private final int most;
   private final Semaphore free;
 
-  /** A thread is reused for ten seconds, because starting one costs more than most calls do. */
+  /**
+   * An idle thread waits ten seconds for another file call, because starting a thread is costly.
+   */
   private final Executor threads =
       new ThreadPoolExecutor(
           0,

@@ -129,7 +129,8 @@ public final class Alarms {
 
   /** Wakes the waiters that are due, and returns the nanoseconds until the next scan. */
   private static long ringDue(long now) {
-    // All long waits are checked in the same scan, at the beginning of each interval.
+    // Distant deadlines are all checked at the next multiple of SCAN_INTERVAL, so that they share
+    // one scan.
     long restOfInterval = SCAN_INTERVAL - Math.floorMod(now, SCAN_INTERVAL);
     long next = NEVER;
     for (Alarm alarm : ALARMS) {

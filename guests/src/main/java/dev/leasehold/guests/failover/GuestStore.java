@@ -170,8 +170,8 @@ public final class GuestStore {
 
   /**
    * Makes {@link #records}, {@link #survey} and {@link #policies} cheap enough for a daemon to call
-   * every second. They then see a change that was made without this class 20 s late, or in a large
-   * cluster a minute.
+   * every second. They then see a change that was made without this class up to 20 s late, or in a
+   * large cluster up to a minute late.
    *
    * @param nanos a clock that never jumps
    */

@@ -5,8 +5,7 @@ import java.time.Duration;
 
 /**
  * Says how often a daemon repeats routine work that goes through all guests of the cluster. The
- * interval grows with the cluster, so that an idle daemon needs about the same share of a processor
- * in a cluster of any size. No failover waits for such work.
+ * interval grows with the cluster, so that such work takes less processor time in a large cluster.
  */
 public final class PollInterval {
   private static final Duration PER_GUEST = Duration.ofMillis(30);

@@ -188,7 +188,10 @@ public final class Restarter {
      */
     Optional<Leader> leader(RecordedLease lease) throws IOException;
 
-    /** Like {@link #leader}, but reads the whole lease, which takes longer. */
+    /**
+     * Reads the leader record and the ballots of a lease, which takes longer than {@link #leader}.
+     * The result is empty in the same cases.
+     */
     Optional<LeaseState> wholeLease(RecordedLease lease) throws IOException;
 
     /** Reads the policy of a guest, by its UUID, or of a host, by its machine id. */

@@ -257,7 +257,8 @@ public final class FailoverService implements Service {
             } catch (IOException | RuntimeException e) {
               fault(name, config.diskLeaseDir() + ": " + Reason.of(e));
             }
-            // All threads poll at the same moment, so that the daemon wakes only once.
+            // Each thread of this service waits until the next multiple of POLL_INTERVAL, so
+            // that one wake-up of the daemon serves all of them.
             long late = Math.floorMod(context.clock().bootNanos(), POLL_INTERVAL.toNanos());
             boolean _ = hurry.await(seen, POLL_INTERVAL.minusNanos(late));
           }

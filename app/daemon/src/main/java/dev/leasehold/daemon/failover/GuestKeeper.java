@@ -139,7 +139,7 @@ final class GuestKeeper implements DiskLeases.Witness {
    */
   private final Map<UUID, Followed> followed = new HashMap<>();
 
-  // Only the thread that calls follow() uses these three, in dueForComparison().
+  // The next three fields belong to dueForComparison(), which only the polling thread calls.
   private List<Object> hostState = List.of();
   private long hostChangedAt;
   private List<GuestFiles> withFirmwareState = List.of();
@@ -484,9 +484,10 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   /**
-   * Returns the guests that this poll compares with their records. Those are all guests, except
-   * while the host is quiet: then libvirt has written nothing for a while, and only the UEFI
-   * variables and the TPM state, which a guest changes by itself, are compared at each poll.
+   * Returns the guests that this poll compares with their records. Those are all guests, unless the
+   * guests, leases, keys and HA settings of this host have not changed for {@link #CHECK}. Then
+   * most polls compare only the guests with UEFI variables or a TPM, because a guest changes that
+   * state without libvirt.
    */
   private List<GuestFiles> dueForComparison(List<GuestFiles> guests, List<String> keys) {
     long now = context.clock().bootNanos();

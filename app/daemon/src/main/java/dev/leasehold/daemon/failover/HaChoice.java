@@ -61,7 +61,7 @@ final class HaChoice {
     return policies.orElse(Map.of()).getOrDefault(guestOrMachine, Policy.USUAL);
   }
 
-  /** Returns a value that changes whenever an answer of {@link #isOn} may change. */
+  /** Returns a value that changes when the cluster's default for HA or any policy changes. */
   Object version() {
     return List.of(usual, policies);
   }

@@ -41,7 +41,9 @@ public final class LateWrites {
   private final Map<String, ServerMount> mounts = new HashMap<>();
   private final ScanPatience patience = new ScanPatience();
 
-  /** The threads of the periodic scans. Starting a thread costs more than a scan does. */
+  /**
+   * Runs the periodic scans of open files on reused threads, because starting a thread is costly.
+   */
   private final Executor scanThreads =
       Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("leasehold-scan").factory());
 

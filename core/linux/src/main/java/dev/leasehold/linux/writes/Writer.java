@@ -176,7 +176,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
       long nanos = Math.min(patience, running.deadline() - System.nanoTime());
       running.result().get(nanos, TimeUnit.NANOSECONDS);
     } catch (TimeoutException | ExecutionException e) {
-      // The result of the previous scan stays valid.
+      // The scan is late or has failed, so the open files that the last scan found stay in effect.
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
