@@ -455,8 +455,11 @@ final class LinuxBlockStore implements BlockStore {
         // A transfer that begins after this check has its deadline after the next check.
         nextCheck = Deadline.in(timeout);
         if (state.get() instanceof Transferring under) {
-          nextCheck = under.deadline();
-          if (nextCheck.left() <= 0 && state.compareAndSet(under, Idle.BROKEN_OFF)) {
+          // A later deadline must not put the check off: the next transfer may have an earlier one.
+          if (under.deadline().left() < nextCheck.left()) {
+            nextCheck = under.deadline();
+          }
+          if (under.deadline().left() <= 0 && state.compareAndSet(under, Idle.BROKEN_OFF)) {
             under.transfer().late = true;
             count(under.transfer(), new Outcome.Unknown(under.transfer()));
             throw under.transfer().brokenOff();

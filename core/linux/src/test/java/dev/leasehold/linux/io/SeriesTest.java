@@ -26,10 +26,13 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Transfers that are made one after the other by one thread. */
@@ -162,6 +165,25 @@ class SeriesTest {
     assertThat(before).as("what was done before can be seen").containsExactly((byte) 1);
     assertThat(store.unsettledWrites()).isZero();
     hang[0].release();
+  }
+
+  /** If the issuer waited for the deadline of the first transfer, this test would never end. */
+  @Test
+  @Timeout(value = 2, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+  void aSlowTransferWithALateDeadlineDoesNotHideTheDeadlineOfTheNext() {
+    calls.once(
+        Op.PREAD,
+        real -> {
+          LockSupport.parkNanos(SHORT.multipliedBy(20).toNanos()); // The issuer checks meanwhile.
+          return real.getAsLong();
+        });
+    Hang hang = calls.hangOnce(Op.PREAD);
+    assertThatExceptionOfType(BrokenOffException.class)
+        .isThrownBy(
+            () ->
+                store.series(
+                    () -> List.of(read(store, Duration.ofDays(1)), read(store, SHORT)), SHORT));
+    hang.release();
   }
 
   @Test
