@@ -11,6 +11,7 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
+import dev.leasehold.console.disk.OwnDirectory;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.console.hostdaemon.DaemonSocket;
 import dev.leasehold.daemon.DaemonProcess;
@@ -121,7 +122,9 @@ final class DaemonCommand implements Command {
     DaemonOptions options = new DaemonOptions();
     // Guests are other users' processes, and the lease directory belongs to root. So, unlike
     // "sanlock daemon", this daemon runs as root unless it is configured otherwise.
-    options.put(DaemonOption.UNAME, "root");
+    if (OwnDirectory.isRoot()) {
+      options.put(DaemonOption.UNAME, "root");
+    }
     if (arguments.value("config").isPresent()) {
       SanlockConf.readNamed(sanlock, options);
     } else {

@@ -14,7 +14,8 @@ import java.util.regex.Pattern;
 
 /**
  * The account as which the daemon acts: by default user and group {@code sanlock} if both exist,
- * else root. Only that group may use its socket.
+ * else root. A daemon that an ordinary user starts cannot be anybody else, and acts as that user.
+ * Only the account's group may use its socket.
  */
 final class DaemonAccount {
   /** The user and group of sanlock's daemon. */
@@ -62,6 +63,10 @@ final class DaemonAccount {
   }
 
   private static Account byDefault() {
+    if (Account.starter() != Account.ROOT.uid()) {
+      return new Account(
+          Account.name(Account.starter()), Account.starter(), Account.current().gid());
+    }
     OptionalInt group = Account.group(DEFAULT);
     return group.isPresent()
         ? Account.ofUser(DEFAULT).orElse(Account.ROOT).withGid(group.getAsInt())
