@@ -32,6 +32,12 @@
 set -euf
 [ "${MVNW_VERBOSE-}" != debug ] || set -x
 
+# Added for Leasehold: Maven runs on the JDK 25, even if the default java is another one.
+JAVA_HOME=$(sh "$(dirname "$0")/build/find-jdk")
+export JAVA_HOME
+# Leasehold distrusts files that a group can write, and many users have the umask 002.
+umask 022
+
 # OS specific support.
 native_path() { printf %s\\n "$1"; }
 case "$(uname)" in

@@ -33,9 +33,12 @@
     <module>app/library</module>
     <module>app/sanlock-command</module>
     <module>app/cli</module>
+    <module>testing/e2e</module>
     <module>packaging</module>
     <module>testing/interop</module>
     <module>testing/bench</module>
+    <module>testing/walls</module>
+    <module>testing/summary</module>
   </modules>
 
   <properties>
@@ -46,6 +49,8 @@
     <!-- The profile "quick" builds beside the normal build, so that neither disturbs the other. -->
     <leasehold.buildDirectory>${project.basedir}/target</leasehold.buildDirectory>
     <leasehold.root>${maven.multiModuleProjectDirectory}</leasehold.root>
+    <!-- Tells the test results of this build from those that an earlier one has left. -->
+    <test.build>${maven.build.timestamp}</test.build>
     <!-- Modules that may make native calls set this; the others warn if they do. -->
     <test.nativeAccess/>
     <test.jvmArgs/>
@@ -59,9 +64,6 @@
     <test.parallel>false</test.parallel>
     <test.classes>concurrent</test.classes>
     <test.parallelism>2</test.parallelism>
-    <format.skip>false</format.skip>
-    <format.mode>check</format.mode>
-    <format.phase>verify</format.phase>
 
     <archunit.version>1.5.0</archunit.version>
     <assertj.version>3.27.6</assertj.version>
@@ -90,7 +92,6 @@
     <plugin.shade.version>3.6.2</plugin.shade.version>
     <plugin.source.version>3.3.1</plugin.source.version>
     <plugin.surefire.version>3.5.6</plugin.surefire.version>
-    <plugin.toolchains.version>3.3.0</plugin.toolchains.version>
   </properties>
 
   <dependencyManagement>
@@ -279,39 +280,65 @@
           <artifactId>maven-resources-plugin</artifactId>
           <version>${plugin.resources.version}</version>
         </plugin>
-        <plugin>
-          <artifactId>maven-toolchains-plugin</artifactId>
-          <version>${plugin.toolchains.version}</version>
-          <executions>
-            <execution>
-              <goals>
-                <goal>select-jdk-toolchain</goal>
-              </goals>
-              <configuration>
-                <version>[25,26)</version>
-              </configuration>
-            </execution>
-          </executions>
-        </plugin>
       </plugins>
     </pluginManagement>
     <plugins>
+      <plugin>
+        <artifactId>maven-enforcer-plugin</artifactId>
+        <version>${plugin.enforcer.version}</version>
+        <executions>
+          <execution>
+            <id>tools</id>
+            <inherited>false</inherited>
+            <goals>
+              <goal>enforce</goal>
+            </goals>
+            <configuration>
+              <rules>
+                <requireMavenVersion>
+                  <version>[3.9.6,4)</version>
+                  <message>Build with ./mvnw: it brings the Maven that this build is made for.</message>
+                </requireMavenVersion>
+                <requireJavaVersion>
+                  <version>[25,26)</version>
+                  <message>Maven must run on a JDK 25. Build with ./mvnw, which finds one.</message>
+                </requireJavaVersion>
+              </rules>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
         <version>${plugin.compiler.version}</version>
         <configuration>
           <showWarnings>true</showWarnings>
           <parameters>true</parameters>
+          <compilerArgs>
+            <arg>-Xlint:all,-processing,-path</arg>
+            <arg>-Werror</arg>
+          </compilerArgs>
         </configuration>
       </plugin>
       <plugin>
         <artifactId>maven-surefire-plugin</artifactId>
         <version>${plugin.surefire.version}</version>
         <configuration>
-          <argLine>${test.nativeAccess} ${test.compiler} -XX:+UseSerialGC -Dfile.encoding=UTF-8 -Djava.awt.headless=true ${test.jvmArgs}</argLine>
+          <argLine>${test.nativeAccess} ${test.compiler} -XX:+UseSerialGC --sun-misc-unsafe-memory-access=allow -Dfile.encoding=UTF-8 -Djava.awt.headless=true ${test.jvmArgs}</argLine>
           <trimStackTrace>false</trimStackTrace>
+          <!-- A module prints one line and its failures. All else, such as seeds, is in target/surefire-reports. -->
+          <printSummary>false</printSummary>
+          <redirectTestOutputToFile>true</redirectTestOutputToFile>
+          <environmentVariables>
+            <!-- As ./leasehold sets it. In the POSIX locale of a bare machine, Java cannot name all files. -->
+            <LC_ALL>C.UTF-8</LC_ALL>
+          </environmentVariables>
           <systemPropertyVariables>
             <leasehold.root>${leasehold.root}</leasehold.root>
+            <!-- For the testkit's TestReport. -->
+            <leasehold.module>${project.name}</leasehold.module>
+            <leasehold.results>${project.build.directory}/test-results.tsv</leasehold.results>
+            <leasehold.build>${test.build}</leasehold.build>
           </systemPropertyVariables>
           <properties>
             <!-- IgnoreFailures warns: a task of what was closed may write its last note while a directory is removed. -->
@@ -333,7 +360,6 @@
       <plugin>
         <artifactId>maven-jar-plugin</artifactId>
         <configuration>
-          <skipIfEmpty>false</skipIfEmpty>
           <archive>
             <addMavenDescriptor>false</addMavenDescriptor>
           </archive>
@@ -344,119 +370,23 @@
 
   <profiles>
     <profile>
-      <!-- The normal build: the compiler refuses what it, Error Prone or NullAway warn of. -->
+      <!--
+        ./mvnw -Pchecks test-compile: Error Prone and NullAway, which take four times as long as the
+        compiler alone, and for which .mvn/jvm.config opens its packages. They build below target/checks, so that no class counts as checked that is not.
+      -->
       <id>checks</id>
-      <activation>
-        <property>
-          <name>!quick</name>
-        </property>
-      </activation>
+      <properties>
+        <leasehold.buildDirectory>${project.basedir}/target/checks</leasehold.buildDirectory>
+      </properties>
       <build>
         <plugins>
           <plugin>
-            <artifactId>maven-enforcer-plugin</artifactId>
-            <version>${plugin.enforcer.version}</version>
-            <executions>
-              <execution>
-                <id>tools</id>
-                <goals>
-                  <goal>enforce</goal>
-                </goals>
-                <configuration>
-                  <rules>
-                    <requireMavenVersion>
-                      <version>[3.9.6,4)</version>
-                      <message>Build with ./mvnw: it brings the Maven that this build is made for.</message>
-                    </requireMavenVersion>
-                    <requireJavaVersion>
-                      <version>[17,)</version>
-                    </requireJavaVersion>
-                  </rules>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-          <plugin>
-            <groupId>org.codehaus.mojo</groupId>
-            <artifactId>exec-maven-plugin</artifactId>
-            <version>${plugin.exec.version}</version>
-            <dependencies>
-              <!-- Not used by the plugin: listed here so that Maven fetches the jar for build/format. -->
-              <dependency>
-                <groupId>com.google.googlejavaformat</groupId>
-                <artifactId>google-java-format</artifactId>
-                <version>${googleJavaFormat.version}</version>
-                <classifier>all-deps</classifier>
-                <exclusions>
-                  <exclusion>
-                    <groupId>*</groupId>
-                    <artifactId>*</artifactId>
-                  </exclusion>
-                </exclusions>
-              </dependency>
-            </dependencies>
-            <executions>
-              <execution>
-                <!-- Says what to install when there is no JDK 25; the toolchain below would only fail. -->
-                <id>jdk-25-present</id>
-                <phase>validate</phase>
-                <goals>
-                  <goal>exec</goal>
-                </goals>
-                <configuration>
-                  <executable>sh</executable>
-                  <arguments>
-                    <argument>${leasehold.root}/build/find-jdk</argument>
-                    <argument>--check</argument>
-                  </arguments>
-                </configuration>
-              </execution>
-              <execution>
-                <id>format</id>
-                <phase>${format.phase}</phase>
-                <goals>
-                  <goal>exec</goal>
-                </goals>
-                <configuration>
-                  <skip>${format.skip}</skip>
-                  <executable>sh</executable>
-                  <arguments>
-                    <argument>${leasehold.root}/build/format</argument>
-                    <argument>${format.mode}</argument>
-                    <argument>${settings.localRepository}/com/google/googlejavaformat/google-java-format/${googleJavaFormat.version}/google-java-format-${googleJavaFormat.version}-all-deps.jar</argument>
-                    <argument>${project.basedir}</argument>
-                    <argument>${project.build.directory}</argument>
-                  </arguments>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-          <plugin>
-            <artifactId>maven-toolchains-plugin</artifactId>
-          </plugin>
-          <plugin>
             <artifactId>maven-compiler-plugin</artifactId>
             <configuration>
-              <fork>true</fork>
-              <compilerArgs>
-                <!-- It lives some seconds: to compile its own code well would take half of them. -->
-                <arg>-J-XX:TieredStopAtLevel=1</arg>
-                <arg>-J-XX:+UseSerialGC</arg>
-                <arg>-Xlint:all,-processing,-path</arg>
-                <arg>-Werror</arg>
+              <compilerArgs combine.children="append">
                 <arg>-XDcompilePolicy=simple</arg>
                 <arg>--should-stop=ifError=FLOW</arg>
                 <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
-                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
-                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
               </compilerArgs>
               <annotationProcessorPaths>
                 <path>
@@ -481,11 +411,11 @@
                 </configuration>
               </execution>
               <execution>
-                <!-- Tests may pass null on purpose; Error Prone's warnings (not its errors) are off. -->
+                <!-- Tests get only the checks that find an assertion which asserts nothing. -->
                 <id>default-testCompile</id>
                 <configuration>
                   <compilerArgs combine.children="append">
-                    <arg>-Xplugin:ErrorProne -XepDisableAllWarnings -XepExcludedPaths:.*/generated-test-sources/.* -Xep:NullAway:OFF</arg>
+                    <arg>-Xplugin:ErrorProne -XepDisableAllChecks -Xep:CheckReturnValue:ERROR -Xep:ReturnValueIgnored:ERROR -Xep:SelfAssertion:ERROR</arg>
                   </compilerArgs>
                 </configuration>
               </execution>
@@ -495,8 +425,57 @@
       </build>
     </profile>
     <profile>
+      <!-- ./mvnw -N -Pformat validate formats all sources; with -Dformat=check it only names the others. -->
+      <id>format</id>
+      <properties>
+        <format>apply</format>
+      </properties>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId>
+            <artifactId>exec-maven-plugin</artifactId>
+            <version>${plugin.exec.version}</version>
+            <dependencies>
+              <!-- Not used by the plugin: listed here so that Maven fetches the jar for build/format. -->
+              <dependency>
+                <groupId>com.google.googlejavaformat</groupId>
+                <artifactId>google-java-format</artifactId>
+                <version>${googleJavaFormat.version}</version>
+                <classifier>all-deps</classifier>
+                <exclusions>
+                  <exclusion>
+                    <groupId>*</groupId>
+                    <artifactId>*</artifactId>
+                  </exclusion>
+                </exclusions>
+              </dependency>
+            </dependencies>
+            <executions>
+              <execution>
+                <id>format</id>
+                <inherited>false</inherited>
+                <phase>validate</phase>
+                <goals>
+                  <goal>exec</goal>
+                </goals>
+                <configuration>
+                  <executable>sh</executable>
+                  <arguments>
+                    <argument>${leasehold.root}/build/format</argument>
+                    <argument>${format}</argument>
+                    <argument>${settings.localRepository}/com/google/googlejavaformat/google-java-format/${googleJavaFormat.version}/google-java-format-${googleJavaFormat.version}-all-deps.jar</argument>
+                  </arguments>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
       <!--
-        -Dquick: what ./leasehold builds with. No checks and no tests, and in directories of its own
+        -Dquick: what ./leasehold builds with. No tests, and in directories of its own
         below target/quick. What only tests need is not even fetched.
       -->
       <id>quick</id>
@@ -512,9 +491,6 @@
       </properties>
       <build>
         <plugins>
-          <plugin>
-            <artifactId>maven-toolchains-plugin</artifactId>
-          </plugin>
           <plugin>
             <artifactId>maven-resources-plugin</artifactId>
             <executions>
@@ -544,33 +520,6 @@
           </plugin>
         </plugins>
       </build>
-    </profile>
-    <profile>
-      <!-- -Dquick=test: tests without checks, which take longer than most. Below target/quick-test. -->
-      <id>quick-test</id>
-      <activation>
-        <property>
-          <name>quick</name>
-          <value>test</value>
-        </property>
-      </activation>
-      <properties>
-        <leasehold.buildDirectory>${project.basedir}/target/quick-test</leasehold.buildDirectory>
-      </properties>
-      <build>
-        <plugins>
-          <plugin>
-            <artifactId>maven-toolchains-plugin</artifactId>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
-    <profile>
-      <id>format</id>
-      <properties>
-        <format.mode>apply</format.mode>
-        <format.phase>process-sources</format.phase>
-      </properties>
     </profile>
   </profiles>
 </project>

@@ -6,8 +6,8 @@
     <artifactId>leasehold-parent</artifactId>
     <version>0.2.0</version>
   </parent>
-  <artifactId>leasehold-dist</artifactId>
-  <name>Leasehold: dist</name>
+  <artifactId>leasehold-packaging</artifactId>
+  <name>Leasehold: packaging</name>
   <description>Runtime image, packages for Debian and RPM systems, units, man pages, completion.</description>
 
   <properties>
@@ -101,18 +101,16 @@
               <goal>exec</goal>
             </goals>
             <configuration>
-              <!-- Not "java": with JAVA_HOME at a JDK 25 that would be the one on the path. -->
-              <executable>sh</executable>
+              <executable>${java.home}/bin/java</executable>
               <classpathScope>compile</classpathScope>
               <arguments>
-                <argument>-c</argument>
-                <argument>. "$1" &amp;&amp; find_jdk &amp;&amp; shift &amp;&amp; exec "$jdk/bin/java" "$@"</argument>
-                <argument>sh</argument>
-                <argument>${leasehold.root}/build/find-jdk</argument>
+                <argument>-XX:TieredStopAtLevel=1</argument>
+                <argument>-XX:+UseSerialGC</argument>
                 <argument>--enable-native-access=ALL-UNNAMED</argument>
+                <argument>-Dslf4j.internal.verbosity=ERROR</argument>
                 <argument>-classpath</argument>
                 <classpath/>
-                <argument>dev.leasehold.dist.Dist</argument>
+                <argument>dev.leasehold.packaging.BuildPackages</argument>
                 <argument>${leasehold.root}</argument>
                 <argument>${project.build.directory}</argument>
                 <argument>${project.version}</argument>

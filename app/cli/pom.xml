@@ -14,7 +14,7 @@
   <properties>
     <test.nativeAccess>--enable-native-access=ALL-UNNAMED</test.nativeAccess>
     <test.parallel>true</test.parallel>
-    <test.parallelism>11</test.parallelism>
+    <test.parallelism>10</test.parallelism>
   </properties>
 
   <dependencies>
@@ -53,23 +53,6 @@
     <dependency>
       <groupId>dev.leasehold</groupId>
       <artifactId>leasehold-testkit</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <!-- WallsTest looks at it; it is not part of the product. -->
-      <groupId>dev.leasehold</groupId>
-      <artifactId>leasehold-simulator</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <!-- LibraryTest uses it beside the command and the daemon, and WallsTest looks at it. -->
-      <groupId>dev.leasehold</groupId>
-      <artifactId>leasehold-library</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <dependency>
-      <groupId>com.tngtech.archunit</groupId>
-      <artifactId>archunit</artifactId>
       <scope>test</scope>
     </dependency>
   </dependencies>

@@ -15,7 +15,7 @@
     <test.nativeAccess>--enable-native-access=ALL-UNNAMED</test.nativeAccess>
     <test.parallel>true</test.parallel>
     <test.classes>same_thread</test.classes>
-    <test.parallelism>6</test.parallelism>
+    <test.parallelism>12</test.parallelism>
   </properties>
 
   <dependencies>

@@ -23,12 +23,17 @@
         </exclusion>
       </exclusions>
     </dependency>
+    <dependency>
+      <groupId>dev.leasehold</groupId>
+      <artifactId>leasehold-testkit</artifactId>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 
   <profiles>
     <profile>
       <!-- The published jars. Quick builds need only the classes. -->
-      <id>checks</id>
+      <id>published</id>
       <activation>
         <property>
           <name>!quick</name>

@@ -13,9 +13,6 @@
 
   <properties>
     <test.nativeAccess>--enable-native-access=ALL-UNNAMED</test.nativeAccess>
-    <test.parallel>true</test.parallel>
-    <test.classes>same_thread</test.classes>
-    <test.parallelism>3</test.parallelism>
   </properties>
 
   <dependencies>

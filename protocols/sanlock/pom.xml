@@ -13,6 +13,8 @@
 
   <properties>
     <test.nativeAccess>--enable-native-access=ALL-UNNAMED</test.nativeAccess>
+    <test.parallel>true</test.parallel>
+    <test.classes>same_thread</test.classes>
   </properties>
 
   <dependencies>

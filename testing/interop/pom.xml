@@ -14,7 +14,7 @@
   <properties>
     <test.nativeAccess>--enable-native-access=ALL-UNNAMED</test.nativeAccess>
     <test.parallel>true</test.parallel>
-    <test.parallelism>8</test.parallelism>
+    <test.parallelism>7</test.parallelism>
   </properties>
 
   <dependencies>

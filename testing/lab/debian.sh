@@ -4,6 +4,7 @@
 #   debian.sh tree SUITE          makes the tree of a release (bookworm, trixie, forky), once; prints where it is
 #   debian.sh boot HOST [SUITE]   boots a host on a copy of the tree that keeps its changes: again, after a power cut, without SUITE
 #   debian.sh in HOST COMMAND...  runs a command there, as root
+#   debian.sh up HOST             succeeds if the host is running
 #   debian.sh halt HOST           types "systemctl reboot" there, and waits until the host is down; "boot" starts it again
 #   debian.sh cut HOST            cuts the power of a host
 #   debian.sh end HOST            ends a host and forgets its changes
@@ -16,9 +17,14 @@ TREES=${TREES:-${XDG_CACHE_HOME:-$HOME/.cache}/leasehold}
 packages='libvirt-daemon-system libvirt-clients' # and what they recommend, as somebody gets it who types that
 later='sanlock libvirt-sanlock' # a host can install them without a network
 
-usage() { sed -nE '3,12s/^# ?//p' "$0"; exit 64; }
+usage() { sed -nE '3,13s/^# ?//p' "$0"; exit 64; }
 group() { stat -c "lab-%i" "$LAB/$1"; } # its control group; other labs may have a host of the same name
-first() { pgrep -P "$(cat "$LAB/$1/pid")" | head -n 1; } # its process 1
+first() { # its process 1. pgrep would read all processes of this machine, for each command that a test types.
+  local parent child=
+  read -r parent <"$LAB/$1/pid"
+  if [ -e "/proc/$parent/task/$parent/children" ]; then read -r child _ <"/proc/$parent/task/$parent/children" || true; else child=$(pgrep -o -P "$parent") || true; fi
+  echo "$child"
+}
 # Process ids are used again within minutes, so the id of a host that has ended may be that of a stranger by now.
 is_up() { [ "/proc/$(cat "$LAB/$1/pid")/fd/1" -ef "$LAB/$1/console" ]; }
 
@@ -121,6 +127,7 @@ halt)
     sleep 0.1
   done
   echo "$1 does not shut down: $LAB/$1/console" >&2; exit 1 ;;
+up) is_up "$1" ;;
 cut) cut "$1" ;;
 end) cut "$1"; rm -rf --one-file-system "${LAB:?}/$1" ;;
 *) usage ;;

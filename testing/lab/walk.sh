@@ -29,6 +29,6 @@ for setting; do
 done
 
 dpkg-deb --fsys-tarfile "$copy"/packages/leasehold_*.deb | tar -xO --wildcards '*/leasehold.jar' >"$copy/leasehold.jar"
-"$jdk/bin/javac" -J-XX:TieredStopAtLevel=1 -cp "$copy/leasehold.jar" -d "$copy/classes" "$root"/packaging/src/test/java/dev/leasehold/dist/walk/*.java
+"$jdk/bin/javac" -J-XX:TieredStopAtLevel=1 -cp "$copy/leasehold.jar" -d "$copy/classes" "$root"/packaging/src/test/java/dev/leasehold/packaging/walk/*.java
 "$jdk/bin/java" -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp "$copy/classes:$copy/leasehold.jar" -Dleasehold.root="$copy" \
-  -Dleasehold.walk.packages="$copy/packages" -Dleasehold.walk.directory="$directory" "${properties[@]}" dev.leasehold.dist.walk.RandomWalk
+  -Dleasehold.walk.packages="$copy/packages" -Dleasehold.walk.directory="$directory" "${properties[@]}" dev.leasehold.packaging.walk.RandomWalk

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
-# Prepares a freshly booted host of testing/lab/debian.sh for the class HostPair of the module dist.
+# Prepares a freshly booted host of testing/lab/debian.sh for the class HostPair of the module packaging.
 #   prepare-host.sh HOST_ID
 set -eu
 id=$1

@@ -1,25 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli;
 
+import dev.leasehold.cli.cluster.CleanupCommand;
+import dev.leasehold.cli.cluster.KeyCommand;
+import dev.leasehold.cli.cluster.MaintenanceCommand;
+import dev.leasehold.cli.cluster.SettingsCommand;
+import dev.leasehold.cli.cluster.StoresCommand;
+import dev.leasehold.cli.cluster.VirtSanlockCleanup;
 import dev.leasehold.cli.demo.DemoCommand;
 import dev.leasehold.cli.demo.DemoHostCommand;
 import dev.leasehold.cli.dump.DumpCommand;
+import dev.leasehold.cli.fencing.FencedCommand;
+import dev.leasehold.cli.fencing.RetireCommand;
 import dev.leasehold.cli.libvirt.CheckCommand;
-import dev.leasehold.cli.libvirt.CleanupCommand;
 import dev.leasehold.cli.libvirt.DrainCommand;
 import dev.leasehold.cli.libvirt.GuestsCommand;
 import dev.leasehold.cli.libvirt.HaCommand;
-import dev.leasehold.cli.libvirt.KeyCommand;
-import dev.leasehold.cli.libvirt.MaintenanceCommand;
-import dev.leasehold.cli.libvirt.SettingsCommand;
 import dev.leasehold.cli.libvirt.SetupCommand;
-import dev.leasehold.cli.libvirt.StoresCommand;
-import dev.leasehold.cli.libvirt.VirtSanlockCleanup;
 import dev.leasehold.cli.verify.VerifyStorageCommand;
 import dev.leasehold.cli.view.EventsCommand;
-import dev.leasehold.cli.view.FencedCommand;
 import dev.leasehold.cli.view.HostsCommand;
-import dev.leasehold.cli.view.RetireCommand;
 import dev.leasehold.cli.view.StatusCommand;
 import dev.leasehold.cli.view.TopCommand;
 import dev.leasehold.cli.view.WhoCommand;

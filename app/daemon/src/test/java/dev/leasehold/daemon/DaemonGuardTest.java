@@ -3,6 +3,7 @@ package dev.leasehold.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.OurJvm;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
@@ -12,12 +13,16 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** The shell alone. With a daemon: {@code SanlockDaemonTest}. */
+@Order(1)
+@Execution(ExecutionMode.CONCURRENT) // Each test has its own files, and mostly waits.
 class DaemonGuardTest {
   @TempDir Path directory;
 
@@ -41,7 +46,7 @@ class DaemonGuardTest {
             "/bin/sh",
             "-c",
             substitute)
-        .redirectError(ProcessBuilder.Redirect.INHERIT)
+        .redirectError(ProcessBuilder.Redirect.DISCARD)
         .start();
   }
 
@@ -226,7 +231,7 @@ class DaemonGuardTest {
         threading.Thread(target=second).start()
         ctypes.CDLL(None).pthread_exit(0)
         """;
-    Assumptions.assumeTrue(Files.isExecutable(Path.of("/usr/bin/python3")), "needs Python");
+    Needs.programs("python3");
     Process guest = new ProcessBuilder("/usr/bin/python3", "-c", program).start();
     try {
       assertThat(guest.getInputStream().read()).isEqualTo('\n');

@@ -2,11 +2,10 @@
 package dev.leasehold.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.leasehold.engine.holder.KillPath;
-import dev.leasehold.linux.Account;
 import dev.leasehold.linux.socket.PeerProcess;
+import dev.leasehold.testkit.NeedsRoot;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,11 +13,11 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalInt;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** As whom kill programs run. */
+@NeedsRoot
 class KillRunnerTest {
   private static final PeerProcess MALLORY = new PeerProcess(1, 60_001, 60_002, List.of(60_003));
   private static final PeerProcess ROOT = new PeerProcess(1, 0, 0, List.of());
@@ -26,11 +25,6 @@ class KillRunnerTest {
   private static final String SETPRIV = "/usr/bin/setpriv";
 
   @TempDir Path dir;
-
-  @BeforeEach
-  void root() {
-    assumeTrue(Account.current().uid() == 0, "needs root, to act as others");
-  }
 
   @Test
   void aProgramRunsAsWhoSetIt() throws Exception {

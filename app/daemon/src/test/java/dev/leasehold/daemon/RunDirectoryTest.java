@@ -5,7 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.leasehold.linux.Account;
+import dev.leasehold.testkit.Needs;
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
@@ -89,8 +90,8 @@ class RunDirectoryTest {
 
   /** The next daemon ends processes, and runs programs, because a file there says so. */
   @Test
+  @NeedsRoot
   void whatOthersHavePutThereIsSetAsideAndNobodyElseCanWriteThere() throws Exception {
-    assumeTrue(Account.current().uid() == 0, "needs root, to be somebody else");
     Path run = Files.createDirectory(dir.resolve("run"));
     Files.setPosixFilePermissions(run, PosixFilePermissions.fromString("rwxrwxr-x"));
     for (String name : List.of("sanlock.pid", "leasehold.holders", "leasehold.guard")) {
@@ -118,7 +119,7 @@ class RunDirectoryTest {
   }
 
   private static Process perl(String script, Path file) throws IOException {
-    assumeTrue(Files.isExecutable(Path.of("/usr/bin/perl")), "the program perl is missing");
+    Needs.programs("perl");
     return new ProcessBuilder("/usr/bin/perl", "-e", script, file.toString()).start();
   }
 
@@ -150,7 +151,7 @@ class RunDirectoryTest {
         "my $list = pack('V (v v V)5', 2, 1, 7, -1, 2, 7, 60001, 4, 5, -1, 16, 7, -1, 32, 5, -1);"
             + " my $call = `uname -m` =~ /x86_64/ ? 188 : 5; my $name = 'system.posix_acl_default';"
             + " exit(syscall($call, $ARGV[0], $name, $list, length $list, 0) == 0 ? 0 : 1)";
-    assumeTrue(perl(list, run).waitFor() == 0, "this file system has no access control lists");
+    assumeTrue(perl(list, run).waitFor() == 0, "needs a file system with access control lists");
     Path before = Files.createFile(run.resolve("before"));
     assertThat(Files.getPosixFilePermissions(before)).contains(PosixFilePermission.GROUP_WRITE);
     try (RunDirectory locked = lock(run)) {

@@ -2,8 +2,8 @@
 package dev.leasehold.cluster.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.leasehold.testkit.Needs;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,10 +30,7 @@ class LensTest {
 
   @BeforeAll
   static void needsAugeas() {
-    assumeTrue(
-        Files.isExecutable(Path.of("/usr/bin/augtool"))
-            && Files.isExecutable(Path.of("/usr/bin/augparse")),
-        "augparse and augtool are not installed (Debian: augeas-tools)");
+    Needs.programs("augtool", "augparse");
   }
 
   private String run(String input, String... command) throws Exception {

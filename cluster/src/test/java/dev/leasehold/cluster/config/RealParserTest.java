@@ -2,8 +2,8 @@
 package dev.leasehold.cluster.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.leasehold.testkit.Needs;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -23,8 +23,7 @@ class RealParserTest {
 
   @Test
   void saysTheSame(@TempDir Path directory) throws Exception {
-    assumeTrue(
-        Files.isExecutable(VIRTLOCKD), "virtlockd is not installed (Debian: libvirt-daemon)");
+    Needs.programs("virtlockd");
     Path file = directory.resolve("f.conf");
     for (ConfSamples.Sample sample : ConfSamples.ALL) {
       Files.write(file, sample.content());

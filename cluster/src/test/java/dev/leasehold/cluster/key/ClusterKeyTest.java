@@ -4,10 +4,9 @@ package dev.leasehold.cluster.key;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.leasehold.cluster.state.DamagedRecordException;
-import dev.leasehold.linux.Account;
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -84,8 +83,8 @@ class ClusterKeyTest {
   }
 
   @Test
+  @NeedsRoot
   void aFileOfAnotherUserIsRefused(@TempDir Path etc) throws IOException {
-    assumeTrue(Account.current().uid() == 0, "needs root, to give a file away");
     Path file = etc.resolve("cluster.key");
     key.write(file);
     Files.setAttribute(file, "unix:uid", 54321);

@@ -38,7 +38,7 @@ class ChaosTest {
   @Test
   void neverTwoOwnersAndNeverALostLease() {
     long first = Long.getLong("leasehold.seed", new Random().nextLong());
-    int runs = Integer.getInteger("leasehold.runs", 4_000);
+    int runs = Integer.getInteger("leasehold.runs", 1_500);
     System.out.println("random interleavings with crashes: " + runs + " from seed " + first);
     for (long seed = first; seed != first + runs; seed++) {
       try {

@@ -3,8 +3,8 @@ package dev.leasehold.linux;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.FileAlreadyExistsException;
@@ -80,8 +80,8 @@ class OpenDirectoryTest {
   }
 
   @Test
+  @NeedsRoot
   void inAnotherUsersDirectoryRootHasOnlyThatUsersRights() throws Exception {
-    assumeTrue(Account.current().uid() == 0, "needs root, to act as another user");
     Path secrets = Files.createDirectory(top.resolve("secrets"));
     Path secret = Files.writeString(secrets.resolve("shadow"), "root's own");
     Files.setAttribute(secret, "unix:mode", 0600);

@@ -5,27 +5,23 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Where the links on the way to a lease directory may lead root. */
+@NeedsRoot
 class PathWalkTest {
   private static final int STRANGER = 54321;
   private static final int VICTIM = 54322;
 
   @TempDir private Path top;
-
-  @BeforeEach
-  void needsRoot() {
-    assumeTrue(Account.current().uid() == 0, "needs root");
-  }
 
   private Path directory(String name, int uid, int mode) throws IOException {
     Path made = Files.createDirectory(top.resolve(name));

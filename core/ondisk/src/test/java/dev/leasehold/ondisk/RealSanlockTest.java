@@ -2,8 +2,9 @@
 package dev.leasehold.ondisk;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.leasehold.testkit.Needs;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.lang.foreign.ValueLayout;
@@ -11,7 +12,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
@@ -30,10 +30,7 @@ class RealSanlockTest {
 
   @BeforeEach
   void needsTheProgram() {
-    boolean found =
-        Arrays.stream(System.getenv().getOrDefault("PATH", "").split(":"))
-            .anyMatch(dir -> Files.isExecutable(Path.of(dir, "sanlock")));
-    assumeThat(found).as("the program sanlock is not installed").isTrue();
+    Needs.programs("sanlock");
   }
 
   @BeforeEach
@@ -44,11 +41,11 @@ class RealSanlockTest {
             .redirectErrorStream(true)
             .redirectOutput(ProcessBuilder.Redirect.DISCARD)
             .start();
-    assumeThat(dd.waitFor()).as("%s has no direct I/O", directory).isZero();
+    assumeTrue(dd.waitFor() == 0, "needs direct I/O in the directory for temporary files");
   }
 
   private String sanlock(String... arguments) throws IOException, InterruptedException {
-    List<String> command = new ArrayList<>(List.of("sanlock", "direct"));
+    List<String> command = new ArrayList<>(List.of(Needs.program("sanlock").toString(), "direct"));
     command.addAll(List.of(arguments));
     Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
     String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);

@@ -56,9 +56,9 @@ class DoctorTest {
 
   @BeforeEach
   void makeAGoodHost() throws IOException {
-    // Short, for sockets; below the build's directory, for direct I/O.
-    root =
-        Files.createTempDirectory(Files.createDirectories(Path.of("target")), "h").toAbsolutePath();
+    // The path is short, for sockets, and on a disk, for direct I/O. No user can replace its
+    // parents.
+    root = Files.createTempDirectory(Path.of("/var/tmp"), "lh");
     leases = Files.createDirectories(root.resolve("leases"));
     Files.setPosixFilePermissions(leases, PosixFilePermissions.fromString("rwx------"));
     write("etc/libvirt/qemu.conf", "# user = \"root\"\nlock_manager = \"lockd\"\n");

@@ -4,11 +4,11 @@ package dev.leasehold.guests.failover;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.linux.Account;
+import dev.leasehold.testkit.NeedsRoot;
 import dev.leasehold.testkit.OurJvm;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -81,8 +81,8 @@ class FirmwareFileTest {
   }
 
   @Test
+  @NeedsRoot
   void aLinkInThePlaceOfTheDirectoryLeadsOnlyWhereItsMakerMayGo() throws IOException {
-    assumeTrue(Account.current().uid() == 0, "needs root, to act as another user");
     GuestArchive archive = pack(Files.writeString(file, "the attacker's text"));
     Path system = Files.createDirectory(top.resolve("system"));
     Path victim = Files.writeString(system.resolve("web_VARS.fd"), "root's own");
@@ -101,8 +101,8 @@ class FirmwareFileTest {
   }
 
   @Test
+  @NeedsRoot
   void theVariablesOfAGuestWithItsOwnUserAreReadAndRestoredForThatUserAlone() throws IOException {
-    assumeTrue(Account.current().uid() == 0, "needs root, to act as another user");
     int user = Account.ofUser("nobody").orElseThrow().uid();
     for (Path directory : List.of(top.resolve("qemu"), top.resolve("qemu/nvram"))) {
       Files.setAttribute(directory, "unix:uid", QEMU);
@@ -142,8 +142,8 @@ class FirmwareFileTest {
   }
 
   @Test
+  @NeedsRoot
   void theUserOfSwtpmCannotHaveRootsFilesReadAsItsState() throws IOException {
-    assumeTrue(Account.current().uid() == 0, "needs root, to act as another user");
     FirmwareFile state = tpm("kvm1");
     Files.setAttribute(Files.createDirectories(state.place()), "unix:uid", QEMU);
     Path victim = Files.writeString(top.resolve("shadow"), "root's own");

@@ -71,7 +71,9 @@ public final class Bench {
       System.err.println("bench: sections are " + SECTIONS + ", not " + sections);
       System.exit(64);
     }
-    Programs.missingSanlock().ifPresent(Bench::giveUp);
+    if (!Programs.missingSanlock().isEmpty()) {
+      giveUp("install the Debian packages " + String.join(" ", Programs.missingSanlock()));
+    }
     Path root = Path.of(args[0]);
     run(
         root,
@@ -147,8 +149,9 @@ public final class Bench {
   }
 
   private void storm(SocketBench.Sizes sizes) throws Exception {
-    if (Programs.missingFuse().isPresent()) {
-      report.line("storm: left out, %s", Programs.missingFuse().get());
+    if (!Programs.missingFuse().isEmpty() || !Programs.mayMountFuse()) {
+      report.line(
+          "storm: left out, because it needs /dev/fuse, gcc, pkg-config, fuse3 and libfuse3-dev");
       return;
     }
     Path mounted = Files.createDirectories(dir.resolve("slowsocket"));

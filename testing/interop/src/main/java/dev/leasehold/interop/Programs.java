@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.interop;
 
+import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.OurJvm;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -8,11 +9,13 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.opentest4j.TestAbortedException;
 
 /** Finds and runs the external programs that the tests need. */
 public final class Programs {
@@ -25,34 +28,51 @@ public final class Programs {
 
   private Programs() {}
 
-  /**
-   * What is missing for the tests with sanlock's daemon.
-   *
-   * @return a sentence naming the package, or empty when all is there
-   */
-  public static Optional<String> missingSanlock() {
-    if (find("sanlock").isEmpty()) {
-      return Optional.of("the program sanlock is missing (Debian package sanlock)");
+  /** Returns the Debian packages that are missing for sanlock's daemon and its Python client. */
+  public static List<String> missingSanlock() {
+    List<String> missing = new ArrayList<>(Needs.missingPackages("sanlock"));
+    if (!succeeds(PYTHON, "-c", "import sanlock")) {
+      missing.add("python3-sanlock");
     }
-    if (!Files.isExecutable(Path.of(PYTHON))
-        || run(Map.of(), List.of(PYTHON, "-c", "import sanlock")).status() != 0) {
-      return Optional.of("python3 cannot import sanlock (Debian package python3-sanlock)");
-    }
-    return Optional.empty();
+    return missing;
   }
 
-  /** What is missing for the tests with the faulty file system. */
-  public static Optional<String> missingFuse() {
-    if (find("gcc").isEmpty() || find("pkg-config").isEmpty()) {
-      return Optional.of("gcc or pkg-config is missing (Debian packages gcc, pkg-config)");
+  /**
+   * Returns the Debian packages that are missing to build and mount the file system with faults.
+   */
+  public static List<String> missingFuse() {
+    List<String> missing =
+        new ArrayList<>(Needs.missingPackages("gcc", "pkg-config", "fusermount3"));
+    if (!Files.exists(Path.of("/usr/include/stdio.h"))) {
+      missing.add("libc6-dev");
     }
-    if (run(Map.of(), List.of("pkg-config", "--exists", "fuse3")).status() != 0) {
-      return Optional.of("libfuse3 is missing (Debian package libfuse3-dev)");
+    if (!succeeds("pkg-config", "--exists", "fuse3")) {
+      missing.add("libfuse3-dev");
     }
-    if (!Files.isWritable(Path.of("/dev/fuse")) || find("fusermount3").isEmpty()) {
-      return Optional.of("FUSE cannot be mounted here (/dev/fuse, Debian package fuse3)");
+    return missing;
+  }
+
+  /** Whether this user may mount a FUSE file system. */
+  public static boolean mayMountFuse() {
+    return Files.isWritable(Path.of("/dev/fuse"));
+  }
+
+  /** Skips the test unless sanlock's daemon and its Python client are installed. */
+  public static void needSanlock() {
+    Needs.packages(missingSanlock());
+  }
+
+  /** Skips the test unless the file system with faults can be built and mounted. */
+  public static void needFuse() {
+    Needs.packages(missingFuse());
+    if (!mayMountFuse()) {
+      throw new TestAbortedException("needs /dev/fuse");
     }
-    return Optional.empty();
+  }
+
+  private static boolean succeeds(String... command) {
+    List<String> line = resolve(List.of(command));
+    return Files.isExecutable(Path.of(line.getFirst())) && run(Map.of(), line).status() == 0;
   }
 
   /** Looks a program up on PATH and in the system directories. */

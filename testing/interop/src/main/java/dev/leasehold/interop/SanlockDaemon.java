@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.interop;
 
+import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.OurJvm;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
@@ -100,6 +101,11 @@ public final class SanlockDaemon implements AutoCloseable {
   private static List<String> options(List<String> program, String hostName) {
     List<String> command = new ArrayList<>(program);
     command.addAll(List.of("daemon", "-D", "-w", "0", "-e", hostName));
+    if (!Needs.isRoot()) {
+      // The C daemon would give its files to the user sanlock, which only root can do.
+      String group = Programs.run(Map.of(), List.of("id", "-gn")).output().strip();
+      command.addAll(List.of("-U", System.getProperty("user.name"), "-G", group));
+    }
     return command;
   }
 

@@ -4,7 +4,7 @@ package dev.leasehold.interop;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
+import org.opentest4j.TestAbortedException;
 
 /**
  * A release of the C program: the installed one, or one of a later Debian, unpacked beside it and
@@ -27,22 +27,21 @@ public enum SanlockRelease {
   }
 
   /**
-   * What is missing for it. Fetches and unpacks it when it is asked for the first time on a
-   * machine.
-   *
-   * @return a sentence naming what it needs, or empty when it can be started
+   * Skips the test unless this release can be started. A later release is fetched and unpacked when
+   * it is needed for the first time on a machine.
    */
-  public Optional<String> missing() {
+  public void need() {
+    Programs.needSanlock();
     if (this == INSTALLED) {
-      return Programs.missingSanlock();
+      return;
     }
     if (Programs.find("apt-get").isEmpty() || !"amd64".equals(System.getProperty("os.arch"))) {
-      return Optional.of("sanlock of Debian " + suite + " needs apt-get and an amd64 machine");
+      throw new TestAbortedException("needs apt-get and an amd64 machine");
     }
     Programs.Result unpacked = unpacked();
-    return unpacked.status() == 0
-        ? Optional.empty()
-        : Optional.of("sanlock of Debian " + suite + " cannot be had: " + unpacked.output());
+    if (unpacked.status() != 0) {
+      throw new TestAbortedException("needs sanlock of Debian " + suite + ": " + unpacked.output());
+    }
   }
 
   /** Prints where it is; that takes long only the first time. */

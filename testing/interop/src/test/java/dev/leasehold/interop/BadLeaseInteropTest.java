@@ -58,7 +58,7 @@ class BadLeaseInteropTest {
 
   @BeforeAll
   static void join() throws Exception {
-    Lab.needsSanlock();
+    Programs.needSanlock();
     lab = Lab.open();
     Path lockspace = lab.lockspace(SPACE, IO_TIMEOUT);
     ours = lab.ourHost("our-host");

@@ -4,6 +4,8 @@ package dev.leasehold.interop;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.linux.Account;
+import dev.leasehold.testkit.Needs;
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,7 +15,6 @@ import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.opentest4j.TestAbortedException;
 
 /**
  * A C program with the real libsanlock ({@code src/test/c/story.c}) cannot tell the daemons apart.
@@ -23,10 +24,9 @@ class CProgramTest {
 
   @BeforeEach
   void open() {
-    Lab.needsSanlock();
-    if (Programs.find("gcc").isEmpty() || !Files.exists(Path.of("/usr/include/sanlock.h"))) {
-      throw new TestAbortedException("gcc or libsanlock is missing (gcc, libsanlock-dev)");
-    }
+    Programs.needSanlock();
+    Needs.compiler();
+    Needs.file("/usr/include/sanlock.h", "libsanlock-dev");
     lab = Lab.open();
   }
 
@@ -50,15 +50,13 @@ class CProgramTest {
 
   /** VDSM is a user of its own, with lease files of its own. */
   @Test
+  @NeedsRoot
   void anOperatorIsToldTheSameAsRootIsByTheOriginal() throws Exception {
     List<String> ours = tellNobody();
     assertThat(ours).isEqualTo(tell(compiled(), lab.daemon("host-a"), "c"));
   }
 
   private List<String> tellNobody() throws Exception {
-    if (Account.current().uid() != 0) {
-      throw new TestAbortedException("needs root, to act as another user");
-    }
     Path conf = Files.writeString(lab.path("sanlock.conf"), "operator = nobody\n");
     Path program = compiled();
     SanlockDaemon daemon = lab.ourDaemon("host-a", conf);

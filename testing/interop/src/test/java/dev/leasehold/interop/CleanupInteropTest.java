@@ -61,7 +61,7 @@ class CleanupInteropTest {
 
   @Test
   void neverTwoHoldersBesideTheCDaemon() throws Exception {
-    Lab.needsSanlock();
+    Programs.needSanlock();
     try (Lab lab = Lab.open()) {
       Path space = Lab.lockspace(lab.path("leases/" + SPACE), SPACE, IO_TIMEOUT);
       SocketHost c = lab.cHost("c");
@@ -214,7 +214,7 @@ class CleanupInteropTest {
 
   @Test
   void theCommandWorksThroughTheCDaemon() throws Exception {
-    Lab.needsSanlock();
+    Programs.needSanlock();
     try (Lab lab = Lab.open()) {
       Path space = Lab.lockspace(lab.path("leases/" + SPACE), SPACE, IO_TIMEOUT);
       SocketHost c = lab.cHost("c");

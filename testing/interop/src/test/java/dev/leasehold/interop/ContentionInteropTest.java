@@ -30,14 +30,16 @@ class ContentionInteropTest {
 
   @BeforeEach
   void open() throws IOException {
-    Lab.needsSanlock();
+    Programs.needSanlock();
     lab = Lab.open();
     contest = new Contest(lab, SECONDS);
   }
 
   @AfterEach
   void close() {
-    lab.close();
+    if (lab != null) { // It is null if the test was skipped.
+      lab.close();
+    }
   }
 
   @Test

@@ -3,6 +3,7 @@ package dev.leasehold.interop;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.NeedsRoot;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
@@ -17,6 +18,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * whatever the owner's io timeout is. Run by name only, because a busy machine may miss that
  * moment.
  */
+@NeedsRoot // The daemon of sanlock 5 starts only for root.
 @Execution(ExecutionMode.CONCURRENT)
 class EarlyTakeoverRuns {
   private static final String SPACE = "LS0";
@@ -38,7 +40,7 @@ class EarlyTakeoverRuns {
 
   @Test
   void leaseholdWaitsForTheOwnersTime() throws Exception {
-    Lab.needsSanlock();
+    Programs.needSanlock();
     try (Lab lab = Lab.open()) {
       assertThat(timeUntilTakenBy(lab.ourSocketHost("newcomer"), lab)).isGreaterThan(OWNERS_TIME);
     }

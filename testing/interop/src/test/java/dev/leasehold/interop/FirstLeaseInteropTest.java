@@ -33,7 +33,7 @@ class FirstLeaseInteropTest {
 
   @BeforeAll
   static void join() throws Exception {
-    Lab.needsSanlock();
+    Programs.needSanlock();
     lab = Lab.open();
     Path lockspace = lab.lockspace(SPACE, IO_TIMEOUT);
     dir = Files.createDirectory(lab.path("leases"));

@@ -34,7 +34,7 @@ class FormatInteropTest {
 
   @BeforeAll
   static void programs() {
-    Lab.needsSanlock();
+    Programs.needSanlock();
   }
 
   @BeforeEach
@@ -44,7 +44,9 @@ class FormatInteropTest {
 
   @AfterEach
   void close() {
-    lab.close();
+    if (lab != null) { // It is null if the test was skipped.
+      lab.close();
+    }
   }
 
   private interface Writer {

@@ -3,6 +3,7 @@ package dev.leasehold.interop;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.OurJvm;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -15,7 +16,6 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
-import org.opentest4j.TestAbortedException;
 
 /**
  * A private directory with everything that one test starts: hosts of both kinds, processes, file
@@ -40,28 +40,9 @@ final class Lab implements AutoCloseable {
     }
   }
 
-  /** Skips the test, by name, if the C daemon cannot be had. */
-  static void needsSanlock() {
-    skipIf(Programs.missingSanlock());
-  }
-
-  /** Skips the test, by name, if these releases of the C daemon cannot be had. */
+  /** Skips the test unless these releases of the C daemon can be had. */
   static void needs(SanlockRelease... releases) {
-    needsSanlock();
-    for (SanlockRelease release : releases) {
-      skipIf(release.missing());
-    }
-  }
-
-  /** Skips the test, by name, if the faulty file system cannot be had. */
-  static void needsFuse() {
-    skipIf(Programs.missingFuse());
-  }
-
-  private static void skipIf(Optional<String> missing) {
-    if (missing.isPresent()) {
-      throw new TestAbortedException(missing.get());
-    }
+    Stream.of(releases).forEach(SanlockRelease::need);
   }
 
   /** A path in the lab. */
@@ -83,6 +64,7 @@ final class Lab implements AutoCloseable {
 
   /** Its files are SCSI disks with COMPARE AND WRITE for those that are started with them. */
   ScsiDisks scsiDisks() throws IOException {
+    Needs.compiler();
     return new ScsiDisks(Checkout.file("testing/data/golden/sanlock-5/caw-device.c"), dir);
   }
 

@@ -9,6 +9,7 @@ import dev.leasehold.engine.resource.CreatePolicy;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.ondisk.Dblock;
 import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.Test;
  * works. A C host works on the same files; its way to them has no faults (and would wait for the
  * kernel's lock of the file otherwise, which a hung write to a FUSE file system holds).
  */
+@NeedsRoot
 class LeaseFaultInteropTest {
   private static final String SPACE = "LS0";
   private static final int AIO_TIMEOUT = -202;
@@ -44,8 +46,8 @@ class LeaseFaultInteropTest {
 
   @BeforeAll
   static void join() throws Exception {
-    Lab.needsFuse();
-    Lab.needsSanlock();
+    Programs.needFuse();
+    Programs.needSanlock();
     lab = Lab.open();
     storage = lab.faultFs();
     Path lockspace = lab.lockspace(SPACE, IO_TIMEOUT);

@@ -12,6 +12,7 @@ import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.storage.BlockStore;
+import dev.leasehold.testkit.NeedsRoot;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -25,6 +26,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * lockspace in Leasehold's format (docs/internals/outage-design.md). The real daemons are asked
  * here.
  */
+@NeedsRoot // The daemon of sanlock 5 starts only for root.
 @Execution(ExecutionMode.CONCURRENT)
 class LeaseholdFormatTest {
   private static final String SPACE = "LS0";

@@ -6,6 +6,7 @@ import static dev.leasehold.interop.SanlockRelease.SID;
 import static dev.leasehold.interop.SanlockRelease.TRIXIE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.NeedsRoot;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
  * Daemons of every sanlock that is in use, and ours, fight for the same leases in each format that
  * they can share (docs/spec/sanlock-5.md 1); nobody ever meets another.
  */
+@NeedsRoot // The daemon of sanlock 5 starts only for root.
 @ResourceLock("cpu") // as in SocketContentionTest
 class MixedVersionsTest {
   private static final int SECONDS = Integer.getInteger("leasehold.versions.seconds", 10);
@@ -34,7 +36,9 @@ class MixedVersionsTest {
 
   @AfterEach
   void close() {
-    lab.close();
+    if (lab != null) { // It is null if the test was skipped.
+      lab.close();
+    }
   }
 
   @Test

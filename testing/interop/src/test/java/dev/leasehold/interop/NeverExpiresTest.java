@@ -5,6 +5,7 @@ import static dev.leasehold.interop.SanlockRelease.SID;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.sanlockcommand.SanlockCommand;
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * gets the lease of the other when that is declared dead, and ends its holders when it is itself
  * (docs/spec/sanlock-5.md 3).
  */
+@NeedsRoot // The daemon of sanlock 5 starts only for root.
 @Execution(ExecutionMode.CONCURRENT) // each test has a lab of its own, and mostly waits
 class NeverExpiresTest {
   private static final String SPACE = "LS0";
@@ -51,7 +53,9 @@ class NeverExpiresTest {
 
   @AfterEach
   void close() {
-    lab.close();
+    if (lab != null) { // It is null if the test was skipped.
+      lab.close();
+    }
   }
 
   /** With our command, whichever daemon it is. */

@@ -5,6 +5,7 @@ import static dev.leasehold.interop.SanlockRelease.INSTALLED;
 import static dev.leasehold.interop.SanlockRelease.SID;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.NeedsRoot;
 import dev.leasehold.testkit.OurJvm;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -17,6 +18,7 @@ import org.junit.jupiter.api.Test;
  * The actions that the {@code sanlock} command has since version 5, in that command and in ours,
  * with daemons that have what they ask for and with those that have not.
  */
+@NeedsRoot // The daemon of sanlock 5 starts only for root.
 class NewActionsTest {
   private static final String SPACE = "LS0";
 
@@ -37,7 +39,9 @@ class NewActionsTest {
 
   @AfterEach
   void close() {
-    lab.close();
+    if (lab != null) { // It is null if the test was skipped.
+      lab.close();
+    }
   }
 
   private static Programs.Result theirs(SocketHost daemon, String... words) {

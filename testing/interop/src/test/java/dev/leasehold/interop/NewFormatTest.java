@@ -5,6 +5,7 @@ import static dev.leasehold.interop.SanlockRelease.SID;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.linux.ffi.ProcessCalls;
+import dev.leasehold.testkit.NeedsRoot;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
@@ -17,6 +18,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * What sanlock 5 formats by default, 5.0 and 7.0, with a host of it and one of ours: both may join,
  * leave, share, convert and take over (docs/spec/sanlock-5.md).
  */
+@NeedsRoot // The daemon of sanlock 5 starts only for root.
 @Execution(ExecutionMode.CONCURRENT) // each test has a lab of its own, and mostly waits
 class NewFormatTest {
   private static final String SPACE = "LS0";
@@ -46,7 +48,9 @@ class NewFormatTest {
 
   @AfterEach
   void close() {
-    lab.close();
+    if (lab != null) { // It is null if the test was skipped.
+      lab.close();
+    }
   }
 
   private LeaseFile resource(String name) throws Exception {

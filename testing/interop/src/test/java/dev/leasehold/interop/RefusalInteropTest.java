@@ -36,7 +36,7 @@ class RefusalInteropTest {
 
   @BeforeAll
   static void join() throws Exception {
-    Lab.needsSanlock();
+    Programs.needSanlock();
     lab = Lab.open();
     lockspace = lab.lockspace(SPACE, IO_TIMEOUT);
     theirs = lab.cHost("c-host");

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.interop.Watcher.Told;
 import dev.leasehold.linux.ffi.ProcessCalls;
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * A lockspace whose storage hangs or fails (docs/spec/algorithms.md 1.2), beside one whose storage
  * works. The io timeout N is 4 s, W is 60 s.
  */
+@NeedsRoot
 @Execution(ExecutionMode.CONCURRENT) // each test has a lab of its own, and mostly waits
 class RenewalFaultInteropTest {
   private static final String BAD = "BAD";
@@ -46,8 +48,8 @@ class RenewalFaultInteropTest {
 
   @BeforeAll
   static void programs() {
-    Lab.needsFuse();
-    Lab.needsSanlock(); // formats the areas
+    Programs.needFuse();
+    Programs.needSanlock(); // formats the areas
   }
 
   @BeforeEach

@@ -41,7 +41,7 @@ abstract class RunByDaemon {
 
   @BeforeEach
   void join() throws Exception {
-    Lab.needsSanlock();
+    Programs.needSanlock();
     lab = Lab.open();
     leases = Files.createDirectories(lab.path("leases"));
     disk = Files.createFile(lab.path("a.img"));

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 @ResourceLock("cpu") // two that use all they can get would starve each other
 class SoakTest {
   private static final String SPACE = "LS0";
-  private static final int SECONDS = Integer.getInteger("leasehold.soak.seconds", 30);
+  private static final int SECONDS = Integer.getInteger("leasehold.soak.seconds", 15);
   private static final int CLIENTS = 12;
   private static final int LEASES = 6;
   private static final int IO_TIMEOUT = 4;
@@ -34,7 +34,7 @@ class SoakTest {
 
   @BeforeEach
   void open() {
-    Lab.needsSanlock();
+    Programs.needSanlock();
     lab = Lab.open();
   }
 

@@ -43,7 +43,7 @@ class SocketClusterTest {
 
   @BeforeEach
   void open() throws Exception {
-    Lab.needsSanlock();
+    Programs.needSanlock();
     lab = Lab.open();
     lockspace = lab.lockspace(SPACE, IO_TIMEOUT);
     theirs = lab.cHost("c-host");
@@ -55,7 +55,9 @@ class SocketClusterTest {
 
   @AfterEach
   void close() {
-    lab.close();
+    if (lab != null) { // It is null if the test was skipped.
+      lab.close();
+    }
   }
 
   private LeaseFile resource(String name) throws IOException {

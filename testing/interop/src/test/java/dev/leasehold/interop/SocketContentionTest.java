@@ -26,14 +26,16 @@ class SocketContentionTest {
 
   @BeforeEach
   void open() throws IOException {
-    Lab.needsSanlock();
+    Programs.needSanlock();
     lab = Lab.open();
     contest = new Contest(lab, SECONDS);
   }
 
   @AfterEach
   void close() {
-    lab.close();
+    if (lab != null) { // It is null if the test was skipped.
+      lab.close();
+    }
   }
 
   @Test

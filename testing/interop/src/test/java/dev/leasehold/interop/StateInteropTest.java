@@ -27,7 +27,7 @@ class StateInteropTest {
 
   @BeforeAll
   static void play() throws Exception {
-    Lab.needsSanlock();
+    Programs.needSanlock();
     Lab cLab = Lab.open();
     Lab ourLab = Lab.open();
     LABS.addAll(List.of(cLab, ourLab));

@@ -50,7 +50,7 @@ class TakeoverInteropTest {
 
   @BeforeAll
   static void programs() {
-    Lab.needsSanlock();
+    Programs.needSanlock();
   }
 
   @BeforeEach
@@ -61,7 +61,9 @@ class TakeoverInteropTest {
 
   @AfterEach
   void close() {
-    lab.close();
+    if (lab != null) { // It is null if the test was skipped.
+      lab.close();
+    }
   }
 
   private LeaseFile resource(String name) throws IOException {

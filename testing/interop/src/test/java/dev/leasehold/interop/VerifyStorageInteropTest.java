@@ -3,6 +3,7 @@ package dev.leasehold.interop;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.NeedsRoot;
 import dev.leasehold.testkit.OurJvm;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -11,11 +12,12 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /** The verification must fail on storage that lies, else its verdict is worth nothing. */
+@NeedsRoot
 class VerifyStorageInteropTest {
 
   @Test
   void aFileSystemThatHidesRecentWritesIsFoundOut() throws Exception {
-    Lab.needsFuse();
+    Programs.needFuse();
     Path dir = Files.createTempDirectory(Path.of("/tmp"), "lhv");
     try (FaultFs fs = FaultFs.mount(Checkout.file("testing/lab/faultfs/faultfs.c"), dir)) {
       Path leases = Files.createDirectory(fs.mount().resolve("leases"));

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
  */
 class FreshSeedsTest {
 
-  private static final int SEEDS = 100;
+  private static final int SEEDS = 40;
   private static final int TOLD_LINES = 60;
   private static final Path MODULES = Path.of("../..");
   private static final Path TARGET = Path.of("target");

@@ -20,6 +20,9 @@ public final class OurJvm {
           "-XX:TieredStopAtLevel=1",
           "-XX:-UsePerfData",
           "-Xmx64m",
+          "-XX:+UnlockDiagnosticVMOptions",
+          "-XX:ArchiveRelocationMode=0",
+          "-XX:-AOTReplayTraining",
           "--enable-native-access=ALL-UNNAMED");
 
   private OurJvm() {}

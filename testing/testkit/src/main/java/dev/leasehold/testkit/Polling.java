@@ -6,10 +6,10 @@ import java.time.Duration;
 /**
  * The pauses of one wait for a condition. A poll that starts a program is expensive, and a test
  * that repeats it without a pause takes a processor from all other tests while it only waits. So
- * each pause is three times as long as the poll before it, up to two seconds. Not thread-safe.
+ * each pause is three times as long as the poll before it, up to four seconds. Not thread-safe.
  */
 public final class Polling {
-  private static final long LONGEST_NANOS = Duration.ofSeconds(2).toNanos();
+  private static final long LONGEST_NANOS = Duration.ofSeconds(4).toNanos();
   private static final int PAUSE_PER_POLL = 3;
 
   private final long shortestNanos;

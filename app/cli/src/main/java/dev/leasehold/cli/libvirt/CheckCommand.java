@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cli.cluster.AcceptedRisks;
+import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.Key;
@@ -18,7 +20,6 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
-import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
@@ -41,24 +42,12 @@ import dev.leasehold.linux.HostName;
 import dev.leasehold.run.WatchdogFire;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Arrays;
-import java.util.EnumSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /** {@code leasehold check}: checks the setup of this host, and whether its guests can fail over. */
 public final class CheckCommand implements Command {
-  static final Option ACCEPT =
-      Option.repeated(
-          "accept",
-          "TOPIC",
-          "Accept a known risk, so that it counts only as a warning. The topics are: "
-              + topics()
-              + ".");
 
   @Override
   public CommandSpec spec() {
@@ -74,7 +63,7 @@ public final class CheckCommand implements Command {
         .with(
             Configuration.LEASE_DIR,
             Configuration.CONFIG,
-            ACCEPT,
+            AcceptedRisks.OPTION,
             Option.flag("quiet", "Print only the problems."),
             Option.JSON)
         .example("leasehold check", "Checks this host.")
@@ -83,17 +72,9 @@ public final class CheckCommand implements Command {
             "Prints only the problems, on hosts that are meant to have no watchdog.");
   }
 
-  private static String topics() {
-    return Arrays.stream(Topic.values()).map(CheckCommand::text).collect(Collectors.joining(", "));
-  }
-
-  private static String text(Topic topic) {
-    return topic.name().toLowerCase(Locale.ROOT).replace('_', '-');
-  }
-
   @Override
   public int run(Arguments arguments, Terminal terminal) throws Failure {
-    Set<Topic> accepted = accepted(arguments);
+    Set<Topic> accepted = AcceptedRisks.of(arguments);
     ConfigFiles files = Configuration.read(arguments);
     terminal.progress("checking this host");
     String directory = Configuration.directory(arguments, files);
@@ -227,18 +208,6 @@ public final class CheckCommand implements Command {
                     .formatted(DaemonWatchdog.USUAL, fireTimeout)));
   }
 
-  static Set<Topic> accepted(Arguments arguments) throws UsageException {
-    Set<Topic> accepted = EnumSet.noneOf(Topic.class);
-    for (String word : arguments.values("accept")) {
-      List<Topic> named = Stream.of(Topic.values()).filter(it -> text(it).equals(word)).toList();
-      if (named.isEmpty()) {
-        throw new UsageException("--accept " + word + ": expected one of " + topics());
-      }
-      accepted.addAll(named);
-    }
-    return accepted;
-  }
-
   private static long count(List<Finding> findings, Level level) {
     return findings.stream().filter(finding -> finding.level() == level).count();
   }
@@ -271,7 +240,8 @@ public final class CheckCommand implements Command {
             ? ""
             : " ".repeat(10) + "-> " + Printable.line(finding.remedy()) + "\n";
     return "%s  %s: %s\n%s"
-        .formatted(level, text(finding.topic()), Printable.line(finding.words()), remedy);
+        .formatted(
+            level, AcceptedRisks.word(finding.topic()), Printable.line(finding.words()), remedy);
   }
 
   private static Json json(List<Finding> findings) {
@@ -284,7 +254,7 @@ public final class CheckCommand implements Command {
   private static Json json(Finding finding) {
     return new Json()
         .put("level", finding.level())
-        .put("topic", text(finding.topic()))
+        .put("topic", AcceptedRisks.word(finding.topic()))
         .put("words", finding.words())
         .put("remedy", Optional.of(finding.remedy()).filter(text -> !text.isEmpty()));
   }

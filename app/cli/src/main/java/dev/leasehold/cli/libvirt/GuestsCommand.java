@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cli.cluster.Configuration;
+import dev.leasehold.cli.cluster.WritableGuests;
 import dev.leasehold.cli.view.GuestTable;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.key.ClusterKeyException;

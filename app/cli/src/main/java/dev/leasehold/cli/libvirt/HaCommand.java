@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cli.cluster.Configuration;
+import dev.leasehold.cli.cluster.SettingsCommand;
+import dev.leasehold.cli.cluster.WritableGuests;
 import dev.leasehold.cli.view.Table;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
@@ -162,19 +165,9 @@ public final class HaCommand implements Command {
     return GuestsCommand.one(Optional.of(name), known).uuid();
   }
 
-  /** Returns a line that explains the cluster's default. */
-  static String inWords(Which usual) {
-    return switch (usual) {
-      case NONE -> "HA is not set up. To give it to all guests: leasehold ha on\n";
-      case CHOSEN -> "By default, guests have no HA.\n";
-      case AUTOSTART -> "By default, the guests that have autostart enabled have HA.\n";
-      case ALL -> "By default, all guests have HA.\n";
-    };
-  }
-
   private static void show(LeaseholdConfig config, GuestStore store, Terminal terminal)
       throws Failure, IOException {
-    terminal.print(inWords(SettingsCommand.restartGuests(config)));
+    terminal.print(SettingsCommand.haDefaultInWords(SettingsCommand.restartGuests(config)));
     Map<String, Policy> policies = store.policies();
     Table table = new Table("GUEST", "HA", "KEPT APART IN GROUP");
     for (GuestRecord guest : GuestsCommand.byName(store.records())) {

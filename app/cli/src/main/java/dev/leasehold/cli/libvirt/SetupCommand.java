@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cli.cluster.AcceptedRisks;
+import dev.leasehold.cli.cluster.ClusterStores;
+import dev.leasehold.cli.cluster.Configuration;
+import dev.leasehold.cli.cluster.KeyCommand;
+import dev.leasehold.cli.cluster.StoresCommand;
 import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.PrimaryChange;
@@ -10,8 +15,6 @@ import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.fault.Finding.Level;
-import dev.leasehold.cluster.fault.Finding.Topic;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.key.ClusterKey;
@@ -36,7 +39,6 @@ import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.console.report.ProblemKind;
-import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.RunningGuest;
 import dev.leasehold.guests.check.Doctor;
 import dev.leasehold.guests.check.LocalDirectoriesCheck;
@@ -54,7 +56,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
-import java.util.Set;
 import java.util.UUID;
 
 /**
@@ -113,7 +114,7 @@ public final class SetupCommand implements Command {
                     + " host opens the UDP port 7655, and hosts with sanlock's daemon cannot"
                     + " join."),
             Option.flag("remove", "Undo the setup. Give no directory with this option."),
-            CheckCommand.ACCEPT)
+            AcceptedRisks.OPTION)
         .taking("[DIRECTORY]")
         .example("leasehold setup /mnt/share/leases", "Sets this host up.")
         .example(
@@ -144,7 +145,7 @@ public final class SetupCommand implements Command {
       LeaseStore store = leases.store();
       requireSupported(store);
       List<Step> making =
-          plan(store, config, CheckCommand.accepted(arguments), terminal).stream()
+          ClusterStores.plan(store, config, AcceptedRisks.of(arguments), terminal).stream()
               .map(work -> new Step(work, () -> prepare(store, config, terminal)))
               .toList();
       requireNobodyElsewhere(leases);
@@ -222,38 +223,6 @@ public final class SetupCommand implements Command {
   /** A failure with the exit code for a wrong configuration. */
   private static Failure wrong(String words) {
     return new Failure(ExitCode.BAD_CONFIGURATION, words);
-  }
-
-  /**
-   * Checks that leases in a store would protect disks, so that no host merely seems to be set up.
-   *
-   * @return what has to be done to prepare the store, if anything
-   */
-  static Optional<String> plan(
-      LeaseStore store, LeaseholdConfig config, Set<Topic> accepted, Terminal terminal)
-      throws Failure {
-    if (GuestDisks.ofThisHost().stream().anyMatch(store::liesOn)) {
-      throw wrong(
-          store.path() + " is a disk of a guest of this host, so it is left alone; check the name");
-    }
-    terminal.progress("testing the storage of " + store.path());
-    LeaseStore.Plan plan;
-    try {
-      plan = store.plan(config);
-    } catch (LeaseFailure e) {
-      boolean isMissing = e.kind() == LeaseFailure.Kind.MISSING;
-      throw new Failure(isMissing ? ExitCode.NO_INPUT : ExitCode.BAD_CONFIGURATION, e.words(), e);
-    }
-    for (Finding found : plan.findings()) {
-      if (found.level() == Level.UNSAFE && !accepted.contains(found.topic())) {
-        throw wrong(found.words() + "\n" + found.remedy());
-      }
-      if (found.level() != Level.OK) {
-        terminal.say(found.words());
-      }
-    }
-    terminal.endProgress();
-    return plan.work();
   }
 
   private static void requireSupported(LeaseStore store) throws Failure {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * The commands that set up and administer a host with libvirt and its cluster, such as setup,
- * check, ha, drain and cleanup.
+ * The commands for a host with libvirt and for its guests: {@code setup}, {@code check}, {@code
+ * guests}, {@code ha} and {@code drain}. They decide nothing about leases.
  */
 @NullMarked
 package dev.leasehold.cli.libvirt;

@@ -193,7 +193,7 @@ public record LocalHost(
   }
 
   /** Whether {@code member} is the host id and generation that the daemon renews now. */
-  boolean isDaemons(Member member) {
+  public boolean isDaemons(Member member) {
     return daemon.said().filter(facts -> facts.isOwn(member)).isPresent();
   }
 

@@ -26,7 +26,7 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 
 /** The lines of {@code status}. */
-final class StatusText {
+public final class StatusText {
   private static final int MOST_NAMES = 60;
 
   /** Each lease costs several reads of the storage, so a large cluster lists only this host's. */
@@ -280,7 +280,7 @@ final class StatusText {
   }
 
   /** The table of the leases that these hosts hold; empty if they hold none. */
-  static Optional<String> leasesOf(View view, List<SeenHost> hosts) {
+  public static Optional<String> leasesOf(View view, List<SeenHost> hosts) {
     Table table = newTable();
     for (LeaseLine lease : view.leases(true)) {
       view.holders(lease).stream()

@@ -14,13 +14,13 @@ import java.util.Optional;
  * @param view empty if the store cannot be read
  * @param fault why it cannot be read
  */
-record StoreStatus(LeaseDirectory store, Optional<View> view, Optional<String> fault) {
+public record StoreStatus(LeaseDirectory store, Optional<View> view, Optional<String> fault) {
   /**
    * Opens all additional stores. The caller must close them.
    *
    * @param wait whether hosts are watched until it is known which are alive
    */
-  static List<StoreStatus> all(LocalHost first, Terminal terminal, boolean wait) {
+  public static List<StoreStatus> all(LocalHost first, Terminal terminal, boolean wait) {
     return first.additional().stream().map(store -> of(store, terminal, wait)).toList();
   }
 
@@ -59,7 +59,7 @@ record StoreStatus(LeaseDirectory store, Optional<View> view, Optional<String> f
         .put("fault", fault);
   }
 
-  void close() {
+  public void close() {
     view.ifPresent(View::close);
   }
 }

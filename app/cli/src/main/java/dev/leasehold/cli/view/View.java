@@ -39,7 +39,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** A lease directory, open for reading, together with what is known of this host. */
-final class View implements AutoCloseable {
+public final class View implements AutoCloseable {
   private static final long POLL_MILLIS = 500;
 
   /**
@@ -111,7 +111,7 @@ final class View implements AutoCloseable {
    * @param host what is known of this host without asking the storage
    * @throws Failure if the directory or its lockspace cannot be read
    */
-  static View open(LocalHost host, Terminal terminal) throws Failure {
+  public static View open(LocalHost host, Terminal terminal) throws Failure {
     return open(host, terminal, new HostWatch(HostPorts.clock()));
   }
 
@@ -185,7 +185,7 @@ final class View implements AutoCloseable {
    * The record of the {@code leasehold run} that has this host id, if it is this user's on this
    * machine.
    */
-  Optional<RunRecord> run(SeenHost seen) {
+  public Optional<RunRecord> run(SeenHost seen) {
     return run(seen.signed(), runs);
   }
 
@@ -208,22 +208,22 @@ final class View implements AutoCloseable {
             });
   }
 
-  LeaseDirectory directory() {
+  public LeaseDirectory directory() {
     return host.directory();
   }
 
   /** What is known of this host without asking the storage. */
-  LocalHost host() {
+  public LocalHost host() {
     return host;
   }
 
   /** The answer of this host's daemon. */
-  DaemonAnswer daemon() {
+  public DaemonAnswer daemon() {
     return host.daemon();
   }
 
   /** The reader of the lockspace; empty if no lockspace was created yet. */
-  Optional<LockspaceAreaReader> lockspace() {
+  public Optional<LockspaceAreaReader> lockspace() {
     return lockspace;
   }
 
@@ -248,12 +248,12 @@ final class View implements AutoCloseable {
   }
 
   /** Every host id that was ever used. */
-  List<SeenHost> hosts() {
+  public List<SeenHost> hosts() {
     return hosts;
   }
 
   /** The hosts that have not left; with {@code all}, every host that is not retired. */
-  List<SeenHost> hosts(boolean all) {
+  public List<SeenHost> hosts(boolean all) {
     return hosts.stream()
         .filter(seen -> shownIds.contains(seen.hostId()))
         .filter(seen -> all || seen.state() != State.LEFT)
@@ -271,7 +271,7 @@ final class View implements AutoCloseable {
   }
 
   /** Watches hosts until it is known whether they are alive. */
-  void observe(Predicate<SeenHost> which) throws Failure {
+  public void observe(Predicate<SeenHost> which) throws Failure {
     while (true) {
       LongSummaryStatistics left =
           hosts.stream()

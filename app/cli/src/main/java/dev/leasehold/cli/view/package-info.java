@@ -2,8 +2,7 @@
 
 /**
  * The commands that show leases, hosts and events, such as {@code status}, {@code who} and {@code
- * top}. They read a lease directory without joining it, and change nothing. Only {@code fenced} and
- * {@code retire}, which build on the same view, write to the storage.
+ * top}. They read a lease directory without joining it, and must change nothing.
  */
 @NullMarked
 package dev.leasehold.cli.view;

@@ -2,10 +2,10 @@
 package dev.leasehold.console.hostdaemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.leasehold.console.disk.LeaseDirectory;
-import dev.leasehold.console.disk.OwnDirectory;
+import dev.leasehold.testkit.Needs;
+import dev.leasehold.testkit.NeedsRoot;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -23,9 +23,9 @@ class DaemonInquiryTest {
 
   /** Whoever can make a socket while no daemon runs could tell root that a disk is free. */
   @Test
+  @NeedsRoot
   void aProcessOfAnotherUserIsNotBelieved() throws Exception {
-    assumeTrue(OwnDirectory.isRoot(), "needs root, to act as another user");
-    assumeTrue(Files.isExecutable(Path.of("/usr/bin/perl")), "perl is missing");
+    Needs.programs("perl");
     Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxrwxrwx"));
     Process pretender =
         new ProcessBuilder(

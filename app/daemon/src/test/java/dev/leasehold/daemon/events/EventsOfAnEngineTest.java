@@ -36,13 +36,15 @@ import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** What a real engine on real files leads to in the log. */
-@Execution(ExecutionMode.CONCURRENT) // mostly waits
+@Order(1) // This class mostly waits, so it begins first and runs beside the others.
+@Execution(ExecutionMode.CONCURRENT)
 class EventsOfAnEngineTest {
   private static final Duration PATIENCE = Duration.ofMinutes(5);
   private static final Name LS = Name.of("LS");

@@ -22,6 +22,7 @@ import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.testkit.JsonReader;
+import dev.leasehold.testkit.Needs;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.net.HttpURLConnection;
@@ -39,7 +40,6 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
@@ -61,7 +61,7 @@ class HttpServiceTest {
 
   @BeforeAll
   static void start() throws Exception {
-    directory = Files.createTempDirectory(Path.of("target").toAbsolutePath(), "http-");
+    directory = Files.createTempDirectory(Path.of("/var/tmp"), "lh");
     host =
         new TestHost(
             directory,
@@ -218,8 +218,7 @@ class HttpServiceTest {
   /** What Prometheus itself says of our output, and of the rules that are shipped. */
   @Test
   void prometheusAcceptsOutputAndRules() throws Exception {
-    Assumptions.assumeTrue(
-        Files.isExecutable(Path.of("/usr/bin/promtool")), "needs the program promtool");
+    Needs.programs("promtool");
     Path metrics = Files.writeString(directory.resolve("metrics"), get("/metrics"));
     assertThat(promtool(metrics, "check", "metrics")).isEmpty();
     Path rules = SHIPPED.resolve("leasehold-alerts.yml");
@@ -269,8 +268,7 @@ class HttpServiceTest {
    * @return the cases, which are among the resources
    */
   private static Path played(String name, String rules) throws Exception {
-    Assumptions.assumeTrue(
-        Files.isExecutable(Path.of("/usr/bin/promtool")), "needs the program promtool");
+    Needs.programs("promtool");
     Files.writeString(directory.resolve(name + ".yml"), rules);
     Path cases = directory.resolve(name + "-test.yml");
     try (var in = HttpServiceTest.class.getResourceAsStream(name + "-test.yml")) {

@@ -38,13 +38,15 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** What is seen of the leases of another host that lives, and of one that has vanished. */
-@Execution(ExecutionMode.CONCURRENT) // mostly waits
+@Order(1) // This class mostly waits, so it begins first and runs beside the others.
+@Execution(ExecutionMode.CONCURRENT)
 class RemoteLeaseScannerTest {
   private static final Duration PATIENCE = Duration.ofMinutes(5);
   private static final String DISK = "/srv/web1.qcow2";
@@ -66,7 +68,7 @@ class RemoteLeaseScannerTest {
     LeaseManager manager =
         ports.engine(
             // On a busy machine a transfer takes seconds now and then.
-            EngineConfig.of(Name.of("kvm" + hostId)).withIoTimeout(5).withWatchdog(4, 1),
+            EngineConfig.of(Name.of("kvm" + hostId)).withIoTimeout(3).withWatchdog(4, 1),
             new NoWatchdog());
     managers.add(manager);
     String area = directory.resolve("LS").toString();

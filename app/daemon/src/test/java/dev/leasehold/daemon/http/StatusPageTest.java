@@ -7,6 +7,7 @@ import dev.leasehold.cluster.HostFacts;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.testkit.Needs;
 import java.io.InputStream;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
@@ -19,7 +20,6 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -53,7 +53,7 @@ class StatusPageTest {
 
   @BeforeEach
   void threeHosts() throws Exception {
-    Assumptions.assumeTrue(Files.isExecutable(Browser.PROGRAM), "needs the program chromium");
+    Needs.programs("chromium");
     shots = Files.createDirectories(Path.of("target/screenshots").toAbsolutePath());
     for (int id = 1; id <= 3; id++) {
       // With less a busy machine loses hosts, and what is looked at may be over by then.

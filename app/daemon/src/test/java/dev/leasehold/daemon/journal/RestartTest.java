@@ -41,10 +41,15 @@ import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** What becomes of the holders of a daemon that was killed, and that the next cannot go on with. */
+@Order(1)
+@Execution(ExecutionMode.CONCURRENT) // Each test has its own files, and mostly waits.
 class RestartTest {
   private static final Name LS = Name.of("LS");
   private static final Member MEMBER = new Member(1, 1);

@@ -3,12 +3,11 @@ package dev.leasehold.run.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.DiskMode;
-import dev.leasehold.console.disk.OwnDirectory;
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,6 +21,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What other users put into the directory of the runs costs nobody but themselves. */
+@NeedsRoot
 class LocalRunsTest {
   private static final int STRANGER = 60_001;
   private static final Disk DISK = new Disk("/d", DiskMode.SHARED, Optional.empty());
@@ -32,7 +32,6 @@ class LocalRunsTest {
 
   @BeforeEach
   void asRoot() {
-    assumeTrue(OwnDirectory.isRoot(), "needs root, to give files away");
     runs = new LocalRuns(List.of(directory));
   }
 

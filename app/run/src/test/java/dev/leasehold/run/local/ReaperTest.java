@@ -2,24 +2,22 @@
 package dev.leasehold.run.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.disk.LeaseDirectory;
-import dev.leasehold.console.disk.OwnDirectory;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.ondisk.AreaImages;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.run.local.RunRecord.Peer;
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
-import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -52,8 +50,8 @@ class ReaperTest {
   }
 
   @Test
+  @NeedsRoot
   void anotherUserCannotFillTheMemoryWithRecords() throws Exception {
-    assumeTrue("root".equals(System.getProperty("user.name")), "changing owners needs root");
     String text =
         "x".repeat(400_000) + "\n" + RunRecordText.encode(RunRecord.local("his", List.of()));
     for (int i = 0; i < 5; i++) {
@@ -236,8 +234,8 @@ class ReaperTest {
 
   /** Everybody may make files there, and say that a host id of others is free. */
   @Test
+  @NeedsRoot
   void whatOthersNoteDownIsNotBelieved() throws Exception {
-    Assumptions.assumeTrue(OwnDirectory.isRoot(), "needs root, to give files away");
     noteDown(dead());
     Files.setAttribute(journal.resolve("leasehold-run.1"), "unix:uid", 65534);
     renewed(dead().owner(), 5);

@@ -6,6 +6,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.Semaphore;
 import java.util.function.Consumer;
 
@@ -82,11 +84,25 @@ public final class Interleaver {
    */
   public static long explore(int budget, Consumer<Run> setUp) {
     Interleaver interleaver = new Interleaver(budget, Optional.empty());
+    // Among virtual threads the turn is handed over without the kernel, which is much faster.
+    FutureTask<Long> walk = new FutureTask<>(() -> interleaver.walk(setUp));
+    Thread.startVirtualThread(walk);
+    try {
+      return walk.get();
+    } catch (ExecutionException e) {
+      throw new AssertionError(e.getCause().getMessage(), e.getCause());
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IllegalStateException(e);
+    }
+  }
+
+  private long walk(Consumer<Run> setUp) {
     long runs = 0;
     do {
       runs++;
-      new OneRun(interleaver).go(setUp);
-    } while (interleaver.advance());
+      new OneRun(this).go(setUp);
+    } while (advance());
     return runs;
   }
 

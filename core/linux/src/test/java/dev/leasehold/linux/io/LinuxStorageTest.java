@@ -6,14 +6,13 @@ import static dev.leasehold.linux.io.Samples.MIB;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assumptions.assumeThat;
 
-import dev.leasehold.linux.Account;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.io.FaultyCalls.Op;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.Publication;
 import dev.leasehold.storage.StorageException;
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -66,8 +65,8 @@ class LinuxStorageTest {
 
   /** Whoever may write to a lease directory could otherwise name any file of root's. */
   @Test
+  @NeedsRoot
   void rootFollowsNoLinkOfSomebodyElse() throws Exception {
-    assumeThat(Account.current().uid()).as("needs root").isZero();
     Path file = file("lease");
     Path link = Files.createSymbolicLink(directory.resolve("link"), file);
     Path second = Files.createSymbolicLink(directory.resolve("second"), Path.of("link"));
@@ -109,8 +108,8 @@ class LinuxStorageTest {
 
   /** Whoever may write to a lease directory can put a hard link to any file there. */
   @Test
+  @NeedsRoot
   void onlyLeasesGetAnotherModeOrOwner() throws Exception {
-    assumeThat(Account.current().uid()).as("needs root").isZero();
     LinuxStorage onNfs = new LinuxStorage(calls.always(Op.FILE_SYSTEM_TYPE, real -> 0x6969));
     Path program = lease("program");
     Files.setPosixFilePermissions(program, PosixFilePermissions.fromString("rwxr-xr-x"));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.linux.io;
 
+import dev.leasehold.testkit.Needs;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -40,6 +41,7 @@ final class Mounts implements AutoCloseable {
   }
 
   private static String need(String... argv) {
+    Needs.programs(argv[0]);
     Result result = run(List.of(argv));
     Assumptions.assumeTrue(
         result.exit == 0, () -> "needs " + String.join(" ", argv) + ": " + result.output);

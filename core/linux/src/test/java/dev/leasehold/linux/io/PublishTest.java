@@ -15,6 +15,7 @@ import dev.leasehold.storage.NewFile;
 import dev.leasehold.storage.Publication;
 import dev.leasehold.storage.StorageException;
 import dev.leasehold.storage.TemporaryName;
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -122,14 +123,18 @@ class PublishTest {
   void hasTheModeAndOwnerThatWereAskedFor() throws Exception {
     int uid = (Integer) Files.getAttribute(directory, "unix:uid");
     int gid = (Integer) Files.getAttribute(directory, "unix:gid");
-    boolean root = uid == 0;
+    publishesFor(uid, gid);
+  }
+
+  @Test
+  @NeedsRoot
+  void canBeGivenToAnotherUser() throws Exception {
+    publishesFor(12345, 23456);
+  }
+
+  private void publishesFor(int uid, int gid) throws Exception {
     NewFile file =
-        new NewFile(
-            MIB,
-            new TreeMap<>(),
-            0664,
-            OptionalInt.of(root ? 12345 : uid),
-            OptionalInt.of(root ? 23456 : gid));
+        new NewFile(MIB, new TreeMap<>(), 0664, OptionalInt.of(uid), OptionalInt.of(gid));
     Publication made = storage.publish(path.toString(), file, LONG);
     assertThat(made).isInstanceOf(Publication.Created.class);
     ((Publication.Created) made).store().close();
@@ -391,8 +396,8 @@ class PublishTest {
   }
 
   @Test
+  @NeedsRoot
   void rootIsLedIntoItsOwnDirectoriesByNoLinkThatOthersCanReplace() throws Exception {
-    Assumptions.assumeTrue(Opener.mayOpenMore(), "needs root");
     Path base = Files.createTempDirectory("leasehold-links");
     Path link = Files.createSymbolicLink(base.resolve("store"), directory.toRealPath());
     try {
@@ -407,8 +412,8 @@ class PublishTest {
 
   /** In a mount namespace of his own, a user can give any directory the path of the store. */
   @Test
+  @NeedsRoot
   void rootIsNotLedIntoAnotherMountNamespace() throws Exception {
-    Assumptions.assumeTrue(Opener.mayOpenMore(), "needs root");
     Path victim = Files.createDirectory(directory.resolve("victim"));
     Path store = Files.createDirectory(directory.resolve("store")).toRealPath();
     Path leases = Files.createDirectory(store.resolve("leases"));

@@ -13,6 +13,7 @@ import dev.leasehold.storage.NewFile;
 import dev.leasehold.storage.Outcome;
 import dev.leasehold.storage.Publication;
 import dev.leasehold.storage.StorageException;
+import dev.leasehold.testkit.NeedsRoot;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
@@ -28,6 +29,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /**
  * Devices with both sector sizes, and file systems that are full, read-only, or on such devices.
  */
+@NeedsRoot
 class RealFileSystemsTest {
 
   @TempDir(factory = BuildDirectory.class)

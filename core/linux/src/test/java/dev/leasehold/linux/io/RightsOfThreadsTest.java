@@ -4,12 +4,12 @@ package dev.leasehold.linux.io;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
-import dev.leasehold.linux.Account;
 import dev.leasehold.linux.FileRights;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.io.FaultyCalls.Hang;
 import dev.leasehold.linux.io.FaultyCalls.Op;
 import dev.leasehold.storage.StorageException;
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,12 +22,11 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Assumptions;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Only the calls for a client have the client's rights: no thread keeps or inherits them. */
+@NeedsRoot
 class RightsOfThreadsTest {
   private static final FileRights MALLORY = new FileRights(60_001, 60_002, List.of(60_003));
   private static final Duration LONG = Duration.ofMinutes(5);
@@ -38,11 +37,6 @@ class RightsOfThreadsTest {
 
   @TempDir(factory = BuildDirectory.class)
   Path directory;
-
-  @BeforeEach
-  void root() {
-    Assumptions.assumeTrue(Account.current().uid() == 0, "needs root, to act as others");
-  }
 
   private static void as(FileRights rights, Runnable work) {
     FileRights.with(Optional.of(rights), work);

@@ -2,11 +2,10 @@
 package dev.leasehold.linux.socket;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.leasehold.testkit.Needs;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -19,7 +18,7 @@ class InheritedListenerTest {
 
   @Test
   void aListenerIsTakenOverByItsNumber() throws Exception {
-    assumeTrue(Files.isExecutable(Path.of("/usr/bin/perl")), "the program perl is missing");
+    Needs.programs("perl");
     Path path = dir.resolve("s");
     String program = Path.of(System.getProperty("java.home"), "bin", "java").toString();
     String script =

@@ -8,6 +8,8 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileSystemCalls;
 import dev.leasehold.linux.ffi.SocketCalls;
+import dev.leasehold.testkit.Needs;
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.net.ConnectException;
@@ -190,8 +192,8 @@ class UnixSocketsTest {
 
   /** As systemd makes it, and as its clients need it. */
   @Test
+  @NeedsRoot
   void aSocketThatSomebodyElseMadeIsGivenToItsClients() throws Exception {
-    assumeTrue("root".equals(System.getProperty("user.name")), "changing owners needs root");
     Path path = dir.resolve("s");
     try (StreamListener _ = sockets.listen(SocketFile.ownedByUs(path))) {
       UnixSockets.own(new SocketFile(path, 0660, OptionalInt.of(12345), OptionalInt.of(23456), 8));
@@ -288,7 +290,7 @@ class UnixSocketsTest {
 
   @Test
   void theEndOfThePeerIsSeenEvenIfAChildKeepsTheConnection() throws Exception {
-    assumeTrue(Files.isExecutable(Path.of("/usr/bin/perl")), "the program perl is missing");
+    Needs.programs("perl");
     Path path = dir.resolve("s");
     // The parent connects, forks, writes its child's pid and ends; the child keeps the socket.
     String script =

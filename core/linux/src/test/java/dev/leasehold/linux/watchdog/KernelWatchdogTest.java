@@ -2,8 +2,8 @@
 package dev.leasehold.linux.watchdog;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.leasehold.testkit.Needs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -87,13 +87,9 @@ class KernelWatchdogTest {
     return Files.createFile(dir.resolve("watchdog"));
   }
 
-  private static void needsStrace() {
-    assumeTrue(Files.isExecutable(STRACE), "the program strace is missing");
-  }
-
   @Test
   void isSetAskedPingedAndStoppedByItsMagicCharacter() throws Exception {
-    needsStrace();
+    Needs.programs("strace");
     Path device = device();
     // The answer to every ioctl: success, and 60 where a number is asked for.
     List<String> calls = calls(device, "retval=0:poke_exit=@arg3=3c000000");
@@ -115,7 +111,7 @@ class KernelWatchdogTest {
 
   @Test
   void aDeviceThatRefusesIsNamed() throws Exception {
-    needsStrace();
+    Needs.programs("strace");
     Path device = device();
     calls(device, "error=ENOTTY");
     assertThat(Files.readString(dir.resolve("out")))

@@ -2,12 +2,12 @@
 package dev.leasehold.linux.watchdog;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.leasehold.engine.port.Watchdog;
-import dev.leasehold.linux.Account;
 import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.socket.UnixSockets;
+import dev.leasehold.testkit.Needs;
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -83,11 +83,10 @@ class RealWdmdTest {
   }
 
   @Test
+  @NeedsRoot
   void stopsPingingForALockspaceThatIsNotRenewedAndPingsAgainForOneThatIs() throws Exception {
-    for (String program : List.of("/usr/sbin/wdmd", "/usr/bin/gcc", "/usr/bin/unshare")) {
-      assumeTrue(Files.isExecutable(Path.of(program)), "needs the program " + program);
-    }
-    assumeTrue(Account.current().uid() == 0, "needs root, for a private /run");
+    Needs.programs("wdmd", "unshare");
+    Needs.compiler();
     Process wdmd = wdmd();
     try (UnixSockets sockets = new UnixSockets()) {
       await("the first ping", lines -> lines.contains("ping"));

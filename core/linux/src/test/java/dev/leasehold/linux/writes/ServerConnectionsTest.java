@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.linux.ffi.Errno;
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -37,6 +38,7 @@ class ServerConnectionsTest {
   }
 
   @ParameterizedTest
+  @NeedsRoot
   @CsvSource({"127.0.0.1,INET", "127.0.0.1,INET6", "::1,INET6"})
   void onlyThoseToThatServerAreDestroyed(String address, StandardProtocolFamily family)
       throws Exception {
@@ -55,7 +57,7 @@ class ServerConnectionsTest {
         // Anything else is a fault of ours.
         assertThat(e.getMessage())
             .containsAnyOf(Errno.describe(Errno.EPERM), Errno.describe(Errno.EOPNOTSUPP));
-        Assumptions.abort("needs root, and a kernel with INET_DIAG_DESTROY");
+        Assumptions.abort("needs a kernel with INET_DIAG_DESTROY");
       }
       assertThatThrownBy(() -> client.getOutputStream().write(1)).isInstanceOf(IOException.class);
       toPort.getOutputStream().write(1);

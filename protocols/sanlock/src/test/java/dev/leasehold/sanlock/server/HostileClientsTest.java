@@ -2,7 +2,6 @@
 package dev.leasehold.sanlock.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assumptions.assumeThat;
 
 import dev.leasehold.engine.AreaCheck;
 import dev.leasehold.engine.JoinOptions;
@@ -12,7 +11,6 @@ import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.resource.DiskLocation;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
-import dev.leasehold.linux.Account;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.Name;
@@ -29,6 +27,7 @@ import dev.leasehold.sanlock.wire.WireOptions;
 import dev.leasehold.sanlock.wire.WirePart;
 import dev.leasehold.sanlock.wire.WireResource;
 import dev.leasehold.sanlock.wire.WireState;
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -208,8 +207,8 @@ class HostileClientsTest {
 
   /** Files of root's, disks of guests: the daemon could write to all of them. */
   @Test
+  @NeedsRoot
   void filesAreOpenedWithTheRightsOfTheOperator() throws Exception {
-    assumeThat(Account.current().uid()).as("needs root, to have more rights").isZero();
     Files.setPosixFilePermissions(dir, PosixFilePermissions.fromString("rwxr-xr-x"));
     Path secret = dir.resolve("secret");
     Path own = dir.resolve("own");

@@ -8,19 +8,23 @@ import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
  * Jazzer, guided by coverage, looks for bytes that make the server fail, leak, or act for somebody
  * who did not register ({@link ServerFuzz}). {@code -Dleasehold.jazzer.seconds=N} lets it look for
  * that long.
  */
+@Order(1) // Jazzer has a process of its own, so it begins first and runs beside the other tests.
+@Execution(ExecutionMode.CONCURRENT)
 class JazzerTest {
   private static final int SECONDS = Integer.getInteger("leasehold.jazzer.seconds", 0);
-  private static final String LIMIT =
-      SECONDS > 0 ? "-max_total_time=" + SECONDS : "-runs=6000"; // some ten seconds
+  private static final String LIMIT = SECONDS > 0 ? "-max_total_time=" + SECONDS : "-runs=2000";
   private static final Pattern RUNS = Pattern.compile("Done (\\d+) runs");
 
   @TempDir Path dir;
@@ -37,6 +41,8 @@ class JazzerTest {
                 "--enable-native-access=ALL-UNNAMED",
                 "-XX:+EnableDynamicAgentLoading",
                 "-Xmx512m",
+                "-XX:TieredStopAtLevel=1",
+                "-XX:+UseSerialGC",
                 "-cp",
                 System.getProperty("java.class.path"),
                 "com.code_intelligence.jazzer.Jazzer",

@@ -2,13 +2,13 @@
 package dev.leasehold.virtlockd.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.testkit.NeedsRoot;
 import dev.leasehold.virtlockd.rpc.RpcError;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
@@ -61,8 +61,8 @@ class KeysTakeEffectTest {
   }
 
   @Test
+  @NeedsRoot
   void placeHostIdTimesOwnerAndSize() throws Exception {
-    assumeTrue("root".equals(System.getProperty("user.name")), "changing owners needs root");
     LeaseholdConfig config =
         config(
             "host_id = 5\nio_timeout = 3\nuser = \"+12345\"\ngroup = \"23456\"\n",
@@ -86,8 +86,8 @@ class KeysTakeEffectTest {
 
   /** Whoever may write to the lease directory could otherwise be given any file of root's. */
   @Test
+  @NeedsRoot
   void noFileIsGivenAwayThroughALink() throws Exception {
-    assumeTrue("root".equals(System.getProperty("user.name")), "changing owners needs root");
     String common = "host_id = 1\nio_timeout = 3\n";
     try (TestHost host = new TestHost(directory, "kvm1", config(common, ""))) {
       host.start();

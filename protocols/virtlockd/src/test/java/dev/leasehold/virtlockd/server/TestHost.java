@@ -20,7 +20,7 @@ import dev.leasehold.engine.LeaseJournal;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.guests.leases.DiskLeases;
 import dev.leasehold.lease.DeviceStorage;
-import dev.leasehold.linux.LinuxClock;
+import dev.leasehold.linux.Account;
 import dev.leasehold.linux.NoWatchdog;
 import dev.leasehold.linux.VirtualTasks;
 import dev.leasehold.linux.io.LinuxStorage;
@@ -40,7 +40,9 @@ import java.util.OptionalInt;
 import java.util.SplittableRandom;
 import java.util.concurrent.CopyOnWriteArrayList;
 
-/** A host with the virtlockd socket on the real ports, without watchdog, io timeout 3 s. */
+/**
+ * A host with the virtlockd socket on the real ports but a {@link FastClock}, without a watchdog.
+ */
 final class TestHost implements AutoCloseable {
   private static final int IO_TIMEOUT = 3;
 
@@ -73,7 +75,7 @@ final class TestHost implements AutoCloseable {
 
   TestHost(Path directory, String hostName, LeaseholdConfig config, LeaseJournal journal)
       throws IOException {
-    LinuxClock clock = new LinuxClock();
+    FastClock clock = new FastClock();
     VirtualTasks tasks =
         new VirtualTasks(clock, (task, failure) -> failures.add(task + ": " + failure));
     LinuxProcesses processes = new LinuxProcesses(tasks);
@@ -97,7 +99,7 @@ final class TestHost implements AutoCloseable {
         new VirtlockdServer(
             sockets.listen(SocketFile.ownedByUs(socket)),
             leases,
-            0,
+            Account.current().uid(),
             100,
             (level, line) -> log.add(level + " " + line));
     server.start();

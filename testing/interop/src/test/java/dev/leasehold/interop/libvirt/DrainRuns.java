@@ -4,17 +4,14 @@ package dev.leasehold.interop.libvirt;
 import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.io.IOException;
+import dev.leasehold.testkit.NeedsRoot;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -23,7 +20,7 @@ import org.junit.jupiter.api.Test;
  * {@code systemctl}. The status page during a drain and a reboot is left in {@code target/pages}.
  * Run by name only.
  */
-@Tag("lab")
+@NeedsRoot
 class DrainRuns {
   private static final Duration LONG = Duration.ofMinutes(2);
   private static final String CONF = "/etc/leasehold/leasehold.conf";
@@ -41,29 +38,13 @@ class DrainRuns {
     try (LibvirtLab lab = LibvirtLab.up(Map.of("CONF_LINES", lines))) {
       lab.explained(
           () -> {
-            lab.leasehold("a", "key", "new").succeeded();
-            String key = lab.leasehold("a", "key", "export").succeeded().output();
-            sh(lab, "b", "echo '%s' | %s key import".formatted(key, lab.leasehold()));
-            allowMigrations(lab);
+            lab.shareNewKey();
+            lab.allowDrains();
             await(
                 "both hosts make offers",
                 () -> lab.leasehold("a", "key").output().matches("(?s).*laba.*labb.*"));
             story.tell(lab);
           });
-    }
-  }
-
-  /** The hosts have no network, and libvirt takes their images for local ones. */
-  private static void allowMigrations(LibvirtLab lab) throws IOException {
-    Path sockets = lab.leases().resolveSibling("sockets");
-    for (String host : List.of("a", "b")) {
-      Files.createSymbolicLink(
-          sockets.resolve("lab" + host), Path.of("../..", host, "run/libvirt/libvirt-sock"));
-      sh(
-          lab,
-          host,
-          "echo \"migrate_uri = 'qemu+unix:///system?socket=%1$s/{host}'\nmigrate_options = '--unsafe --migrateuri unix://%1$s/to-{host}'\" >>%2$s"
-              .formatted(sockets, CONF));
     }
   }
 
@@ -121,8 +102,7 @@ class DrainRuns {
   /** The guest has so much random memory that its slow migration would take most of a minute. */
   private static void interruptedDrain(LibvirtLab lab) {
     guest(lab, "slow");
-    sh(
-        lab,
+    lab.sh(
         "a",
         """
         head -c 44M /dev/urandom >/var/lib/libvirt/images/noise
@@ -140,9 +120,9 @@ class DrainRuns {
         () -> lab.virsh("a", "domjobinfo slow").output().contains("Data processed"));
     lab.keepPage("b", "migration");
     assertThat(drain(lab, "a").failed().output()).contains("another \"leasehold drain\" runs");
-    sh(lab, "a", "kill $(cat /run/drain.pid)"); // A shell makes its background jobs ignore SIGINT.
-    await("the drain has ended", () -> sh(lab, "a", "cat /run/drain.out").contains("NOT empty"));
-    assertThat(sh(lab, "a", "cat /run/drain.out"))
+    lab.sh("a", "kill $(cat /run/drain.pid)"); // A shell makes its background jobs ignore SIGINT.
+    await("the drain has ended", () -> lab.sh("a", "cat /run/drain.out").contains("NOT empty"));
+    assertThat(lab.sh("a", "cat /run/drain.out"))
         .contains("guest slow stays: the drain was interrupted");
     assertThat(running(lab, "a")).containsExactly("slow");
     lab.destroy("a", "slow");
@@ -152,8 +132,7 @@ class DrainRuns {
   private static void withSnapshot(LibvirtLab lab, String name, boolean hasVariables) {
     guest(lab, name);
     if (hasVariables) {
-      sh(
-          lab,
+      lab.sh(
           "a",
           """
           echo boot order >%1$s; truncate -s 128K %1$s
@@ -228,13 +207,13 @@ class DrainRuns {
 
   /** A command that finds no restart_guests acts as it does in a cluster without HA. */
   private static void drainWithoutHa(LibvirtLab lab) {
-    sh(lab, "b", "sed -i 's/^restart_guests/#&/' " + CONF);
+    lab.sh("b", "sed -i 's/^restart_guests/#&/' " + CONF);
     assertThat(drain(lab, "b").failed().output()).contains("--to HOST");
     assertThat(lab.leasehold("b", "guests").succeeded().output())
         .contains("HA is off on this host");
     drain(lab, "b", "--to", "laba").succeeded();
     assertThat(running(lab, "a")).containsExactly("web");
-    sh(lab, "b", "sed -i 's/^#restart_guests/restart_guests/' " + CONF);
+    lab.sh("b", "sed -i 's/^#restart_guests/restart_guests/' " + CONF);
   }
 
   private static void retire(LibvirtLab lab) {
@@ -266,7 +245,7 @@ class DrainRuns {
   }
 
   private static void setRebootWait(LibvirtLab lab, int seconds) {
-    sh(lab, "b", "sed -i 's/^reboot_wait.*/reboot_wait = %d/' %s".formatted(seconds, CONF));
+    lab.sh("b", "sed -i 's/^reboot_wait.*/reboot_wait = %d/' %s".formatted(seconds, CONF));
     lab.run("stop-svc", "b", "virtlockd", "KILL").succeeded();
     lab.run("start-svc", "b", "virtlockd").succeeded();
   }
@@ -274,14 +253,13 @@ class DrainRuns {
   private static void reboot(LibvirtLab lab, String onShutdown) {
     shutDown(lab, onShutdown);
     lab.run("boot", "a").succeeded();
-    sh(lab, "a", "/usr/lib/libvirt/libvirt-guests.sh start");
+    lab.sh("a", "/usr/lib/libvirt/libvirt-guests.sh start");
   }
 
   /** Stops the services of host a in the order of systemd, and switches the host off. */
   private static void shutDown(LibvirtLab lab, String onShutdown) {
     running(lab, "a").forEach(guest -> lab.run("wait-boot", "a", guest).succeeded());
-    sh(
-        lab,
+    lab.sh(
         "a",
         """
         printf '#!/bin/sh\\necho stopping\\n' >/run/systemctl; chmod +x /run/systemctl
@@ -311,10 +289,6 @@ class DrainRuns {
 
   private static String status(LibvirtLab lab, String host) {
     return lab.leasehold(host, "status", "--no-wait").output();
-  }
-
-  private static String sh(LibvirtLab lab, String host, String script) {
-    return lab.on(host, "sh", "-ec", script).succeeded().output();
   }
 
   private static String virsh(LibvirtLab lab, String host, String commands) {

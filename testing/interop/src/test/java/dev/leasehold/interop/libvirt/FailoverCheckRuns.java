@@ -4,11 +4,11 @@ package dev.leasehold.interop.libvirt;
 import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.NeedsRoot;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
  * different obstacles run on one host, its power is cut, and exactly the promised guests run on the
  * other. Run by name only; it takes five minutes.
  */
-@Tag("lab")
+@NeedsRoot
 class FailoverCheckRuns {
   private static final Duration LONG = Duration.ofMinutes(3);
   private static final String OWN = "/var/lib/libvirt";
@@ -62,12 +62,8 @@ class FailoverCheckRuns {
     }
   }
 
-  private static void sh(LibvirtLab lab, String host, String script) {
-    lab.on(host, "sh", "-ec", script).succeeded();
-  }
-
   private static void restartB(LibvirtLab lab, String change) {
-    sh(lab, "b", change);
+    lab.sh("b", change);
     lab.run("stop-svc", "b", "virtlockd", "TERM").succeeded();
     lab.run("start-svc", "b", "virtlockd").succeeded();
   }
@@ -104,9 +100,8 @@ class FailoverCheckRuns {
     define(lab, "b", "db2", DISPLAY);
     startNetwork(lab, "a");
     // The same path leads to an emulator for another architecture on b.
-    sh(lab, "b", "cd " + OWN + "; sed s/x86_64/i386/ qemu-lab >qemu-odd; chmod +x qemu-odd");
-    sh(
-        lab,
+    lab.sh("b", "cd " + OWN + "; sed s/x86_64/i386/ qemu-lab >qemu-odd; chmod +x qemu-odd");
+    lab.sh(
         "a",
         """
         cd %s; mkdir logs; ip link add br7 type bridge
@@ -123,8 +118,7 @@ class FailoverCheckRuns {
   }
 
   private static void startNetwork(LibvirtLab lab, String host) {
-    sh(
-        lab,
+    lab.sh(
         host,
         """
         ip link add br8 type bridge
@@ -158,8 +152,7 @@ class FailoverCheckRuns {
         .contains("restart_guests is not set here", "it lacks the cluster key");
     assertThat(lab.leasehold("a", "check").output())
         .containsPattern("warning +failover: .* 0 of 10 HA guests would fail over");
-    String key = lab.leasehold("a", "key", "export").succeeded().output();
-    sh(lab, "b", "echo '%s' | %s key import".formatted(key, lab.leasehold()));
+    lab.bringKey();
     restartB(lab, "sed -i s/^#restart_guests/restart_guests/ " + CONF_FILE);
     lab.start("b", "db2").succeeded();
   }

@@ -3,16 +3,15 @@ package dev.leasehold.interop.libvirt;
 
 import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.store.LeaseStore;
-import dev.leasehold.interop.FaultFs;
 import dev.leasehold.interop.Programs;
 import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.io.LinuxStorage;
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.charset.StandardCharsets;
@@ -25,7 +24,6 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -35,11 +33,9 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * Failover with real libvirt on a lease device, and with two stores (docs/guide/stores.md). Run by
  * name only. The stories mostly wait for hosts to count as dead, so they run side by side.
  */
-@Tag("lab")
+@NeedsRoot
 @Execution(ExecutionMode.CONCURRENT)
 class FailoverOnEveryStoreRuns {
-  private static final Path FAULTFS =
-      Path.of(System.getProperty("leasehold.root"), "testing", "lab", "faultfs", "faultfs.c");
   private static final Duration LONG = Duration.ofMinutes(3);
   private static final List<String> HOSTS = List.of("a", "b");
   private static final String PRIMARY = "/var/lib/libvirt/sanlock";
@@ -55,7 +51,7 @@ class FailoverOnEveryStoreRuns {
   @BeforeAll
   static void require() {
     LibvirtLab.require();
-    assumeTrue(Programs.missingFuse().isEmpty(), () -> Programs.missingFuse().orElse(""));
+    Programs.needFuse();
   }
 
   /** The device is first as small as one that was formatted without room for records. */
@@ -101,8 +97,8 @@ class FailoverOnEveryStoreRuns {
     }
 
     lab.run("cut", "a").succeeded();
-    awaitLog(lab, "b", "guest web was restarted");
-    awaitLog(lab, "b", "it has the local disk /var/lib/libvirt/local.raw");
+    lab.awaitLog("b", "guest web was restarted");
+    lab.awaitLog("b", "it has the local disk /var/lib/libvirt/local.raw");
     assertThat(running(lab, "b")).containsExactly("web");
   }
 
@@ -124,20 +120,20 @@ class FailoverOnEveryStoreRuns {
 
     writes(lab, "a", far, "eio");
     lab.destroy("a", "stopped"); // Only its lease in the primary store is released.
-    awaitLog(lab, "b", "guest far was restarted");
-    awaitLog(lab, "b", "guest both was restarted");
+    lab.awaitLog("b", "guest far was restarted");
+    lab.awaitLog("b", "guest both was restarted");
     assertThat(running(lab, "a")).containsExactly("near");
     assertThat(running(lab, "b")).containsExactly("both", "far");
 
     writes(lab, "a", far, "ok");
     writes(lab, "b", PRIMARY, "eio");
-    awaitLog(lab, "b", "guest both is being powered off");
+    lab.awaitLog("b", "guest both is being powered off");
     assertThat(
             lab.virsh("b", "attach-disk", "far", far + "/stopped.raw", "vdb", "--live")
                 .failed()
                 .output())
         .contains("cannot be recorded for the other hosts");
-    awaitLog(lab, "a", "guest both was restarted");
+    lab.awaitLog("a", "guest both was restarted");
     assertThat(running(lab, "a")).containsExactly("both", "near");
     assertThat(running(lab, "b")).containsExactly("far");
 
@@ -165,9 +161,9 @@ class FailoverOnEveryStoreRuns {
     awaitRecords(lab, "early", "far", "both");
 
     lab.run("cut", "a").succeeded();
-    awaitLog(lab, "b", "the leases of host laba in " + far + "/leases are free");
+    lab.awaitLog("b", "the leases of host laba in " + far + "/leases are free");
     for (String guest : List.of("early", "far", "both")) {
-      awaitLog(lab, "b", "guest " + guest + " was restarted");
+      lab.awaitLog("b", "guest " + guest + " was restarted");
     }
     assertThat(running(lab, "b")).containsExactly("both", "early", "far");
   }
@@ -175,13 +171,9 @@ class FailoverOnEveryStoreRuns {
   private static LibvirtLab up(boolean hasWatchdog, String moreSettings) throws Exception {
     Map<String, String> settings = new HashMap<>();
     settings.put("CONF_LINES", CONF + moreSettings);
-    settings.put("LEASES_FS", faultFs());
+    settings.put("LEASES_FS", LibvirtLab.faultFs());
     settings.put("WDMD_FIRE", hasWatchdog ? "30" : "");
     return LibvirtLab.up(settings);
-  }
-
-  private static synchronized String faultFs() throws IOException {
-    return FaultFs.compiled(FAULTFS).toString();
   }
 
   private static void shareKey(LibvirtLab lab) {
@@ -190,9 +182,7 @@ class FailoverOnEveryStoreRuns {
   }
 
   private static void bringKey(LibvirtLab lab) {
-    String key = lab.leasehold("a", "key", "export").succeeded().output();
-    lab.on("b", "sh", "-c", "echo '%s' | %s key import".formatted(key, lab.leasehold()))
-        .succeeded();
+    lab.bringKey();
   }
 
   /** Mounts a second storage on both hosts, and returns its path. */
@@ -205,7 +195,8 @@ class FailoverOnEveryStoreRuns {
               host,
               "sh",
               "-c",
-              "setsid %s %s %s </dev/null >/dev/null 2>&1 &".formatted(faultFs(), backing, far))
+              "setsid %s %s %s </dev/null >/dev/null 2>&1 &"
+                  .formatted(LibvirtLab.faultFs(), backing, far))
           .succeeded();
       eventually(
           "it is mounted", LONG, () -> lab.on(host, "test", "-e", far + "/.fault").code() == 0);
@@ -216,7 +207,7 @@ class FailoverOnEveryStoreRuns {
   private static void addStore(LibvirtLab lab, String far) {
 
     lab.leasehold("a", "stores", "add", "--accept", "shared", far + "/leases").succeeded();
-    HOSTS.forEach(host -> awaitLog(lab, host, "has joined " + far + "/leases"));
+    HOSTS.forEach(host -> lab.awaitLog(host, "has joined " + far + "/leases"));
   }
 
   /**
@@ -245,10 +236,6 @@ class FailoverOnEveryStoreRuns {
           LONG,
           () -> lab.leasehold("b", "guests", guest, "--xml").code() == 0);
     }
-  }
-
-  private static void awaitLog(LibvirtLab lab, String host, String words) {
-    eventually("host " + host + " says " + words, LONG, () -> lab.log(host).contains(words));
   }
 
   private static List<String> running(LibvirtLab lab, String host) {

@@ -4,10 +4,10 @@ package dev.leasehold.interop.libvirt;
 import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.NeedsRoot;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
  * fast_failover} and the usual io timeout (docs/reference/performance.md). Run by name only, on a
  * quiet machine; it takes four minutes.
  */
-@Tag("lab")
+@NeedsRoot
 class FastFailoverRuns {
   private static final Duration LONG = Duration.ofMinutes(4);
   private static final List<String> HOSTS = List.of("a", "b");
@@ -56,10 +56,7 @@ class FastFailoverRuns {
 
   private static void prepare(LibvirtLab lab) {
     lab.run("connect").succeeded();
-    lab.leasehold("a", "key", "new").succeeded();
-    String key = lab.leasehold("a", "key", "export").succeeded().output();
-    lab.on("b", "sh", "-c", "echo '%s' | %s key import".formatted(key, lab.leasehold()))
-        .succeeded();
+    lab.shareNewKey();
     lab.define("a", "web", lab.disk("web.raw"));
     lab.start("a", "web").succeeded(); // this waits for the join
     lab.destroy("a", "web");

@@ -4,6 +4,7 @@ package dev.leasehold.interop.libvirt;
 import static dev.leasehold.interop.libvirt.Held.exclusive;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -18,7 +19,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.parallel.ResourceLock;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -29,7 +29,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * running guest as for one that a guest starts with (docs/spec/libvirt-lockd.md 8,
  * libvirt-sanlock.md 4 and 5), without a QEMU to start. {@code -Dleasehold.first.starts=N}: rounds.
  */
-@Tag("lab")
+@NeedsRoot
 @ResourceLock(LibvirtLab.MACHINE)
 class FirstStartsRuns {
   private static final int ROUNDS = Integer.getInteger("leasehold.first.starts", 5);

@@ -3,10 +3,9 @@ package dev.leasehold.interop.libvirt;
 
 import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.leasehold.interop.FaultFs;
 import dev.leasehold.interop.Programs;
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,16 +13,13 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 /** The storage of one host's lease directory does not answer any more, and then it does. */
-@Tag("lab")
+@NeedsRoot
 @ResourceLock(LibvirtLab.FEW_GUESTS)
 class FrozenStorageTest {
-  private static final Path SOURCE =
-      Path.of(System.getProperty("leasehold.root"), "testing", "lab", "faultfs", "faultfs.c");
   private static final String LEASES = "/var/lib/libvirt/sanlock";
   private static final Duration LONG = Duration.ofMinutes(5);
 
@@ -36,7 +32,7 @@ class FrozenStorageTest {
   @BeforeEach
   void up() throws Exception {
     LibvirtLab.require();
-    assumeTrue(Programs.missingFuse().isEmpty(), () -> Programs.missingFuse().orElse(""));
+    Programs.needFuse();
     directory = Files.createTempDirectory("lh");
     Path conf =
         Files.write(
@@ -46,7 +42,7 @@ class FrozenStorageTest {
     // A daemon that ends while it joins leaves a record behind that the next one waits for.
     eventually("it has joined", LONG, () -> status().contains("this host        host id"));
     lab.run("stop-svc", "a", "virtlockd").succeeded();
-    String mount = FaultFs.compiled(SOURCE) + " " + lab.leases() + " " + LEASES;
+    String mount = LibvirtLab.faultFs() + " " + lab.leases() + " " + LEASES;
     lab.on("a", "sh", "-c", "setsid " + mount + " </dev/null >/dev/null 2>&1 &").succeeded();
     eventually(
         "it is mounted", LONG, () -> lab.on("a", "test", "-e", LEASES + "/.fault").code() == 0);

@@ -4,19 +4,19 @@ package dev.leasehold.interop.libvirt;
 import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.NeedsRoot;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * What administrators do to guests and hosts between two failovers, with real libvirt: hot
  * plugging, block jobs, snapshots, edits, and a reboot.
  */
-@Tag("lab")
+@NeedsRoot
 class GuestChangesRuns {
   private static final Duration LONG = Duration.ofMinutes(4);
   private static final String IMAGES = "/var/lib/libvirt/images/";
@@ -41,9 +41,7 @@ class GuestChangesRuns {
 
   private record Story(LibvirtLab lab) {
     void tell() {
-      lab.leasehold("a", "key", "new").succeeded();
-      String key = lab.leasehold("a", "key", "export").succeeded().output();
-      sh("b", "echo '%s' | %s key import".formatted(key, lab.leasehold()));
+      lab.shareNewKey();
       aLiveSwapOfDisksEndsWithItsRun();
       aGuestStartsRightAfterAPivot();
       aSnapshotOfAStoppedGuestIsKnownElsewhere();
@@ -54,45 +52,47 @@ class GuestChangesRuns {
 
     private void aLiveSwapOfDisksEndsWithItsRun() {
       define("hot", SCSI + disk(image("hot"), "sda") + disk(image("hot-data"), "sdb"));
-      sh("a", "virsh start hot");
-      sh(
+      lab.sh("a", "virsh start hot");
+      lab.sh(
           "a",
           "virsh attach-disk hot %s sdc --subdriver qcow2 --live; virsh detach-disk hot sdb --live"
               .formatted(image("hot-guest")));
       awaitRecord("a", "hot");
-      sh("a", "virsh destroy hot; virsh start hot");
-      assertThat(sh("a", "virsh domblklist hot")).contains("hot-data").doesNotContain("hot-guest");
-      sh("a", "virsh destroy hot");
+      lab.sh("a", "virsh destroy hot; virsh start hot");
+      assertThat(lab.sh("a", "virsh domblklist hot"))
+          .contains("hot-data")
+          .doesNotContain("hot-guest");
+      lab.sh("a", "virsh destroy hot");
     }
 
     private void aGuestStartsRightAfterAPivot() {
       define("moved", disk(image("moved"), "vda"));
-      sh("a", "virsh start moved");
+      lab.sh("a", "virsh start moved");
       copyDefinition("moved");
-      sh(
+      lab.sh(
           "a",
           "virsh blockcopy moved vda %smoved-copy.qcow2 --transient-job --wait".formatted(IMAGES));
       awaitRecord("a", "moved");
-      sh("a", "virsh 'blockjob moved vda --pivot; destroy moved'; virsh start moved");
-      assertThat(sh("a", "virsh domblklist moved")).contains("moved-copy");
-      sh("a", "virsh destroy moved");
+      lab.sh("a", "virsh 'blockjob moved vda --pivot; destroy moved'; virsh start moved");
+      assertThat(lab.sh("a", "virsh domblklist moved")).contains("moved-copy");
+      lab.sh("a", "virsh destroy moved");
       assertThat(lab.start("b", "moved").failed().output()).contains("moved-copy");
     }
 
     private void aSnapshotOfAStoppedGuestIsKnownElsewhere() {
       define("cold", disk(image("cold"), "vda"));
       copyDefinition("cold");
-      sh("a", "virsh start cold; virsh destroy cold");
-      sh("a", "virsh snapshot-create-as cold offline --disk-only");
+      lab.sh("a", "virsh start cold; virsh destroy cold");
+      lab.sh("a", "virsh snapshot-create-as cold offline --disk-only");
       await("the record has the snapshot", () -> xml("cold").contains("cold.offline"));
       assertThat(lab.start("b", "cold").failed().output()).contains("OLDER", "cold.offline");
-      sh("b", lab.leasehold() + " guests cold --xml | virsh define /dev/stdin");
+      lab.sh("b", lab.leasehold() + " guests cold --xml | virsh define /dev/stdin");
       lab.startSoon("b", "cold");
-      sh("b", "virsh destroy cold");
+      lab.sh("b", "virsh destroy cold");
     }
 
     private void snapshotsFailOverAndAMissingCdIsForetold() {
-      sh(
+      lab.sh(
           "a",
           """
           virsh pool-define-as default dir --target %s
@@ -106,11 +106,11 @@ class GuestChangesRuns {
           disk(image("setup"), "vda")
               + "<disk type='file' device='cdrom'><source file='/var/lib/libvirt/setup.iso'/>"
               + "<target dev='hda'/></disk>");
-      sh("a", "virsh start snap; virsh start setup");
+      lab.sh("a", "virsh start snap; virsh start setup");
       for (String snapshot : List.of("zero", "one", "'and two'")) {
-        sh("a", "virsh snapshot-create-as snap " + snapshot);
+        lab.sh("a", "virsh snapshot-create-as snap " + snapshot);
       }
-      String tree = sh("a", "virsh snapshot-list snap --tree");
+      String tree = lab.sh("a", "virsh snapshot-list snap --tree");
       awaitRecord("a", "snap");
       awaitCheck("a", "guest setup on laba would fail over to labb with an empty CD drive");
 
@@ -120,10 +120,10 @@ class GuestChangesRuns {
             guest + " is restarted",
             () -> lab.log("b").contains("guest " + guest + " was restarted"));
       }
-      assertThat(sh("b", "virsh snapshot-list snap --tree")).isEqualTo(tree);
-      assertThat(sh("b", "virsh snapshot-current snap --name")).isEqualTo("and two");
-      sh("b", "virsh snapshot-delete snap one; virsh destroy snap; virsh destroy setup");
-      assertThat(sh("b", "qemu-img snapshot -l " + IMAGES + "snap.qcow2"))
+      assertThat(lab.sh("b", "virsh snapshot-list snap --tree")).isEqualTo(tree);
+      assertThat(lab.sh("b", "virsh snapshot-current snap --name")).isEqualTo("and two");
+      lab.sh("b", "virsh snapshot-delete snap one; virsh destroy snap; virsh destroy setup");
+      assertThat(lab.sh("b", "qemu-img snapshot -l " + IMAGES + "snap.qcow2"))
           .contains("zero", "and two")
           .doesNotContain(" one ");
     }
@@ -132,7 +132,7 @@ class GuestChangesRuns {
     private void aRebootedHostKnowsWhetherItsPoolIsActive() {
       lab.run("boot", "a").succeeded();
       image("pooled");
-      sh("b", "virsh pool-create-as default dir --target " + IMAGES);
+      lab.sh("b", "virsh pool-create-as default dir --target " + IMAGES);
       lab.define(
           Map.of(
               "LEASE_XML",
@@ -142,14 +142,14 @@ class GuestChangesRuns {
           "pooled");
       lab.startSoon("b", "pooled");
       awaitCheck("b", "1 of 1 HA guests would fail over");
-      sh("a", "virsh pool-destroy default");
+      lab.sh("a", "virsh pool-destroy default");
       awaitCheck("b", "storage pool default is not active");
     }
 
     /** Nobody keeps the record of such a guest up to date, so no other host may start it. */
     private void aHostWithoutHaWithdrawsItsGuests() {
       assertThat(lab.leasehold("a", "guests", "pooled").output()).doesNotContain(WITHDRAWN);
-      sh("b", "sed -i '/^restart_guests/s/all/none/' /etc/leasehold/leasehold.conf");
+      lab.sh("b", "sed -i '/^restart_guests/s/all/none/' /etc/leasehold/leasehold.conf");
       lab.run("stop-svc", "b", "virtlockd", "KILL").succeeded();
       lab.run("start-svc", "b", "virtlockd").succeeded();
       await(
@@ -160,7 +160,7 @@ class GuestChangesRuns {
 
     private String image(String name) {
       String path = IMAGES + name + ".qcow2";
-      sh("b", "qemu-img create -q -f qcow2 " + path + " 16M");
+      lab.sh("b", "qemu-img create -q -f qcow2 " + path + " 16M");
       return path;
     }
 
@@ -175,8 +175,8 @@ class GuestChangesRuns {
     }
 
     private void copyDefinition(String guest) {
-      sh("a", "virsh dumpxml --inactive %s >%scopy.xml".formatted(guest, IMAGES));
-      sh("b", "virsh define " + IMAGES + "copy.xml");
+      lab.sh("a", "virsh dumpxml --inactive %s >%scopy.xml".formatted(guest, IMAGES));
+      lab.sh("b", "virsh define " + IMAGES + "copy.xml");
     }
 
     private String xml(String guest) {
@@ -185,17 +185,13 @@ class GuestChangesRuns {
 
     /** Waits until the record has all that was done to a running guest so far. */
     private void awaitRecord(String host, String guest) {
-      sh(host, "virsh desc %s --live --config recorded".formatted(guest));
+      lab.sh(host, "virsh desc %s --live --config recorded".formatted(guest));
       await(guest + " is recorded", () -> xml(guest).contains("recorded"));
     }
 
     private void awaitCheck(String host, String words) {
       await(
           "the check says: " + words, () -> lab.leasehold(host, "check").output().contains(words));
-    }
-
-    private String sh(String host, String script) {
-      return lab.on(host, "sh", "-ec", script).succeeded().output().strip();
     }
 
     private static void await(String what, BooleanSupplier condition) {

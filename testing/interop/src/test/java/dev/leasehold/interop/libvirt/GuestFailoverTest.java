@@ -3,11 +3,10 @@ package dev.leasehold.interop.libvirt;
 
 import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.leasehold.cluster.key.ClusterKey;
-import dev.leasehold.interop.FaultFs;
 import dev.leasehold.interop.Programs;
+import dev.leasehold.testkit.NeedsRoot;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,7 +20,6 @@ import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Order;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 
@@ -29,12 +27,11 @@ import org.junit.jupiter.api.TestInstance;
  * {@code restart_guests} with two libvirt hosts (docs/guide/high-availability.md). The stories
  * mostly wait for hosts to count as dead, so they run side by side.
  */
-@Tag("lab")
+@NeedsRoot
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Order(1)
 class GuestFailoverTest {
   private static final Duration LONG = Duration.ofMinutes(8);
-  private static final String FAULT = "/var/lib/libvirt/sanlock/.fault";
   private static final String VARIABLES = "/var/lib/libvirt/qemu/nvram/ofa_VARS.fd";
   private static final String WITHDRAWN = "could not update its record";
   private static final String CONF =
@@ -51,16 +48,14 @@ class GuestFailoverTest {
   @BeforeAll
   void begin() {
     LibvirtLab.require();
-    assumeTrue(Programs.missingFuse().isEmpty(), () -> Programs.missingFuse().orElse(""));
-    Path source =
-        Path.of(System.getProperty("leasehold.root"), "testing", "lab", "faultfs", "faultfs.c");
+    Programs.needFuse();
     stories.begin("dead", () -> play(Map.of("WDMD_FIRE", "30"), GuestFailoverTest::deadBesideNbd));
     stories.begin("power", () -> play(Map.of(), GuestFailoverTest::power));
     stories.begin(
         "storage",
         () ->
             play(
-                Map.of("WDMD_FIRE", "30", "LEASES_FS", FaultFs.compiled(source).toString()),
+                Map.of("WDMD_FIRE", "30", "LEASES_FS", LibvirtLab.faultFs()),
                 GuestFailoverTest::storage));
   }
 
@@ -94,19 +89,10 @@ class GuestFailoverTest {
     try (LibvirtLab lab = LibvirtLab.up(settings)) {
       lab.explained(
           () -> {
-            lab.leasehold("a", "key", "new").succeeded();
-            bringKey(lab, "a", "b");
+            lab.shareNewKey();
             story.tell(lab);
           });
     }
-  }
-
-  private static void bringKey(LibvirtLab lab, String from, String to) {
-    importKey(lab, to, lab.leasehold(from, "key", "export").succeeded().output());
-  }
-
-  private static void importKey(LibvirtLab lab, String to, String key) {
-    lab.on(to, "sh", "-c", "echo '%s' | %s key import".formatted(key, lab.leasehold())).succeeded();
   }
 
   private static void deadBesideNbd(LibvirtLab lab) throws Exception {
@@ -179,11 +165,11 @@ class GuestFailoverTest {
         () -> lab.leasehold("b", "guests", "linked", "--xml").output().contains("recorded-again"));
 
     lab.run("cut", "a").succeeded();
-    awaitLog(
-        lab, "b", "guest snap was restarted on host labb; it was lost with host laba, and down");
-    awaitLog(lab, "b", "guest saved was restarted");
-    awaitLog(lab, "b", "guest net was restarted");
-    awaitLog(lab, "b", "guest stalled was restarted");
+    lab.awaitLog(
+        "b", "guest snap was restarted on host labb; it was lost with host laba, and down");
+    lab.awaitLog("b", "guest saved was restarted");
+    lab.awaitLog("b", "guest net was restarted");
+    lab.awaitLog("b", "guest stalled was restarted");
     await(() -> running(lab, "b").contains("stalled"));
     lab.destroy("b", "stalled");
     assertThat(running(lab, "b")).containsExactly("net", "saved", "snap");
@@ -198,7 +184,7 @@ class GuestFailoverTest {
             lab.on("b", "sh", "-c", "cat /var/lib/leasehold/guests/replaced/snap.xml.*").output())
         .contains(older);
 
-    awaitLog(lab, "b", "event=guest_down");
+    lab.awaitLog("b", "event=guest_down");
     assertThat(lab.leasehold("b", "status").output())
         .contains("guest held, lost with host laba, is DOWN: its failover is paused until");
     // Its start fails when it has its own disk already, and is tried again.
@@ -208,7 +194,7 @@ class GuestFailoverTest {
         () ->
             lab.leasehold("b", "why", "held").output().contains("cannot be started on host labb"));
     lab.destroy("b", "blocks");
-    awaitLog(lab, "b", "guest held was restarted");
+    lab.awaitLog("b", "guest held was restarted");
     await(() -> lab.leasehold("b", "status").output().contains(linked + " -> /no/such/file"));
     // The suspended guest was not restarted, and counts as down until a person starts it.
     assertThat(running(lab, "b")).doesNotContain("asleep");
@@ -224,8 +210,7 @@ class GuestFailoverTest {
     lab.destroy("b", "snap");
     lab.run("boot", "a").succeeded();
     assertThat(running(lab, "a")).isEmpty();
-    awaitLog(
-        lab,
+    lab.awaitLog(
         "a",
         "guest snap has autostart enabled, but was not started here: it has been on host labb");
     assertThat(running(lab, "a")).isEmpty();
@@ -271,14 +256,14 @@ class GuestFailoverTest {
     lab.run("cut", "a", "b").succeeded();
     lab.run("boot", "a").succeeded();
     lab.run("boot", "b").succeeded();
-    awaitLog(lab, "a", "guest ofa was restarted");
-    awaitLog(lab, "b", "guest ofb was restarted");
+    lab.awaitLog("a", "guest ofa was restarted");
+    lab.awaitLog("b", "guest ofb was restarted");
     await(() -> running(lab, "b").equals(List.of("marked", "ofb")));
     assertThat(running(lab, "a")).containsExactly("ofa");
 
     // Only its daemon stands still: its guest goes on writing.
     lab.run("stop-svc", "a", "virtlockd", "STOP").succeeded();
-    awaitLog(lab, "b", "guest ofa, lost with host laba, is DOWN: host laba has no watchdog");
+    lab.awaitLog("b", "guest ofa, lost with host laba, is DOWN: host laba has no watchdog");
     assertThat(running(lab, "b")).containsExactly("marked", "ofb");
     lab.run("cut", "a").succeeded();
     lab.leasehold("b", "fenced", "--yes", "laba").succeeded();
@@ -286,12 +271,12 @@ class GuestFailoverTest {
     lab.on("b", "grep", "-q", "boot order", VARIABLES).succeeded();
   }
 
-  /** Gives a guest a firmware that does nothing, and UEFI variables. */
+  /** Gives a guest UEFI variables, and a firmware of HLT instructions, which needs no processor. */
   private static void giveFirmware(LibvirtLab lab, String host, String guest) {
     String firmware = lab.disk("firmware.fd");
     String script =
         """
-        truncate -s 128K %1$s %2$s; chmod 644 %1$s
+        head -c 128K /dev/zero | tr '\\0' '\\364' >%1$s; chmod 644 %1$s; truncate -s 128K %2$s
         virsh dumpxml %3$s | sed "s|</os>|<loader readonly='yes' type='pflash'>%1$s</loader><nvram>%2$s</nvram>&|" |
           virsh define /dev/stdin
         """;
@@ -301,7 +286,7 @@ class GuestFailoverTest {
   /** What QEMU can do to its own file costs its own guest the failover, and nothing else. */
   private static void hostileVariables(LibvirtLab lab) {
     lab.on("a", "truncate", "-s", "200M", VARIABLES).succeeded();
-    awaitLog(lab, "a", "ofa_VARS.fd: it has more than 128 MiB");
+    lab.awaitLog("a", "ofa_VARS.fd: it has more than 128 MiB");
     await(() -> lab.leasehold("a", "status").output().contains("guest ofa would not fail over"));
     String mend = "echo boot order >%1$s; truncate -s 128K %1$s".formatted(VARIABLES);
     lab.on("a", "sh", "-ec", mend).succeeded();
@@ -311,25 +296,25 @@ class GuestFailoverTest {
   /** The guests run on without a key, and fail over later with one that they did not start with. */
   private static void changeKey(LibvirtLab lab) {
     lab.on("b", "rm", "/etc/leasehold/cluster.key").succeeded();
-    awaitLog(lab, "b", "this host has no cluster key");
+    lab.awaitLog("b", "this host has no cluster key");
     assertThat(lab.leasehold("b", "key", "new").failed().output()).contains("has a cluster key");
     virsh(lab, "b", "destroy ofb; start ofb");
     assertThat(lab.log("b")).contains("guest ofb starts although its definition is not");
     assertThat(lab.leasehold("a", "guests", "ofb").succeeded().output()).contains(WITHDRAWN);
 
     String wrongKey = ClusterKey.generate().text();
-    importKey(lab, "b", wrongKey);
+    lab.importKey("b", wrongKey);
     virsh(lab, "b", "destroy ofb; start ofb");
     assertThat(lab.leasehold("a", "guests", "ofb").succeeded().output())
         .contains(WITHDRAWN, "labb");
     assertThat(lab.leasehold("b", "guests").output()).contains("are sealed with the key");
-    bringKey(lab, "a", "b");
+    lab.bringKey();
     await(() -> !lab.leasehold("a", "guests", "ofb").succeeded().output().contains(WITHDRAWN));
     await(() -> lab.leasehold("a", "key").output().contains("labb"));
 
     lab.leasehold("a", "key", "new").succeeded();
     assertThat(lab.leasehold("a", "key", "retire").failed().output()).contains("labb");
-    bringKey(lab, "a", "b");
+    lab.bringKey();
     for (String host : List.of("a", "b")) {
       await(() -> lab.leasehold(host, "key", "retire").code() == 0);
     }
@@ -337,7 +322,7 @@ class GuestFailoverTest {
     assertThat(running(lab, "b")).containsExactly("ofb");
 
     lab.leasehold("a", "key", "new", "--stolen").succeeded();
-    bringKey(lab, "a", "b");
+    lab.bringKey();
     assertThat(lab.on("b", "sh", "-c", "ls /etc/leasehold/cluster.key.replaced-*").output())
         .hasLineCount(2);
     await(() -> lab.leasehold("a", "guests", "ofb").code() == 0);
@@ -350,8 +335,8 @@ class GuestFailoverTest {
     guest(lab, "early", "", "a");
     guest(lab, "asleep", "", "a");
     virsh(lab, "a", "start stopped; start paused; start early; start asleep");
-    storage(lab, "a", "hang");
-    storage(lab, "b", "hang");
+    lab.fault("hang", LibvirtLab.LEASES, "a");
+    lab.fault("hang", LibvirtLab.LEASES, "b");
     virsh(lab, "a", "destroy early; suspend asleep"); // the other host cannot be told of it
     await(() -> lab.state("a", "stopped").equals("shut off"));
     await(() -> lab.state("a", "paused").equals("shut off"));
@@ -359,20 +344,20 @@ class GuestFailoverTest {
     // If a release of host a still hangs when it leaves, it joins again only after its dead time.
     // Host b would start its guests by then (docs/guide/high-availability.md), so it gets the
     // storage back later.
-    storage(lab, "a", "ok");
-    awaitLog(lab, "a", "guest stopped was restarted");
-    awaitLog(lab, "a", "guest paused was restarted");
-    storage(lab, "b", "ok");
-    awaitLog(lab, "b", "event=lockspace_joined_again");
+    lab.fault("ok", LibvirtLab.LEASES, "a");
+    lab.awaitLog("a", "guest stopped was restarted");
+    lab.awaitLog("a", "guest paused was restarted");
+    lab.fault("ok", LibvirtLab.LEASES, "b");
+    lab.awaitLog("b", "event=lockspace_joined_again");
     assertThat(running(lab, "a")).containsExactly("paused", "stopped");
 
     // Now one host alone, for good.
-    storage(lab, "a", "hang");
-    awaitLog(lab, "b", "guest stopped was restarted");
-    awaitLog(lab, "b", "guest paused was restarted");
+    lab.fault("hang", LibvirtLab.LEASES, "a");
+    lab.awaitLog("b", "guest stopped was restarted");
+    lab.awaitLog("b", "guest paused was restarted");
     assertThat(running(lab, "b")).containsExactly("paused", "stopped");
     assertThat(virsh(lab, "a", "list --name").strip()).isEmpty();
-    storage(lab, "a", "ok");
+    lab.fault("ok", LibvirtLab.LEASES, "a");
   }
 
   /** Defines a guest with one UUID on some hosts, and returns its disk. */
@@ -393,15 +378,6 @@ class GuestFailoverTest {
 
   private static List<String> running(LibvirtLab lab, String host) {
     return virsh(lab, host, "list --name --state-running").strip().lines().sorted().toList();
-  }
-
-  private static void storage(LibvirtLab lab, String host, String how) {
-    String each = "for kind in read write open stat; do echo $kind ";
-    lab.on(host, "sh", "-ec", each + how + " >" + FAULT + "; done").succeeded();
-  }
-
-  private static void awaitLog(LibvirtLab lab, String host, String words) {
-    eventually("host " + host + " says: " + words, LONG, () -> lab.log(host).contains(words));
   }
 
   /** For what takes a process to find out. */

@@ -252,6 +252,13 @@ final class GuestLife {
     leases.noneSoon();
   }
 
+  /** Those parts of {@link #life} in which the other host must respect this host's leases. */
+  void meetsTheOtherHost() {
+    runsAlone();
+    sharesAndIsRead();
+    isKilled();
+  }
+
   /** All that disturbs nobody else on the host. */
   void life() {
     runsAlone();

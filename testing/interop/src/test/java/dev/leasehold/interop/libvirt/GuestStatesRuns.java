@@ -4,13 +4,13 @@ package dev.leasehold.interop.libvirt;
 import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.NeedsRoot;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
  * definition, a power cut, and a host that goes offline. The status page at each of those moments
  * is left in {@code target/pages}, for a person to look at.
  */
-@Tag("lab")
+@NeedsRoot
 class GuestStatesRuns {
   private static final Duration LONG = Duration.ofMinutes(3);
   private static final String CONF =
@@ -46,9 +46,7 @@ class GuestStatesRuns {
   }
 
   private static void setUp(LibvirtLab lab) {
-    lab.leasehold("a", "key", "new").succeeded();
-    String key = lab.leasehold("a", "key", "export").succeeded().output();
-    shell(lab, "b", "echo '%s' | %s key import".formatted(key, lab.leasehold()));
+    lab.shareNewKey();
     int number = 0;
     for (String name : List.of("web", "plain", "chosen", "exempt")) {
       number++;
@@ -73,8 +71,8 @@ class GuestStatesRuns {
   private static void crashes(LibvirtLab lab) {
     virsh(lab, "a", "destroy chosen");
     shell(lab, "a", "cd /run/libvirt/qemu; kill -9 $(cat web.pid) $(cat plain.pid)");
-    awaitLog(lab, "a", "the QEMU of guest web has crashed or was killed");
-    awaitLog(lab, "a", "guest web was restarted");
+    lab.awaitLog("a", "the QEMU of guest web has crashed or was killed");
+    lab.awaitLog("a", "guest web was restarted");
     awaitRow(lab, "b", "plain +failed +laba +protected +off +its QEMU has crashed");
     awaitRow(lab, "b", "chosen +stopped +laba");
     assertThat(lab.state("a", "web")).isEqualTo("running");
@@ -107,7 +105,7 @@ class GuestStatesRuns {
     lab.keepPage("b", "failover");
     assertThat(lab.leasehold("b", "status").output())
         .contains("the failover of guests chosen and web begins at");
-    awaitLog(lab, "b", "event=host_silent");
+    lab.awaitLog("b", "event=host_silent");
     awaitRow(lab, "b", "web +running +labb");
     awaitRow(lab, "b", "chosen +running +labb");
     awaitRow(lab, "b", "exempt +failed +laba");
@@ -131,10 +129,6 @@ class GuestStatesRuns {
     await(
         "host " + host + " shows: " + row,
         () -> pattern.matcher(lab.leasehold(host, "guests").output()).find());
-  }
-
-  private static void awaitLog(LibvirtLab lab, String host, String words) {
-    await("host " + host + " says: " + words, () -> lab.log(host).contains(words));
   }
 
   private static void await(String what, BooleanSupplier condition) {

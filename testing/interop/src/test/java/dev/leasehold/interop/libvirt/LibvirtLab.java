@@ -2,14 +2,19 @@
 package dev.leasehold.interop.libvirt;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.MappingIterator;
+import com.fasterxml.jackson.databind.json.JsonMapper;
+import dev.leasehold.interop.FaultFs;
+import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.OurJvm;
-import dev.leasehold.testkit.Polling;
+import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -24,17 +29,16 @@ import java.util.stream.Stream;
 
 /** The lab of {@code testing/lab/pair}, in a directory of its own, gone with this object. */
 final class LibvirtLab implements AutoCloseable {
-  private static final List<String> PROGRAMS =
-      List.of(
-          "/usr/sbin/libvirtd",
-          "/usr/bin/virsh",
-          "/usr/bin/qemu-system-x86_64",
-          "/usr/sbin/sanlock",
-          "/usr/bin/unshare",
-          "/usr/bin/nsenter");
   private static final Path SCRIPT =
       Path.of(System.getProperty("leasehold.root"), "testing", "lab", "pair", "lab.sh");
   private static final long LIMIT_SECONDS = 1200;
+  private static final Duration PATIENCE = Duration.ofMinutes(5);
+
+  /** The lease directory, as the hosts see it. */
+  static final String LEASES = "/var/lib/libvirt/sanlock";
+
+  /** The shared directory of images, as the hosts see it. */
+  static final String IMAGES = "/var/lib/libvirt/images";
 
   /**
    * The hosts' io timeout in seconds. With 1 a transfer that a busy machine delays is a failure,
@@ -68,12 +72,22 @@ final class LibvirtLab implements AutoCloseable {
     }
   }
 
-  /** Without the programs and rights that the lab needs the test is skipped. */
-  static void require() {
-    for (String program : PROGRAMS) {
-      assumeTrue(Files.isExecutable(Path.of(program)), program + " is not installed");
-    }
-    assumeTrue("root".equals(System.getProperty("user.name")), "the lab needs root");
+  /** Skips the test unless the programs of the lab, and these further ones, are installed. */
+  static void require(String... more) {
+    Stream<String> ofTheLab =
+        Stream.of(
+            "libvirtd",
+            "virsh",
+            "qemu-system-x86_64",
+            "qemu-img",
+            "virt-sanlock-cleanup",
+            "python3",
+            "sanlock",
+            "unshare",
+            "nsenter",
+            "ip",
+            "pgrep");
+    Needs.programs(Stream.concat(ofTheLab, Stream.of(more)).toArray(String[]::new));
   }
 
   /**
@@ -226,6 +240,110 @@ final class LibvirtLab implements AutoCloseable {
             .toArray(String[]::new));
   }
 
+  /** Runs a shell script on a host, which must succeed, and returns what it has printed. */
+  String sh(String host, String script) {
+    return on(host, "sh", "-ec", script).succeeded().output().strip();
+  }
+
+  /** Runs our command with {@code --json} on a host, and returns each object that it prints. */
+  List<JsonNode> json(String host, String arguments) {
+    String printed =
+        on(host, "sh", "-c", leasehold() + " " + arguments + " --json 2>/run/said").output();
+    try (MappingIterator<JsonNode> values =
+        new JsonMapper().readerFor(JsonNode.class).readValues(printed)) {
+      List<JsonNode> all = values.readAll();
+      assertThat(all)
+          .as(() -> "leasehold " + arguments + " said: " + sh(host, "cat /run/said"))
+          .isNotEmpty();
+      return all;
+    } catch (IOException e) {
+      throw new AssertionError("leasehold " + arguments + " has printed no JSON: " + printed, e);
+    }
+  }
+
+  /** Gives a command to the human monitor of a guest's QEMU, and returns the answer. */
+  String monitor(String host, String guest, String command) {
+    return virsh(host, "qemu-monitor-command", guest, "--hmp", command).succeeded().output();
+  }
+
+  /** Makes a cluster key on host a, and brings it to host b. */
+  void shareNewKey() {
+    leasehold("a", "key", "new").succeeded();
+    bringKey();
+  }
+
+  /** Brings the cluster key of host a to host b. */
+  void bringKey() {
+    importKey("b", leasehold("a", "key", "export").succeeded().output());
+  }
+
+  void importKey(String host, String key) {
+    sh(host, "echo '%s' | %s key import".formatted(key, leasehold()));
+  }
+
+  /**
+   * Lets a drain migrate guests over sockets, although libvirt takes their images for local ones.
+   */
+  void allowDrains() throws IOException {
+    Path sockets = leases().resolveSibling("sockets");
+    String lines =
+        """
+        migrate_uri = 'qemu+unix:///system?socket=%1$s/{host}'
+        migrate_options = '--unsafe --migrateuri unix://%1$s/to-{host}'
+        """
+            .formatted(sockets);
+    for (String host : List.of("a", "b")) {
+      Files.createSymbolicLink(
+          sockets.resolve("lab" + host), file(host, "/run/libvirt/libvirt-sock"));
+      Files.writeString(
+          file(host, "/etc/leasehold/leasehold.conf"), lines, StandardOpenOption.APPEND);
+    }
+  }
+
+  /** Returns the program of the file system with faults, for the setting {@code LEASES_FS}. */
+  static String faultFs() throws IOException {
+    return FaultFs.compiled(SCRIPT.resolveSibling("../faultfs/faultfs.c").normalize()).toString();
+  }
+
+  /**
+   * Sets what the file system with faults does with all requests of these hosts.
+   *
+   * @param how {@code hang}, {@code eio} or {@code ok}
+   */
+  void fault(String how, String mountPoint, String... hosts) {
+    for (String host : hosts) {
+      sh(
+          host,
+          "for kind in read write open stat; do echo $kind %s >%s/.fault; done"
+              .formatted(how, mountPoint));
+    }
+  }
+
+  /** Returns where a file of a host's own directories, such as /run, lies on this machine. */
+  Path file(String host, String path) {
+    return directory.resolve("lab/" + host + path);
+  }
+
+  /** Waits for something that needs a host's daemon, and fails at once when that has ended. */
+  void await(String host, String what, Waiting.Condition condition) {
+    Waiting.whileRunning(
+        file(host, "/virtlockd.out"), what + " on host " + host, PATIENCE, condition);
+  }
+
+  /** Waits until the daemon of a host has logged these words. */
+  void awaitLog(String host, String words) {
+    await(host, "the words \"" + words + "\"", () -> log(host).contains(words));
+  }
+
+  /** Waits until the daemon of a host has logged an event of this name. */
+  void awaitEvent(String host, String event) {
+    await(host, "the event " + event, () -> timesOfEvent(host, event) > 0);
+  }
+
+  long timesOfEvent(String host, String event) {
+    return log(host).lines().filter(line -> line.contains("event=" + event + " ")).count();
+  }
+
   /** Makes an image and returns its path on the hosts. */
   String disk(String name) {
     return run("disk", name).succeeded().output().strip();
@@ -308,12 +426,7 @@ final class LibvirtLab implements AutoCloseable {
   }
 
   static void eventually(String what, Duration limit, BooleanSupplier condition) {
-    long end = System.nanoTime() + limit.toNanos();
-    Polling polling = new Polling(100);
-    while (!condition.getAsBoolean()) {
-      assertThat(System.nanoTime()).as(what).isLessThan(end);
-      polling.pause();
-    }
+    Waiting.until("this: " + what, limit, condition::getAsBoolean);
   }
 
   /** Between two looks. */

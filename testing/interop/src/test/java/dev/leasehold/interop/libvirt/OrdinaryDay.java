@@ -4,6 +4,7 @@ package dev.leasehold.interop.libvirt;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -59,7 +60,7 @@ final class OrdinaryDay implements AutoCloseable {
 
   private final Path directory;
   private final LibvirtLab lab;
-  private final Map<Long, Long> written = new HashMap<>();
+  private final Map<Path, Long> written = new HashMap<>();
   private final List<String> violations = new CopyOnWriteArrayList<>();
   private volatile Set<Writer> writers = Set.of();
   private volatile boolean over;
@@ -198,24 +199,18 @@ final class OrdinaryDay implements AutoCloseable {
 
   private Set<Writer> scan() {
     Set<Writer> found = new HashSet<>();
-    try (Stream<Path> processes = Files.list(Path.of("/proc"))) {
-      Map<Path, String> hosts = hosts();
-      for (Path process : processes.filter(OrdinaryDay::isQemu).toList()) {
-        scan(process, hosts, found);
-      }
-    } catch (IOException e) {
-      throw new java.io.UncheckedIOException(e);
+    for (String host : List.of("a", "b")) {
+      qemusOf(host).forEach(process -> scan(host, process, found));
     }
     return found;
   }
 
-  private void scan(Path process, Map<Path, String> hosts, Set<Writer> found) {
+  private void scan(String host, Path process, Set<Writer> found) {
     try {
-      String host = hosts.get(Files.readSymbolicLink(process.resolve("ns/pid")));
       Matcher bytes = WRITTEN.matcher(Files.readString(process.resolve("io")));
-      if (host != null && bytes.find()) {
+      if (bytes.find()) {
         long now = Long.parseLong(bytes.group(1));
-        Long before = written.put(Long.parseLong(process.getFileName().toString()), now);
+        Long before = written.put(process, now);
         if (before != null && now > before) {
           DISK.matcher(Files.readString(process.resolve("cmdline")))
               .results()
@@ -227,6 +222,18 @@ final class OrdinaryDay implements AutoCloseable {
     }
   }
 
+  /** Lists QEMU's processes in the host's own /proc, which is much shorter than this machine's. */
+  private List<Path> qemusOf(String host) {
+    try {
+      String init = Files.readString(lab.file(host, "/pid")).strip();
+      try (Stream<Path> processes = Files.list(Path.of("/proc", init, "root/proc"))) {
+        return processes.filter(OrdinaryDay::isQemu).toList();
+      }
+    } catch (IOException | UncheckedIOException e) {
+      return List.of(); // The host is down.
+    }
+  }
+
   private static boolean isQemu(Path process) {
     try {
       return Character.isDigit(process.getFileName().toString().charAt(0))
@@ -234,20 +241,6 @@ final class OrdinaryDay implements AutoCloseable {
     } catch (IOException e) {
       return false;
     }
-  }
-
-  /** By their process namespaces. */
-  private Map<Path, String> hosts() {
-    Map<Path, String> hosts = new HashMap<>();
-    for (String host : List.of("a", "b")) {
-      try {
-        String pid = Files.readString(directory.resolve("lab/" + host + "/pid")).strip();
-        hosts.put(Files.readSymbolicLink(Path.of("/proc", pid, "ns/pid")), host);
-      } catch (IOException e) {
-        // It is down.
-      }
-    }
-    return hosts;
   }
 
   @Override

@@ -3,10 +3,11 @@ package dev.leasehold.interop.libvirt;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.NeedsRoot;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.Map;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -15,24 +16,56 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * The mistakes of an ordinary day, with real guests on two hosts: whatever happens, never two of
  * them write to one disk ({@link OrdinaryDay} looks). Each scene has hosts of its own.
  */
-@Tag("lab")
+@NeedsRoot
 @Execution(ExecutionMode.CONCURRENT)
 class OrdinaryDayTest {
   private static final String LEASES = "/var/lib/libvirt/sanlock";
 
+  /**
+   * The guest has a lease element, gets a disk between two restarts, and the last daemon finds a
+   * typing error in its configuration. What any of the three daemons has lost, the last one lacks.
+   */
   @Test
-  void aDaemonIsKilledAndStartedAgain() throws Exception {
+  void aDaemonIsKilledAndStartedAgainThreeTimes() throws Exception {
     try (OrdinaryDay day = OrdinaryDay.begin()) {
-      day.guest("web");
+      LibvirtLab lab = day.lab();
+      String disk = lab.disk("web.raw");
+      day.writes(disk);
+      lab.define("b", "web", disk);
+      lab.define(Map.of("LEASE_XML", leaseElement(lab, "web")), "a", "web", disk);
       day.start("a", "web");
       day.killDaemon("a");
       day.startDaemon("a");
+      String more = lab.disk("more.raw");
+      lab.virsh("a", "attach-disk", "web", more, "sda", "--targetbus", "scsi").succeeded();
+      day.killDaemon("a");
+      day.startDaemon("a");
+      Files.writeString(
+          day.configuration("a"), "auto_disk_leases = maybe\n", StandardOpenOption.APPEND);
+      day.killDaemon("a");
+      day.startDaemon("a");
+
       day.isRefusedForLong("b", "web");
       day.awaitWrites("a", "web");
-      day.lab().destroy("a", "web");
-      day.lab().startSoon("b", "web");
+      String ignored = "protected, but the configuration is ignored since ";
+      lab.await(
+          "a",
+          "the typing error in the status",
+          () -> lab.leasehold("a", "status", "--lease-dir", LEASES).output().contains(ignored));
+      lab.destroy("a", "web");
+      lab.startSoon("b", "web");
       day.awaitWrites("b", "web");
     }
+  }
+
+  /** Creates a lease file, and returns the element that names it in a guest's definition. */
+  private static String leaseElement(LibvirtLab lab, String key) throws Exception {
+    String file = LEASES + "/" + key + ".lease";
+    Files.write(lab.leases().resolve(key + ".lease"), new byte[1 << 20]);
+    String resource = "__LIBVIRT__DISKS__:%s:%s:0".formatted(key, file);
+    lab.leasehold("a", "sanlock", "direct", "init", "-r", resource).succeeded();
+    return "<lease><lockspace>__LIBVIRT__DISKS__</lockspace><key>%s</key><target path='%s'/></lease>"
+        .formatted(key, file);
   }
 
   /** On a host without a watchdog and without systemd. */
@@ -68,57 +101,6 @@ class OrdinaryDayTest {
           "b has it", OrdinaryDay.LONG, () -> day.lab().start("b", "web").code() == 0);
       day.awaitWrites("b", "web");
       assertThat(day.lab().state("a", "web")).isEqualTo("shut off");
-    }
-  }
-
-  @Test
-  void aTypingErrorInTheConfigurationAndARestart() throws Exception {
-    try (OrdinaryDay day = OrdinaryDay.begin()) {
-      day.guest("web");
-      day.start("a", "web");
-      String right = Files.readString(day.configuration("a"));
-      Files.writeString(day.configuration("a"), right + "auto_disk_leases = maybe\n");
-      day.killDaemon("a");
-      day.startDaemon("a");
-      day.isRefusedForLong("b", "web");
-      day.awaitWrites("a", "web");
-      String[] status = {"status", "--lease-dir", OrdinaryDay.LEASES};
-      LibvirtLab.eventually(
-          "status says it",
-          OrdinaryDay.LONG,
-          () ->
-              day.lab()
-                  .leasehold("a", status)
-                  .output()
-                  .contains("protected, but the configuration is ignored since "));
-    }
-  }
-
-  @Test
-  void aGuestWithALeaseElementGetsADiskBetweenTwoRestarts() throws Exception {
-    try (OrdinaryDay day = OrdinaryDay.begin()) {
-      LibvirtLab lab = day.lab();
-      String file = "/var/lib/libvirt/sanlock/web.lease";
-      Files.write(lab.leases().resolve("web.lease"), new byte[1 << 20]);
-      String resource = "__LIBVIRT__DISKS__:web:" + file + ":0";
-      lab.leasehold("a", "sanlock", "direct", "init", "-r", resource).succeeded();
-      String disk = lab.disk("web.raw");
-      day.writes(disk);
-      lab.define("b", "web", disk);
-      String element =
-          "<lease><lockspace>__LIBVIRT__DISKS__</lockspace><key>web</key><target path='"
-              + file
-              + "'/></lease>";
-      lab.define(Map.of("LEASE_XML", element), "a", "web", disk);
-      day.start("a", "web");
-      day.killDaemon("a");
-      day.startDaemon("a");
-      String more = lab.disk("more.raw");
-      lab.virsh("a", "attach-disk", "web", more, "sda", "--targetbus", "scsi").succeeded();
-      day.killDaemon("a");
-      day.startDaemon("a");
-      day.isRefusedForLong("b", "web");
-      day.awaitWrites("a", "web");
     }
   }
 

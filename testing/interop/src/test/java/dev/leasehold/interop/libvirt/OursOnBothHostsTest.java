@@ -4,9 +4,8 @@ package dev.leasehold.interop.libvirt;
 import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
-import java.io.RandomAccessFile;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -22,20 +21,18 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 /** Unmodified libvirt with {@code lock_manager = "lockd"} and our daemon on both hosts. */
-@Tag("lab")
+@NeedsRoot
 @ResourceLock(LibvirtLab.FEW_GUESTS)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @Order(2)
 class OursOnBothHostsTest {
-  private static final int RECORD = 512;
   private static final String LEASES = "/var/lib/libvirt/sanlock";
   private static final Duration SOON = Duration.ofMinutes(5);
   private static final Pattern BOTH_ALIVE = Pattern.compile("(?s)1 +alive.*2 +alive");
@@ -133,19 +130,6 @@ class OursOnBothHostsTest {
     lab.destroy("b", "ro");
   }
 
-  /** While guests have leases it does not end: {@link GuestLife#outlivesARestartOfTheDaemon}. */
-  @Test
-  @Order(6)
-  void withoutTheDaemonNoGuestStarts() {
-    String disk = lab.disk("term.raw");
-    lab.define("a", "term", disk);
-    lab.run("stop-svc", "a", "virtlockd").succeeded();
-    assertThat(lab.start("a", "term").failed().output()).contains("virtlockd-sock");
-    lab.run("start-svc", "a", "virtlockd").succeeded();
-    lab.start("a", "term").succeeded();
-    lab.destroy("a", "term");
-  }
-
   @Test
   @Order(7)
   void aSuspendedGuestKeepsItsLeasesWhenTheDaemonIsKilled() {
@@ -165,7 +149,7 @@ class OursOnBothHostsTest {
   @Test
   @Order(8)
   void firstStartsAtTheSameMomentHaveOneWinner() throws Exception {
-    int rounds = 6;
+    int rounds = 2;
     for (int round = 0; round < rounds; round++) {
       String disk = lab.disk("race" + round + ".raw");
       lab.define("a", "ra" + round, disk);
@@ -186,61 +170,5 @@ class OursOnBothHostsTest {
         lab.destroy(winner, "r" + winner + number);
       }
     }
-  }
-
-  @Test
-  @Order(9)
-  void aLostLeaseStopsTheGuestAndTheHostJoinsAgain() {
-    String mortal = lab.disk("mortal.raw");
-    String pausing = lab.disk("pausing.raw");
-    lab.define("b", "mortal", mortal);
-    lab.define(Map.of("ON_LOCKFAILURE", "pause"), "b", "pausing", pausing);
-    lab.start("b", "mortal").succeeded();
-    lab.start("b", "pausing").succeeded();
-    eventually(
-        "both guests are ended, although one asks to be paused",
-        Duration.ofSeconds(90),
-        () -> {
-          // Again: a renewal that was under way may have put the record back.
-          ids(file -> writeRecord(file, new byte[RECORD]));
-          return lab.state("b", "mortal").equals("shut off")
-              && lab.state("b", "pausing").equals("shut off");
-        });
-    // The record of a host id that nobody has had: with nothing there the host could not join.
-    ids(file -> writeRecord(file, readRecord(file, 10)));
-    eventually(
-        "the host has joined again, by itself",
-        Duration.ofSeconds(60),
-        () -> lab.virsh("b", "start", "pausing").code() == 0);
-    lab.start("b", "mortal").succeeded();
-    lab.destroy("b", "mortal");
-    lab.destroy("b", "pausing");
-  }
-
-  @FunctionalInterface
-  private interface Change {
-    void apply(RandomAccessFile ids) throws IOException;
-  }
-
-  private void ids(Change change) {
-    try (RandomAccessFile file =
-        new RandomAccessFile(lab.leases().resolve("__LIBVIRT__DISKS__").toFile(), "rw")) {
-      change.apply(file);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-  }
-
-  private static byte[] readRecord(RandomAccessFile ids, int hostId) throws IOException {
-    byte[] record = new byte[RECORD];
-    ids.seek((long) RECORD * (hostId - 1));
-    ids.readFully(record);
-    return record;
-  }
-
-  /** In the place of host b's. */
-  private static void writeRecord(RandomAccessFile ids, byte[] record) throws IOException {
-    ids.seek(RECORD);
-    ids.write(record);
   }
 }

@@ -3,23 +3,21 @@ package dev.leasehold.interop.libvirt;
 
 import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import java.nio.file.Files;
+import dev.leasehold.testkit.NeedsRoot;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Guests as virt-install and other tools make them survive one power cut of their host, with real
  * libvirt, swtpm and OVMF (docs/guide/high-availability.md, "What a guest takes along").
  */
-@Tag("lab")
+@NeedsRoot
 class RealGuestsRuns {
   private static final Duration LONG = Duration.ofMinutes(3);
   private static final String IMAGES = "/var/lib/libvirt/images/";
@@ -41,10 +39,7 @@ class RealGuestsRuns {
 
   @Test
   void guestsAsTheyAreMadeSurviveAPowerCut() throws Exception {
-    LibvirtLab.require();
-    for (String program : List.of("swtpm_setup", "virt-install", "tpm2_unseal", "xorrisofs")) {
-      assumeTrue(Files.isExecutable(Path.of("/usr/bin", program)), program + " is not installed");
-    }
+    LibvirtLab.require("swtpm_setup", "virt-install", "tpm2_unseal", "xorrisofs");
     try (LibvirtLab lab = LibvirtLab.up(Map.of("WDMD_FIRE", "30", "CONF_LINES", CONF))) {
       lab.explained(() -> new Story(lab).tell());
     }
@@ -52,12 +47,10 @@ class RealGuestsRuns {
 
   private record Story(LibvirtLab lab) {
     void tell() {
-      lab.leasehold("a", "key", "new").succeeded();
-      String key = lab.leasehold("a", "key", "export").succeeded().output();
-      sh("b", "echo '%s' | %s key import".formatted(key, lab.leasehold()));
+      lab.shareNewKey();
       for (String host : List.of("a", "b")) {
-        sh(host, "mkdir -p /var/lib/libvirt/boot");
-        sh(
+        lab.sh(host, "mkdir -p /var/lib/libvirt/boot");
+        lab.sh(
             host,
             "virsh pool-define-as default dir --target %s; virsh pool-start default"
                 .formatted(IMAGES));
@@ -78,15 +71,15 @@ class RealGuestsRuns {
       }
       assertThat(lab.log("b"))
           .contains("drive hda is empty, because " + LOCAL_ISO + " is missing on this host");
-      assertThat(sh("b", "virsh dumpxml cloud"))
+      assertThat(lab.sh("b", "virsh dumpxml cloud"))
           .contains("<on_reboot>restart")
           .doesNotContain("cloudinit.iso");
-      sh("b", "virsh destroy setup; virsh start setup");
+      lab.sh("b", "virsh destroy setup; virsh start setup");
       secretsAreUnsealed();
       aCdIsEjectedByHand();
       theOldLocalFileIsNotBooted();
       // The helper is no guest of the cluster; only the table of leases still names its dead lease.
-      assertThat(sh("b", "%1$s guests; %1$s status || true".formatted(lab.leasehold())).lines())
+      assertThat(lab.sh("b", "%1$s guests; %1$s status || true".formatted(lab.leasehold())).lines())
           .filteredOn(line -> !line.matches("exclusive +1 dead .*"))
           .noneMatch(line -> line.contains("guestfs") || line.contains("DOWN"));
       assertThat(forecast)
@@ -110,13 +103,13 @@ class RealGuestsRuns {
       stopCpus("b", "uefi");
       seal("b", "uefi", FIRST, "before the move");
       String sealed = tpmDigest("b", "uefi");
-      sh("b", "virsh destroy uefi; virsh dumpxml uefi >" + IMAGES + "uefi.xml");
+      lab.sh("b", "virsh destroy uefi; virsh dumpxml uefi >" + IMAGES + "uefi.xml");
       await(
           "the end is recorded",
           () ->
               lab.leasehold("a", "guests", "uefi").output().matches("(?s).*(stopped|shut off).*"));
 
-      sh("a", "virsh define " + IMAGES + "uefi.xml");
+      lab.sh("a", "virsh define " + IMAGES + "uefi.xml");
       lab.startSoon("a", "uefi");
       assertThat(lab.log("a"))
           .contains(variables + " is replaced by that of the guest's last host");
@@ -129,7 +122,7 @@ class RealGuestsRuns {
     private void encryptedTpm() {
       UUID secret = new UUID(7, 7);
       for (String host : List.of("a", "b")) {
-        sh(
+        lab.sh(
             host,
             """
             printf %%s password >%2$s
@@ -148,11 +141,11 @@ class RealGuestsRuns {
     }
 
     private void otherGuests() {
-      sh("a", "truncate -s 1M " + LOCAL_ISO);
+      lab.sh("a", "truncate -s 1M " + LOCAL_ISO);
       start("setup", cd(LOCAL_ISO), lab.disk("setup.raw"));
 
       lab.disk("pooled.raw");
-      sh("a", "virsh pool-refresh default");
+      lab.sh("a", "virsh pool-refresh default");
       start(
           "pooled",
           "<disk type='volume'><source pool='default' volume='pooled.raw'/><target"
@@ -160,18 +153,18 @@ class RealGuestsRuns {
       lab.virsh("b", "vol-path", "--pool", "default", "pooled.raw").failed();
 
       // Host b lacks the directory of this log, so its first try fails.
-      sh("a", "mkdir /var/lib/libvirt/logs");
+      lab.sh("a", "mkdir /var/lib/libvirt/logs");
       String log = "<serial type='file'><source path='/var/lib/libvirt/logs/ejected'/></serial>";
       start("ejected", cd(lab.disk("tools.iso")) + log, lab.disk("ejected.raw"));
-      sh("a", "virsh dumpxml ejected --inactive >" + IMAGES + "ejected.xml");
-      sh("b", "virsh define " + IMAGES + "ejected.xml");
+      lab.sh("a", "virsh dumpxml ejected --inactive >" + IMAGES + "ejected.xml");
+      lab.sh("b", "virsh define " + IMAGES + "ejected.xml");
 
       String old = lab.disk("old.raw");
-      sh("b", "mkdir %1$s; cp %2$s %1$s".formatted(SHARE, old));
-      sh("a", "mkdir %1$s; mount --bind %2$s %1$s".formatted(SHARE, IMAGES));
+      lab.sh("b", "mkdir %1$s; cp %2$s %1$s".formatted(SHARE, old));
+      lab.sh("a", "mkdir %1$s; mount --bind %2$s %1$s".formatted(SHARE, IMAGES));
       start("old", "", SHARE + "/old.raw");
 
-      sh(
+      lab.sh(
           "a",
           """
           truncate -s 64K %1$skernel
@@ -187,7 +180,7 @@ class RealGuestsRuns {
 
       // This is the backup that virtnbdbackup --startonly begins.
       start("backup", "", lab.disk("backup.raw"));
-      sh(
+      lab.sh(
           "a",
           """
           virsh backup-begin backup /dev/stdin <<X
@@ -203,32 +196,33 @@ class RealGuestsRuns {
     private void cloudInitOnItsOwnHost() {
       install("b", "own", "--cloud-init");
       awaitRecord("own", "cloudinit.iso");
-      sh("b", "kill -KILL $(cat /run/libvirt/qemu/own.pid)");
+      lab.sh("b", "kill -KILL $(cat /run/libvirt/qemu/own.pid)");
       await(
           "the guest runs without its ISO",
           () ->
               lab.state("b", "own").equals("running")
-                  && !sh("b", "virsh dumpxml own").contains("cloudinit.iso"));
+                  && !lab.sh("b", "virsh dumpxml own").contains("cloudinit.iso"));
     }
 
     private void secretsAreUnsealed() {
       for (String guest : List.of("uefi", "vault")) {
         awaitRestart(guest);
-        awaitTpmUse("b", guest, sh("b", "cat " + IMAGES + guest + ".sealed"));
+        awaitTpmUse("b", guest, lab.sh("b", "cat " + IMAGES + guest + ".sealed"));
       }
       assertThat(unseal("b", "uefi", SECOND)).isEqualTo("before the cut");
       assertThat(unseal("b", "vault", FIRST)).isEqualTo("encrypted");
-      sh("b", "test -s " + tpmState("b", "uefi") + ".replaced-*");
-      assertThat(sh("b", "f=%s; stat -c '%%a %%U' $f ${f%%/*}".formatted(tpmState("b", "vault"))))
+      lab.sh("b", "test -s " + tpmState("b", "uefi") + ".replaced-*");
+      assertThat(
+              lab.sh("b", "f=%s; stat -c '%%a %%U' $f ${f%%/*}".formatted(tpmState("b", "vault"))))
           .doesNotContain("root")
           .matches("600 \\S+\n7[01][01] \\S+");
     }
 
     private void aCdIsEjectedByHand() {
       await("the first try fails", () -> lab.log("b").contains("/var/lib/libvirt/logs"));
-      sh("b", "virsh change-media ejected hda --eject --config; mkdir /var/lib/libvirt/logs");
+      lab.sh("b", "virsh change-media ejected hda --eject --config; mkdir /var/lib/libvirt/logs");
       awaitRestart("ejected");
-      assertThat(sh("b", "virsh dumpxml ejected; virsh dumpxml ejected --inactive"))
+      assertThat(lab.sh("b", "virsh dumpxml ejected; virsh dumpxml ejected --inactive"))
           .doesNotContain("tools.iso");
     }
 
@@ -237,14 +231,14 @@ class RealGuestsRuns {
           "the old file is refused",
           () -> lab.log("b").contains(SHARE + "/old.raw is not what the guest had"));
       assertThat(lab.state("b", "old")).isNotEqualTo("running");
-      sh("b", "mount --bind %s %s".formatted(IMAGES, SHARE));
+      lab.sh("b", "mount --bind %s %s".formatted(IMAGES, SHARE));
       awaitRestart("old");
     }
 
     // ---- guests ----
 
     private void install(String host, String guest, String options) {
-      sh(
+      lab.sh(
           host,
           ("virt-install --connect qemu:///system --virt-type qemu --name %s --memory 128 --osinfo"
                   + " generic --import --network none --noautoconsole --disk %s,bus=virtio %s %s")
@@ -267,24 +261,24 @@ class RealGuestsRuns {
 
     /** Firmware that finds nothing to boot would keep a processor busy. */
     private void stopCpus(String host, String guest) {
-      sh(host, "virsh qemu-monitor-command " + guest + " --hmp stop");
+      lab.sh(host, "virsh qemu-monitor-command " + guest + " --hmp stop");
     }
 
     // ---- the TPM ----
 
     private String tpmState(String host, String guest) {
       return "/var/lib/libvirt/swtpm/"
-          + sh(host, "virsh domuuid " + guest)
+          + lab.sh(host, "virsh domuuid " + guest)
           + "/tpm2/tpm2-00.permall";
     }
 
     private String tpmDigest(String host, String guest) {
-      return sh(host, "cksum <" + tpmState(host, guest));
+      return lab.sh(host, "cksum <" + tpmState(host, guest));
     }
 
     private void seal(String host, String guest, String handle, String secret) {
       tpm(host, guest, "seal", handle + " '" + secret + "'");
-      sh(host, "cksum <%s >%s%s.sealed".formatted(tpmState(host, guest), IMAGES, guest));
+      lab.sh(host, "cksum <%s >%s%s.sealed".formatted(tpmState(host, guest), IMAGES, guest));
     }
 
     private String unseal(String host, String guest, String handle) {
@@ -293,7 +287,7 @@ class RealGuestsRuns {
 
     private String tpm(String host, String guest, String verb, String arguments) {
       String password = guest.equals("vault") ? "PASSWORD_FILE=" + PASSWORD : "";
-      return sh(
+      return lab.sh(
           host, String.join(" ", password, TPM.toString(), verb, tpmState(host, guest), arguments));
     }
 
@@ -306,10 +300,6 @@ class RealGuestsRuns {
     }
 
     // ---- hosts ----
-
-    private String sh(String host, String script) {
-      return lab.on(host, "sh", "-ec", script).succeeded().output().strip();
-    }
 
     private String check() {
       return lab.leasehold("a", "check").output();

@@ -4,7 +4,7 @@ package dev.leasehold.interop.libvirt;
 import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import org.junit.jupiter.api.Tag;
+import dev.leasehold.testkit.NeedsRoot;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
@@ -12,7 +12,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
  * Guests that use the same data under another name, or go on after somebody else has used it
  * (docs/guide/libvirt.md, "Stale memory" and "Backing files").
  */
-@Tag("lab")
+@NeedsRoot
 @ResourceLock(LibvirtLab.MACHINE)
 class SameDataLabTest {
 

@@ -3,11 +3,9 @@ package dev.leasehold.interop.libvirt;
 
 import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.leasehold.interop.FaultFs;
 import dev.leasehold.interop.Programs;
-import java.nio.file.Path;
+import dev.leasehold.testkit.NeedsRoot;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
@@ -19,7 +17,6 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 
@@ -28,11 +25,9 @@ import org.junit.jupiter.api.TestInstance;
  * wait, so they run side by side. Run by name only: they take six minutes, and on an overloaded
  * machine a command that does not hear the daemon reads the storage, and hangs.
  */
-@Tag("lab")
+@NeedsRoot
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class StorageOutageRuns {
-  private static final Path FAULT_FS =
-      Path.of(System.getProperty("leasehold.root"), "testing", "lab", "faultfs", "faultfs.c");
   private static final String LEASES = "/var/lib/libvirt/sanlock";
   private static final Duration LONG = Duration.ofMinutes(8);
   private static final int IO_TIMEOUT = 5;
@@ -48,7 +43,7 @@ class StorageOutageRuns {
   @BeforeAll
   void begin() {
     LibvirtLab.require();
-    assumeTrue(Programs.missingFuse().isEmpty(), () -> Programs.missingFuse().orElse(""));
+    Programs.needFuse();
     stories.begin("promises", () -> play(Map.of(), StorageOutageRuns::byPromises));
     stories.begin(
         "announced",
@@ -75,7 +70,7 @@ class StorageOutageRuns {
 
   private static void play(Map<String, String> more, Consumer<LibvirtLab> story) throws Exception {
     Map<String, String> settings = new HashMap<>(more);
-    settings.put("LEASES_FS", FaultFs.compiled(FAULT_FS).toString());
+    settings.put("LEASES_FS", LibvirtLab.faultFs());
     settings.put(
         "CONF_LINES",
         "io_timeout = %d\nwatchdog_fire_timeout = %d\ngrace_period = 2\nmetrics_listen = \"127.0.0.1:9760\""
@@ -100,10 +95,7 @@ class StorageOutageRuns {
   private static void byPromises(LibvirtLab lab) {
     awaitStatus(lab, "a", "would stop the guests: this host has no cluster key");
     lab.run("connect").succeeded();
-    lab.leasehold("a", "key", "new").succeeded();
-    String key = lab.leasehold("a", "key", "export").succeeded().output();
-    lab.on("b", "sh", "-c", "echo '%s' | %s key import".formatted(key, lab.leasehold()))
-        .succeeded();
+    lab.shareNewKey();
     awaitStatus(lab, "a", "is survived for 15 min, because labb promises to wait");
     awaitStatus(lab, "b", "is survived for 15 min, because laba promises to wait");
     oneHostIsCutOff(lab);
@@ -112,14 +104,14 @@ class StorageOutageRuns {
 
   private static void oneHostIsCutOff(LibvirtLab lab) {
     String before = processes(lab);
-    storage(lab, "hang", "a");
+    lab.fault("hang", LEASES, "a");
     awaitUnrenewed(lab, "a", BEYOND_RESET);
     assertThat(lab.leasehold("b", "fenced", "--yes", "laba").failed().output())
         .contains("was heard on the network");
     assertThat(processes(lab)).isEqualTo(before);
     lab.start("b", "web").succeeded();
     lab.on("a", "pgrep", "-f", "^[^ ]*qemu-system.*guest=web").failed();
-    storage(lab, "ok", "a");
+    lab.fault("ok", LEASES, "a");
     eventually(
         "a leaves web alone",
         LONG,
@@ -139,21 +131,22 @@ class StorageOutageRuns {
     awaitStatus(lab, "b", "because laba promises to wait");
     String before = processes(lab);
 
-    storage(lab, "hang", "a", "b");
+    lab.fault("hang", LEASES, "a", "b");
     assertThat(awaitStatus(lab, "a", "STORAGE OUTAGE"))
         .contains("guests are kept until", "because labb promises to wait");
     assertThat(metrics(lab, "b"))
         .contains("leasehold_outage_survivable{store=\"" + LEASES + "\"} 1.0")
         .containsPattern("leasehold_outage_remaining_seconds\\S+ [1-9]")
         .containsPattern("leasehold_witness_promises\\S*laba\\S* 1.0");
-    storage(lab, "eio", "a"); // unlike with NFS, a process that waits for FUSE cannot be killed
+    lab.fault(
+        "eio", LEASES, "a"); // unlike with NFS, a process that waits for FUSE cannot be killed
     lab.run("stop-svc", "a", "virtlockd", "KILL").succeeded();
-    storage(lab, "hang", "a");
+    lab.fault("hang", LEASES, "a");
     lab.run("start-svc", "a", "virtlockd").succeeded();
     awaitUnrenewed(lab, "b", BEYOND_RESET + 4 * IO_TIMEOUT);
     assertThat(status(lab, "a")).startsWith("STORAGE OUTAGE");
-    storage(lab, "ok", "a", "b");
-    awaitEvent(lab, "b", "lease_safe_again");
+    lab.fault("ok", LEASES, "a", "b");
+    lab.awaitEvent("b", "lease_safe_again");
     awaitStatus(lab, "a", "that the outage is over", text -> !text.contains("STORAGE OUTAGE"));
     assertThat(processes(lab)).isEqualTo(before);
     assertThat(lab.log("b")).contains("event=storage_outage").doesNotContain("event=lease_lost");
@@ -165,24 +158,24 @@ class StorageOutageRuns {
     String before = processes(lab);
     assertThat(lab.leasehold("b", "maintenance", "storage", "20m").succeeded().output())
         .contains("Every live host has confirmed", "failover waits");
-    storage(lab, "hang", "a", "b");
+    lab.fault("hang", LEASES, "a", "b");
     assertThat(awaitStatus(lab, "a", "STORAGE OUTAGE")).contains("an outage is announced until");
-    awaitEvent(lab, "b", "storage_outage");
-    storage(lab, "ok", "b");
-    awaitEvent(lab, "b", "lease_safe_again");
+    lab.awaitEvent("b", "storage_outage");
+    lab.fault("ok", LEASES, "b");
+    lab.awaitEvent("b", "lease_safe_again");
     awaitUnrenewed(lab, "a", BEYOND_RESET);
     assertThat(lab.start("b", "web").failed().output())
         .contains("through a storage outage, so its leases are free at");
-    storage(lab, "ok", "a");
-    awaitEvent(lab, "a", "lease_safe_again");
+    lab.fault("ok", LEASES, "a");
+    lab.awaitEvent("a", "lease_safe_again");
     assertThat(processes(lab)).isEqualTo(before);
 
     lab.leasehold("a", "maintenance", "storage", "0").succeeded();
     awaitStatus(lab, "a", "would stop the guests");
-    storage(lab, "hang", "a");
+    lab.fault("hang", LEASES, "a");
     awaitStatus(lab, "a", "guest web was stopped");
-    storage(lab, "ok", "a");
-    awaitEvent(lab, "a", "guest_restarted");
+    lab.fault("ok", LEASES, "a");
+    lab.awaitEvent("a", "guest_restarted");
     assertThat(lab.state("a", "web")).isEqualTo("running");
 
     lab.leasehold("a", "stores", "convert", "--to", "sanlock").succeeded();
@@ -203,13 +196,6 @@ class StorageOutageRuns {
                     .succeeded()
                     .output())
         .collect(Collectors.joining());
-  }
-
-  private static void storage(LibvirtLab lab, String how, String... hosts) {
-    String each = "for kind in read write open stat; do echo $kind %s >%s/.fault; done";
-    for (String host : hosts) {
-      lab.on(host, "sh", "-ec", each.formatted(how, LEASES)).succeeded();
-    }
   }
 
   private static String metrics(LibvirtLab lab, String host) {
@@ -256,9 +242,5 @@ class StorageOutageRuns {
                         .results()
                         .anyMatch(it -> Integer.parseInt(it.group(1)) >= seconds));
     assertThat(status).startsWith("STORAGE OUTAGE");
-  }
-
-  private static void awaitEvent(LibvirtLab lab, String host, String event) {
-    eventually(event + " on host " + host, LONG, () -> lab.log(host).contains("event=" + event));
   }
 }

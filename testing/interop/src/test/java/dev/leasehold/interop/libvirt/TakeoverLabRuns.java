@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.interop.libvirt;
 
+import dev.leasehold.testkit.NeedsRoot;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 
@@ -11,7 +11,7 @@ import org.junit.jupiter.api.TestInstance;
  * Hosts that die, and daemons that are killed. Each case waits for 8 io timeouts and 60 s, so they
  * run side by side.
  */
-@Tag("lab")
+@NeedsRoot
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class TakeoverLabRuns {
   private final SideBySide stories = new SideBySide();

@@ -3,11 +3,10 @@ package dev.leasehold.interop.libvirt;
 
 import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.leasehold.cluster.naming.LeaseName;
-import dev.leasehold.interop.FaultFs;
 import dev.leasehold.interop.Programs;
+import dev.leasehold.testkit.NeedsRoot;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -15,16 +14,13 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 /** Two hosts with real guests, and a store on each of two storages; one fails for good. */
-@Tag("lab")
+@NeedsRoot
 @ResourceLock(LibvirtLab.FEW_GUESTS)
 class TwoStoragesTest {
-  private static final Path SOURCE =
-      Path.of(System.getProperty("leasehold.root"), "testing", "lab", "faultfs", "faultfs.c");
   private static final Duration LONG = Duration.ofMinutes(5);
   private static final List<String> HOSTS = List.of("a", "b");
 
@@ -34,12 +30,12 @@ class TwoStoragesTest {
   @BeforeEach
   void up() throws Exception {
     LibvirtLab.require();
-    assumeTrue(Programs.missingFuse().isEmpty(), () -> Programs.missingFuse().orElse(""));
+    Programs.needFuse();
     lab = LibvirtLab.up(Map.of("CONF_LINES", "watchdog_fire_timeout = 5\ngrace_period = 2"));
     Path backing =
         Files.createDirectories(lab.leases().resolveSibling("backing/leases")).getParent();
     far = Files.createDirectory(lab.leases().resolveSibling("far")).toString();
-    String mount = FaultFs.compiled(SOURCE) + " " + backing + " " + far;
+    String mount = LibvirtLab.faultFs() + " " + backing + " " + far;
     for (String host : HOSTS) {
       lab.on(host, "sh", "-c", "setsid " + mount + " </dev/null >/dev/null 2>&1 &").succeeded();
       eventually(
@@ -66,10 +62,6 @@ class TwoStoragesTest {
     return far + "/" + name;
   }
 
-  private void awaitLog(String host, String words) {
-    eventually("host " + host + " says " + words, LONG, () -> lab.log(host).contains(words));
-  }
-
   @Test
   void guestsOfTheOtherStorageRunOn() throws Exception {
     lab.explained(this::play);
@@ -87,7 +79,7 @@ class TwoStoragesTest {
 
     lab.leasehold("a", "stores", "add", "--accept", "shared", store).succeeded();
     assertThat(lab.leasehold("b", "stores").output()).endsWith("\n" + store + "\n");
-    HOSTS.forEach(host -> awaitLog(host, "has joined " + store));
+    HOSTS.forEach(host -> lab.awaitLog(host, "has joined " + store));
     lab.start("a", "both").succeeded();
     lab.destroy("a", "moves"); // its lease moves to the new store at its next start
     lab.startSoon("a", "moves");
@@ -141,8 +133,8 @@ class TwoStoragesTest {
 
     storage("hang");
     // They cannot end: unlike NFS, this file system cannot be cut off.
-    awaitLog("a", "guest both is killed");
-    awaitLog("b", "guest moves is killed");
+    lab.awaitLog("a", "guest both is killed");
+    lab.awaitLog("b", "guest moves is killed");
     assertThat(lab.leasehold("a", "status", "--no-wait").failed().output())
         .contains("(in " + store + " only)", near);
     assertThat(lab.state("a", "near")).isEqualTo("running");

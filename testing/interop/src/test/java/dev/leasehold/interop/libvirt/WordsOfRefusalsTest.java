@@ -6,6 +6,7 @@ import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.io.UncheckedIOException;
@@ -15,11 +16,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
@@ -29,7 +30,7 @@ import org.junit.jupiter.api.parallel.ResourceLock;
  * What a person reads at {@code virsh start} when a host is not set up as it should be, and what
  * becomes of guests that lose their leases, by {@code lost_lease_action} (docs/guide/libvirt.md).
  */
-@Tag("lab")
+@NeedsRoot
 @ResourceLock(LibvirtLab.FEW_GUESTS)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -167,7 +168,8 @@ class WordsOfRefusalsTest {
     configure(host, "lost_lease_action = '" + action + "'");
     LeaseCheck leases = new LeaseCheck(lab);
     String disk = leases.watch(lab.disk(action + ".raw"));
-    lab.define(host, action, disk);
+    // The guest is ended although its definition asks for a pause.
+    lab.define(Map.of("ON_LOCKFAILURE", "pause"), host, action, disk);
     lab.start(host, action).succeeded();
     leases.exactly(exclusive(host, disk));
     int hostId = host.equals("a") ? 1 : 2;

@@ -2,10 +2,10 @@
 package dev.leasehold.interop.sanlock;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.leasehold.interop.Programs;
 import dev.leasehold.interop.SanlockDaemon;
+import dev.leasehold.testkit.Needs;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
@@ -17,9 +17,8 @@ class ActivationTest {
 
   @Test
   void aSocketThatWasHandedOverIsServed() throws Exception {
-    String missing = Programs.missingSanlock().orElse("");
-    assumeTrue(missing.isEmpty(), missing);
-    assumeTrue(Programs.find("perl").isPresent(), "the program perl is missing");
+    Programs.needSanlock();
+    Needs.programs("perl");
     Path run = dir.resolve("run");
     try (SanlockDaemon daemon = SanlockDaemon.startOursActivated(run, "activated")) {
       Object made = Files.getAttribute(run.resolve("sanlock.sock"), "unix:ino");

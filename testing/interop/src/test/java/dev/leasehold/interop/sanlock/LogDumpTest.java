@@ -2,7 +2,6 @@
 package dev.leasehold.interop.sanlock;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.leasehold.interop.Programs;
 import dev.leasehold.interop.SanlockDaemon;
@@ -44,8 +43,7 @@ class LogDumpTest {
 
   @Test
   void hasTheOriginalsForm() throws Exception {
-    String missing = Programs.missingSanlock().orElse("");
-    assumeTrue(missing.isEmpty(), missing);
+    Programs.needSanlock();
     try (SanlockDaemon theirs = SanlockDaemon.startC(dir.resolve("c"), "hostA");
         SanlockDaemon ours = SanlockDaemon.startOurs(dir.resolve("j"), "hostB")) {
       hasTheForm(theirs, "marked");

@@ -2,7 +2,6 @@
 package dev.leasehold.interop.sanlock;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.leasehold.interop.CWorker;
 import dev.leasehold.interop.Programs;
@@ -10,6 +9,7 @@ import dev.leasehold.interop.SanlockDaemon;
 import dev.leasehold.interop.SanlockRelease;
 import dev.leasehold.sanlock.client.SanlockClient;
 import dev.leasehold.sanlock.wire.WireState;
+import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -17,7 +17,6 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -30,8 +29,7 @@ class SameAnswersTest {
 
   @BeforeAll
   static void needsSanlock() {
-    Optional<String> missing = Programs.missingSanlock();
-    assumeTrue(missing.isEmpty(), missing.orElse(""));
+    Programs.needSanlock();
   }
 
   private Path home(String name) throws IOException {
@@ -82,9 +80,9 @@ class SameAnswersTest {
 
   @ParameterizedTest
   @EnumSource
+  @NeedsRoot // The daemon of sanlock 5 starts only for root.
   void libsanlockCannotTellThemApart(SanlockRelease release) throws Exception {
-    Optional<String> missing = release.missing();
-    assumeTrue(missing.isEmpty(), missing.orElse(""));
+    release.need();
     List<String> theirs;
     List<String> ours;
     Path home = home("c");
@@ -158,9 +156,9 @@ class SameAnswersTest {
   /** Leaves out what only newer daemons say of themselves: see {@link Commands}. */
   @ParameterizedTest
   @EnumSource
+  @NeedsRoot // The daemon of sanlock 5 starts only for root.
   void theSanlockCommandCannotTellThemApart(SanlockRelease release) throws Exception {
-    Optional<String> missing = release.missing();
-    assumeTrue(missing.isEmpty(), missing.orElse(""));
+    release.need();
     List<String> theirs;
     List<String> ours;
     Path home = home("c");

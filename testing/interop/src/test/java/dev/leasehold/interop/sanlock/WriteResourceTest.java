@@ -2,7 +2,6 @@
 package dev.leasehold.interop.sanlock;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.leasehold.interop.Programs;
 import dev.leasehold.interop.SanlockDaemon;
@@ -45,8 +44,7 @@ class WriteResourceTest {
 
   @Test
   void numHostsIsWhatTheLibraryCallsMaxHosts() throws Exception {
-    String missing = Programs.missingSanlock().orElse("");
-    assumeTrue(missing.isEmpty(), missing);
+    Programs.needSanlock();
     Files.createDirectories(dir.resolve("run"));
     try (SanlockDaemon theirs = SanlockDaemon.startC(dir.resolve("run/c"), "hostA");
         SanlockDaemon ours = SanlockDaemon.startOurs(dir.resolve("run/j"), "hostB")) {

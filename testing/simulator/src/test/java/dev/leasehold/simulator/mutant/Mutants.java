@@ -58,6 +58,7 @@ final class Mutants {
             .with(PATH_LOSS, STUBBORN_GUEST, UNKILLABLE_GUEST, LATE_WATCHDOG)
             .causing("two-holders"),
         Mutant.of("a host is taken over three seconds early")
+            .from(2)
             .patch(
                 "lease",
                 "Timing",
@@ -100,6 +101,7 @@ final class Mutants {
             .inTheWorstCase(Way.HOST_ID, 9, 500)
             .causing("two-holders"),
         Mutant.of("the owner's io timeout is taken to be our own")
+            .from(2)
             .patch(
                 "lease",
                 "Timing",
@@ -212,6 +214,7 @@ final class Mutants {
             .with(PATH_LOSS, LEAVE)
             .causing("two-holders"),
         Mutant.of("the watchdog expires too late")
+            .from(2)
             .patch(
                 "engine",
                 "lockspace.RenewalLoop",
@@ -349,7 +352,7 @@ final class Mutants {
             .inScene(Scenes.LOST_MOUNT)
             .causing("not-on-disk"),
         Mutant.of("a lease file is removed unmarked, and nobody looks at its name again")
-            .from(5)
+            .from(7)
             .patch(
                 "lease",
                 "LeaseRemoval",
@@ -397,6 +400,7 @@ final class Mutants {
             .with(COMPARE_AND_WRITE)
             .causing("two-holders"),
         Mutant.of("the loss of one store stops the guests of all")
+            .from(6)
             .patch(
                 "engine",
                 "resource.ResourceTable",
@@ -405,6 +409,7 @@ final class Mutants {
             .inScene(Scenes.SITE)
             .causing("stopped"),
         Mutant.of("a lease is guarded by the lockspace of another store")
+            .from(2)
             .patch(
                 "engine",
                 "lockspace.LockspaceTable",
@@ -414,6 +419,7 @@ final class Mutants {
             .inScene(Scenes.SITE)
             .causing("liveness"),
         Mutant.of("a host goes by its own view of the disk, not by the forwarding record")
+            .from(6)
             .patch(
                 "cluster",
                 "LeaseLocator",
@@ -422,6 +428,7 @@ final class Mutants {
             .inScene(Scenes.SITE)
             .causing("two-holders"),
         Mutant.of("a lease moves to another store while it is held")
+            .from(3)
             .patch(
                 "cluster",
                 "LeaseLocator",
@@ -430,6 +437,7 @@ final class Mutants {
             .inScene(Scenes.SITE)
             .causing("two-holders"),
         Mutant.of("a host guesses the store while the primary store is away")
+            .from(4)
             .patch(
                 "cluster",
                 "LeaseLocator",
@@ -438,10 +446,12 @@ final class Mutants {
             .inScene(Scenes.SITE)
             .causing("two-holders"),
         Mutant.of("a store is removed without waiting for its hosts")
+            .from(8)
             .patch("cluster", "StoreChange", "yield Step.DRAIN;", "yield Step.SEAL;")
             .inScene(Scenes.SITE)
             .causing(""),
         Mutant.of("nobody reopens a store whose removal was interrupted")
+            .from(7)
             .patch("cluster", "StoreChange", "if (isAbandoned) {", "if (false) {")
             .inScene(Scenes.SITE)
             .causing("liveness"),

@@ -3,6 +3,7 @@ package dev.leasehold.simulator.mutant;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -17,6 +18,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * -Dleasehold.simulate.mutants.from=1} searches from there on instead. {@code
  * -Dleasehold.simulate.mutants=TEXT} runs those whose name contains the text.
  */
+@Slow
 class MutantsTest {
 
   @TempDir Path work;

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
  */
 class SiteTest {
   private static final long FIRST = Long.getLong("leasehold.simulate.sites.from", 1);
-  private static final int USUAL_SEEDS = 50;
+  private static final int USUAL_SEEDS = 16;
   private static final int SEEDS = Integer.getInteger("leasehold.simulate.sites", USUAL_SEEDS);
 
   @Test

@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.cluster;
+
+import dev.leasehold.cli.view.LocalHost;
+import dev.leasehold.cluster.cleanup.CleanupOptions;
+import dev.leasehold.cluster.cleanup.CleanupReport;
+import dev.leasehold.cluster.cleanup.Item;
+import dev.leasehold.cluster.cleanup.Item.Outcome;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.console.Command;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.disk.LeaseDirectories;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.console.json.Json;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+
+/** {@code leasehold cleanup}: removes the leases that no guest uses. */
+public final class CleanupCommand implements Command {
+  private static final long USUAL_AGE = 600;
+  private static final long OLDEST = 100L * 365 * 86_400;
+
+  @Override
+  public CommandSpec spec() {
+    return CommandSpec.of("cleanup", "remove the leases that no guest uses")
+        .described(
+            "Removes the files of leases that no guest on any host holds. Each lease is acquired"
+                + " exclusively, cleared on the disk, and removed. A guest that is being started at"
+                + " that moment, on any host, gets the lease or a new one. No data is lost: a lease"
+                + " is created again when its disk is used again.",
+            "The command works through this host's daemon if that has joined the lease directory."
+                + " Otherwise it joins by itself, which takes two io timeouts. It also removes"
+                + " incomplete lease files that are more than an hour old.",
+            "The exit code is 0 if no removal failed. A lease that is in use does not count as a"
+                + " failure.")
+        .with(
+            Configuration.LEASE_DIR,
+            Configuration.CONFIG,
+            Option.value(
+                "older-than",
+                "AGE",
+                "Remove only leases that were last acquired, released or created at least this long"
+                    + " ago: a number with s, m, h or d. Default: 10m. Leave some minutes if a host"
+                    + " runs libvirt's sanlock plugin, because a start there fails if its lease is"
+                    + " removed at that very moment."),
+            Option.flag(
+                "only-gone",
+                "Remove only leases of disks that are known and do not exist any more. The disk is"
+                    + " known if Leasehold held the lease last, or a guest defined on this host has"
+                    + " it."),
+            Option.flag(
+                "dry-run",
+                "Show what would be removed according to the lease files, and change nothing."),
+            Option.value(
+                "io-timeout",
+                "SECONDS",
+                "The io timeout for joining, 1 to 255. It overrides io_timeout of the"
+                    + " configuration."),
+            Option.flag("verbose", "Print one line for each lease."),
+            Option.flag("quiet", "Print only failures."),
+            Option.JSON)
+        .example("leasehold cleanup --dry-run --verbose", "Says what would be removed.")
+        .example(
+            "leasehold cleanup --older-than 7d", "Removes leases that were not used for a week.");
+  }
+
+  @Override
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
+    Duration age = Duration.ofSeconds(arguments.seconds("older-than", 0, OLDEST).orElse(USUAL_AGE));
+    int given = (int) arguments.seconds("io-timeout", 1, 255).orElse(0);
+    if (arguments.flag("quiet") && arguments.flag("verbose")) {
+      throw new UsageException("--quiet and --verbose: choose one of them");
+    }
+    ConfigFiles files = Configuration.read(arguments);
+    files.remarks().forEach(terminal::say);
+    int ioTimeout = given == 0 ? files.config().ioTimeout() : given;
+    String path = Configuration.directory(arguments, files);
+    LeaseDirectory primary =
+        LeaseDirectories.asStore(new LeaseDirectory(path, LeaseDirectory.Origin.NAMED));
+    List<LeaseDirectory> stores = new ArrayList<>(List.of(primary));
+    stores.addAll(LeaseDirectories.additional(primary, true));
+    List<Json> all = new ArrayList<>();
+    boolean failed = false;
+    for (LeaseDirectory store : stores) {
+      CleanupOptions options =
+          new CleanupOptions(age, arguments.flag("only-gone"), arguments.flag("dry-run"));
+      CleanupReport report;
+      try {
+        if (!store.equals(primary)
+            && LocalHost.ask(store).storage() != DaemonInquiry.Answering.SOON) {
+          throw new Failure(ExitCode.IO_ERROR, "its storage does not answer");
+        }
+        report =
+            new CleanupRun(files, store.address(), options, ioTimeout, terminal)
+                .run(primary.path());
+      } catch (Failure e) {
+        if (store.equals(primary)) {
+          throw e;
+        }
+        terminal.say(store.shown() + " is left out: " + e.words());
+        failed = true;
+        continue;
+      }
+      failed |= report.count(Outcome.FAILED) > 0;
+      all.add(json(store, options, report));
+      if (!arguments.flag("json")) {
+        report.items().stream()
+            .filter(item -> arguments.flag("verbose") || item.outcome() == Outcome.FAILED)
+            .forEach(item -> terminal.print(line(item, options.dryRun())));
+        if (!arguments.flag("quiet")) {
+          terminal.print(
+              (stores.size() > 1 ? store.shown() + ": " : "") + summary(options, report));
+        }
+      }
+    }
+    if (arguments.flag("json")) {
+      Json answer = all.removeFirst();
+      if (stores.size() > 1) {
+        answer.put("additional_stores", all);
+      }
+      terminal.print(answer);
+    }
+    return (failed ? ExitCode.IO_ERROR : ExitCode.OK).number();
+  }
+
+  private static String line(Item item, boolean dryRun) {
+    String words = item.words().isEmpty() ? "" : ": " + item.words();
+    return Printable.line(
+            item.name()
+                + "  "
+                + outcome(item.outcome(), dryRun)
+                + item.disk().map(disk -> "  disk " + disk).orElse("")
+                + (item.diskState() == Item.DiskState.GONE ? " (does not exist)" : "")
+                + words)
+        + "\n";
+  }
+
+  private static String outcome(Outcome outcome, boolean dryRun) {
+    return switch (outcome) {
+      case REMOVED -> dryRun ? "would be removed" : "removed";
+      case LEFTOVER_REMOVED -> dryRun ? "leftover, would be removed" : "leftover, removed";
+      case IN_USE -> "in use";
+      case RECENT -> "kept, recent";
+      case KEPT -> "kept";
+      case FAILED -> "FAILED";
+    };
+  }
+
+  private static String summary(CleanupOptions options, CleanupReport report) {
+    long removed = report.count(Outcome.REMOVED);
+    long gone = report.removedWithoutDisk();
+    StringBuilder text = new StringBuilder(options.dryRun() ? "Would remove " : "Removed ");
+    text.append(removed).append(removed == 1 ? " lease" : " leases");
+    if (gone > 0) {
+      text.append(" (").append(gone).append(" of disks that do not exist any more)");
+    }
+    append(text, report.count(Outcome.LEFTOVER_REMOVED), "leftovers");
+    text.append(", ").append(report.bytesFreed() >> 20).append(" MiB");
+    append(text, report.count(Outcome.IN_USE), "in use");
+    append(text, report.count(Outcome.RECENT), "too recent");
+    append(text, report.count(Outcome.KEPT), "kept");
+    append(text, report.count(Outcome.FAILED), "failed");
+    return text.append(".\n").toString();
+  }
+
+  private static void append(StringBuilder text, long count, String what) {
+    if (count > 0) {
+      text.append(", ").append(count).append(' ').append(what);
+    }
+  }
+
+  private static Json json(LeaseDirectory store, CleanupOptions options, CleanupReport report) {
+    Json counts = new Json();
+    for (Outcome outcome : Outcome.values()) {
+      counts.put(outcome.name().toLowerCase(Locale.ROOT), report.count(outcome));
+    }
+    return new Json()
+        .put("lease_dir", store.path())
+        .put("dry_run", options.dryRun())
+        .put("counts", counts)
+        .put("removed_without_disk", report.removedWithoutDisk())
+        .put("bytes_freed", report.bytesFreed())
+        .put("files", report.items(), CleanupCommand::json);
+  }
+
+  private static Json json(Item item) {
+    return new Json()
+        .put("name", item.name())
+        .put("outcome", item.outcome())
+        .put("disk", item.disk())
+        .put("disk_state", item.diskState())
+        .put("bytes", item.bytes())
+        .put("words", Optional.of(item.words()).filter(words -> !words.isEmpty()));
+  }
+}

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.cluster;
+
+import dev.leasehold.cluster.cleanup.Cleaner;
+import dev.leasehold.cluster.cleanup.CleanupOptions;
+import dev.leasehold.cluster.cleanup.CleanupReport;
+import dev.leasehold.cluster.cleanup.KnownDisks;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.store.Claim;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Faults;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.guests.GuestDisks;
+import dev.leasehold.guests.failover.GuestRecord;
+import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.storage.Reason;
+import dev.leasehold.storage.StorageException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.function.IntConsumer;
+import java.util.stream.Collectors;
+
+/** The cleanup of one store, with its progress on the terminal. */
+final class CleanupRun {
+  /**
+   * The number of leases that are acquired in parallel through a daemon. sanlock's daemon has eight
+   * threads for acquisitions; ours has no such limit.
+   */
+  private static final int DAEMON_WIDTH = 16;
+
+  private static final String NO_LOCKSPACE =
+      "It has no lockspace, the file "
+          + LeaseDirectory.LOCKSPACE
+          + ", which the daemon creates when it starts. If no host uses this directory any more,"
+          + " its leases may be removed like any other files.";
+
+  private final ConfigFiles files;
+  private final LeaseDirectory directory;
+  private final int ioTimeout;
+  private final Terminal terminal;
+  private final Cleaner cleaner;
+
+  CleanupRun(
+      ConfigFiles files,
+      StoreAddress store,
+      CleanupOptions options,
+      int ioTimeout,
+      Terminal terminal) {
+    this.files = files;
+    this.directory =
+        new LeaseDirectory(store.path(), LeaseDirectory.Origin.NAMED, store.lockspace());
+    this.ioTimeout = ioTimeout;
+    this.terminal = terminal;
+    this.cleaner =
+        new Cleaner(
+            directory.store(),
+            options,
+            KnownDisks.of(GuestDisks.ofThisHost()),
+            Duration.ofSeconds(ioTimeout),
+            Clock.systemUTC());
+  }
+
+  /**
+   * Removes the unused leases of this store.
+   *
+   * @param primaryStore the path of the cluster's primary store, which has the records of guests
+   */
+  CleanupReport run(String primaryStore) throws Failure {
+    try {
+      int candidates = cleaner.survey(() -> leasesForFailover(primaryStore));
+      if (candidates > 0) {
+        remove(done -> terminal.progress("cleanup: " + done + " of " + candidates + " leases"));
+      }
+      return cleaner.report();
+    } catch (StorageException e) {
+      throw Faults.of(e);
+    } finally {
+      terminal.endProgress();
+    }
+  }
+
+  /** The leases of the guests that run with high availability, or that wait for a restart. */
+  private Set<String> leasesForFailover(String primaryStore) {
+    try {
+      return GuestStore.of(HostPorts.system(), StateDirectory.path(), primaryStore)
+          .records()
+          .stream()
+          .filter(GuestRecord::wantsFailover)
+          .flatMap(guest -> guest.leases().stream())
+          .map(GuestRecord.RecordedLease::name)
+          .collect(Collectors.toSet());
+    } catch (IOException e) {
+      terminal.say(
+          "the records of guests cannot be read, so this cleanup may cancel the failover of a guest"
+              + " that is down now: "
+              + Reason.of(e));
+      return Set.of();
+    }
+  }
+
+  private void remove(IntConsumer progress) throws Failure {
+    try (StoreClaims source = new StoreClaims(files, directory, ioTimeout, terminal)) {
+      LeaseStore store = directory.store();
+      if (!source.hasDaemon() && !store.supports(LeaseStore.Use.WITHOUT_DAEMON)) {
+        throw new Failure(
+            ExitCode.JOIN_FAILED,
+            "nothing was removed: on a %s that takes a daemon that has joined %s\nRun this on a host where \"leasehold status\" says that it has."
+                .formatted(store.noun(), directory.shown()));
+      }
+      List<Claim> claims = new ArrayList<>();
+      while (claims.size() < (source.hasDaemon() ? DAEMON_WIDTH : Cleaner.WIDTH)) {
+        claims.add(source.open());
+      }
+      cleaner.remove(source.hostId(), claims, progress);
+    } catch (LeaseException e) {
+      String path = directory.lockspacePath();
+      throw new Failure(
+          ExitCode.JOIN_FAILED,
+          "lease directory "
+              + directory.shown()
+              + " cannot be joined, so no lease can be taken and nothing was removed\n"
+              + (Files.notExists(Path.of(path))
+                  ? NO_LOCKSPACE
+                  : Faults.words(Printable.line(path), e.code(), e.detail())),
+          e);
+    }
+  }
+}

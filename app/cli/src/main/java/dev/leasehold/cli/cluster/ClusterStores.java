@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.cluster;
+
+import dev.leasehold.cluster.StoreList;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Finding.Level;
+import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.guests.GuestDisks;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+
+/** Finds and examines the lease stores that a command line refers to. */
+public final class ClusterStores {
+  private ClusterStores() {}
+
+  /**
+   * The store at a path, or all stores of the cluster if no path is given.
+   *
+   * @throws Failure if the path is no store of the cluster, or if the primary store does not answer
+   */
+  static List<LeaseStore> named(LeaseholdConfig config, Optional<String> path) throws Failure {
+    LeaseStore primary = LeaseStore.at(HostPorts.system(), config.primary());
+    List<LeaseStore> stores = new ArrayList<>(List.of(primary));
+    try {
+      primary.requireAnswer();
+      if (primary.supports(LeaseStore.Use.FORWARDING) && primary.hasLockspace()) {
+        StoreList.read(primary)
+            .used()
+            .forEach(it -> stores.add(LeaseStore.at(HostPorts.system(), it)));
+      }
+    } catch (LeaseFailure e) {
+      throw new Failure(ExitCode.IO_ERROR, Printable.line(e.words()), e);
+    } catch (IOException e) {
+      throw new Failure(
+          ExitCode.IO_ERROR,
+          "the list of stores in %s cannot be read: %s\nRun this as root, and check that storage."
+              .formatted(Printable.line(primary.path()), Reason.of(e)),
+          e);
+    }
+    Optional<String> wanted = path.map(it -> Path.of(it).toAbsolutePath().normalize().toString());
+    wanted.ifPresent(it -> stores.removeIf(store -> !store.path().equals(it)));
+    if (stores.isEmpty()) {
+      throw new Failure(
+          ExitCode.NO_INPUT,
+          Printable.line(wanted.orElseThrow())
+              + " is not a store of this cluster\n\"leasehold stores\" lists them.");
+    }
+    return stores;
+  }
+
+  /**
+   * Checks that leases in a store would protect disks, so that no host merely seems to be set up.
+   *
+   * @return what has to be done to prepare the store, if anything
+   */
+  public static Optional<String> plan(
+      LeaseStore store, LeaseholdConfig config, Set<Topic> accepted, Terminal terminal)
+      throws Failure {
+    if (GuestDisks.ofThisHost().stream().anyMatch(store::liesOn)) {
+      throw new Failure(
+          ExitCode.BAD_CONFIGURATION,
+          store.path() + " is a disk of a guest of this host, so it is left alone; check the name");
+    }
+    terminal.progress("testing the storage of " + store.path());
+    LeaseStore.Plan plan;
+    try {
+      plan = store.plan(config);
+    } catch (LeaseFailure e) {
+      boolean isMissing = e.kind() == LeaseFailure.Kind.MISSING;
+      throw new Failure(isMissing ? ExitCode.NO_INPUT : ExitCode.BAD_CONFIGURATION, e.words(), e);
+    }
+    for (Finding found : plan.findings()) {
+      if (found.level() == Level.UNSAFE && !accepted.contains(found.topic())) {
+        throw new Failure(ExitCode.BAD_CONFIGURATION, found.words() + "\n" + found.remedy());
+      }
+      if (found.level() != Level.OK) {
+        terminal.say(found.words());
+      }
+    }
+    terminal.endProgress();
+    return plan.work();
+  }
+
+  /**
+   * Whether a store has Leasehold's format; false if its lockspace is missing or cannot be read.
+   */
+  public static boolean hasLeaseholdFormat(LeaseStore store) {
+    try {
+      return store.lockspace().filter(found -> found.first().hasLeaseholdFormat()).isPresent();
+    } catch (LeaseException e) {
+      return false;
+    }
+  }
+}

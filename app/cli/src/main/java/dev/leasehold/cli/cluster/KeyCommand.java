@@ -1,0 +1,327 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.cluster;
+
+import dev.leasehold.cli.view.Table;
+import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.Command;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.json.Json;
+import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.GuestStore.Offer;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.stream.Collectors;
+
+/**
+ * {@code leasehold key}, which shows, copies and changes the cluster key
+ * (docs/guide/cluster-key.md).
+ */
+public final class KeyCommand implements Command {
+  private static final String PUSH = "leasehold key export | ssh HOST leasehold key import";
+
+  @Override
+  public CommandSpec spec() {
+    return CommandSpec.of("key", "show, copy or change the cluster key")
+        .described(
+            "With restart_guests, the hosts keep the definitions of their guests on the shared"
+                + " storage, encrypted and authenticated with a key that only the hosts have."
+                + " \"leasehold setup\" creates it on the first host. Disk leases need no key."
+                + " Without an ACTION, the command shows the id of the key of each host. It needs"
+                + " root, and no action stops a guest or needs a restart of the daemon.",
+            "\"export\" prints the secret key, and \"import\" takes it from standard input. \"new\""
+                + " creates a key. If there is one already, the old key stays in use beside the new"
+                + " one. Bring both to the other hosts, and then run \"retire\" on each host: from"
+                + " then on no record that is sealed with the old key is accepted.")
+        .with(
+            Option.flag(
+                "stolen",
+                "With \"new\": somebody may have the old key. Drop it at once, with all records"
+                    + " of guests, because they may be forged. Running guests are recorded again."),
+            Option.flag(
+                "force",
+                "With \"retire\": do not wait for hosts that are off or have left the cluster."
+                    + " Such a host needs the import when it is back."),
+            Configuration.CONFIG,
+            Option.JSON)
+        .taking("[ACTION]")
+        .example("leasehold key", "Shows which key each host has.")
+        .example(
+            "ssh kvm1 leasehold key export | leasehold key import",
+            "Brings the key from kvm1 to this host.");
+  }
+
+  @Override
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
+    String action = String.join("", arguments.operands());
+    if (arguments.flag("json") && !action.isEmpty()) {
+      throw new UsageException("--json goes with no action: leasehold key --json");
+    }
+    if (arguments.flag("stolen") && !action.equals("new")) {
+      throw new UsageException("--stolen goes only with the action new");
+    }
+    if (arguments.flag("force") && !action.equals("retire")) {
+      throw new UsageException("--force goes only with the action retire");
+    }
+    try {
+      switch (action) {
+        case "" -> show(store(arguments), arguments.flag("json"), terminal);
+        case "export" -> terminal.print(ClusterKey.read(ClusterKey.FILE).text());
+        case "import" -> importKey(terminal);
+        case "new" -> {
+          if (arguments.flag("stolen")) {
+            replaceStolen(store(arguments), terminal);
+          } else {
+            create(store(arguments), terminal);
+          }
+        }
+        case "retire" -> retire(arguments, terminal);
+        default ->
+            throw new UsageException(
+                "there is no action \"%s\"; the actions are export, import, new and retire"
+                    .formatted(Printable.line(action)));
+      }
+      return ExitCode.OK.number();
+    } catch (ClusterKeyException e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, Reason.of(e), e);
+    } catch (IOException e) {
+      throw new Failure(
+          ExitCode.IO_ERROR,
+          "the records of the guests cannot be read or written: %s\nRun this again as root, with the lease directory mounted."
+              .formatted(Printable.line(Reason.of(e))),
+          e);
+    }
+  }
+
+  private static GuestStore store(Arguments arguments) throws Failure {
+    return WritableGuests.of(Configuration.read(arguments).config());
+  }
+
+  private static void show(GuestStore store, boolean json, Terminal terminal) throws IOException {
+    List<String> own = store.keyIds();
+    GuestStore.Survey survey = store.survey();
+    List<String> foreign = survey.foreignKeys();
+    Instant now = HostPorts.clock().wallTime();
+    List<Offer> hosts = current(survey.offers(), now);
+    if (json) {
+      List<Json> all =
+          hosts.stream()
+              .map(
+                  it ->
+                      new Json()
+                          .put("host", it.host())
+                          .put("keys", it.keys())
+                          .put("last_seen", it.at().toString()))
+              .toList();
+      terminal.print(new Json().put("keys", own).put("hosts", all).put("foreign_keys", foreign));
+      return;
+    }
+    terminal.print("This host has " + inWords(own) + ".\n");
+    Table table = new Table("HOST", "KEY", "OLD KEY");
+    for (Offer host : hosts) {
+      List<String> ids = host.keys();
+      table.row(nameOf(host, now), ids.getFirst(), ids.size() > 1 ? ids.getLast() : "");
+    }
+    table.text().ifPresent(terminal::print);
+    if (!foreign.isEmpty()) {
+      terminal.print("Warning: " + store.mismatch(foreign) + ".\n");
+    }
+  }
+
+  /**
+   * Returns the offers (the hosts' published records) that are to be shown. A reinstalled host
+   * leaves the offer of its former installation behind, which is left out once it is no longer
+   * fresh.
+   */
+  private static List<Offer> current(List<Offer> offers, Instant now) {
+    return offers.stream()
+        .filter(
+            offer ->
+                offer.isFresh(now)
+                    || offers.stream()
+                        .noneMatch(
+                            it -> it.host().equals(offer.host()) && it.at().isAfter(offer.at())))
+        .sorted(Comparator.comparing(Offer::host))
+        .toList();
+  }
+
+  private static String nameOf(Offer host, Instant now) {
+    return Printable.line(host.host())
+        + (host.isFresh(now) ? "" : " (last seen " + ClockTime.of(host.at(), now) + ")");
+  }
+
+  private static String inWords(List<String> ids) {
+    return "the cluster key "
+        + ids.getFirst()
+        + (ids.size() > 1 ? ", and still the old key " + ids.getLast() : "");
+  }
+
+  private static void importKey(Terminal terminal) throws Failure, IOException {
+    if (Terminal.isTerminal(0)) {
+      terminal.say("paste what \"leasehold key export\" prints on another host, and press Ctrl-D");
+    }
+    String text = new String(System.in.readNBytes(ClusterKey.MOST_TEXT), StandardCharsets.UTF_8);
+    ClusterKey key =
+        ClusterKey.parse(text)
+            .orElseThrow(
+                () ->
+                    new Failure(
+                        ExitCode.BAD_DATA,
+                        "the input is %s, so nothing was changed\nAs root on both hosts: %s"
+                            .formatted(
+                                text.isBlank() ? "empty" : "no cluster key", ClusterKey.FETCH)));
+    keepIfReplaced(key, terminal);
+    write(key);
+    terminal.print("This host has " + inWords(key.ids()) + ".\n");
+  }
+
+  /**
+   * Saves a key that an import replaces, so that an import in the wrong direction does not destroy
+   * the only copy of the right key.
+   */
+  private static void keepIfReplaced(ClusterKey next, Terminal terminal) throws Failure {
+    ClusterKey former;
+    try {
+      former = ClusterKey.read(ClusterKey.FILE);
+    } catch (ClusterKeyException e) {
+      return; // This host has no usable key that could be lost.
+    }
+    String id = former.ids().getFirst();
+    if (!next.ids().contains(id)) {
+      Path copy = Path.of(ClusterKey.FILE + ".replaced-" + id);
+      write(former, copy);
+      terminal.say(
+          "this host had another key, %s; if that was the right one: leasehold key import <%s"
+              .formatted(id, copy));
+    }
+  }
+
+  /**
+   * Replaces a stolen key. The guest records are removed instead of resealed, because the thief may
+   * have forged some.
+   */
+  private static void replaceStolen(GuestStore store, Terminal terminal)
+      throws Failure, IOException {
+    ClusterKey key = ClusterKey.generate();
+    write(key);
+    store.removeAll();
+    terminal.print(
+        "This host has %s.\nBring it to each other host now, because they still accept the old key: %s\n"
+            .formatted(inWords(key.ids()), PUSH));
+  }
+
+  /** Installs a key as this host's cluster key. */
+  public static void write(ClusterKey key) throws Failure {
+    write(key, ClusterKey.FILE);
+  }
+
+  private static void write(ClusterKey key, Path file) throws Failure {
+    try {
+      key.write(file);
+    } catch (IOException e) {
+      throw new Failure(
+          ExitCode.CANNOT_CREATE,
+          "the cluster key %s cannot be written: %s\nRun this as root, and see that the file system has room."
+              .formatted(file, Reason.of(e)),
+          e);
+    }
+  }
+
+  private static void create(GuestStore store, Terminal terminal) throws Failure, IOException {
+    if (!ClusterKey.exists(ClusterKey.FILE)) {
+      if (store.hasRecords()) {
+        throw new Failure(
+            ExitCode.BAD_CONFIGURATION,
+            ("%1$s has records, so another host has a cluster key already\nBring it here: %2$s\nIf"
+                    + " the key is lost on all hosts: leasehold key new --stolen")
+                .formatted(store.directory(), ClusterKey.FETCH));
+      }
+      ClusterKey first = ClusterKey.generate();
+      write(first);
+      terminal.print(
+          "This host has %s.\nBring it to each other host: %s\n"
+              .formatted(inWords(first.ids()), PUSH));
+      return;
+    }
+    ClusterKey old = ClusterKey.read(ClusterKey.FILE);
+    if (old.ids().size() > 1) {
+      throw new Failure(
+          ExitCode.BAD_CONFIGURATION,
+          "the key is being changed already: this host has %s\nEnd that change first: leasehold key retire"
+              .formatted(inWords(old.ids())));
+    }
+    ClusterKey both = old.withNewKey();
+    write(both);
+    store.sealAllWith(both);
+    terminal.print(
+        """
+        This host has %s.
+        1. Bring both to each other host: %s
+        2. Then run on each host: leasehold key retire
+        """
+            .formatted(inWords(both.ids()), PUSH));
+  }
+
+  private static void retire(Arguments arguments, Terminal terminal) throws Failure, IOException {
+    GuestStore store = store(arguments);
+    ClusterKey both = ClusterKey.read(ClusterKey.FILE);
+    ClusterKey newest = both.withoutOldKey();
+    if (both.ids().size() == 1) {
+      terminal.print("This host has only " + inWords(newest.ids()) + ", so nothing was changed.\n");
+      return;
+    }
+    List<Offer> offers = store.offers();
+    if (offers.isEmpty() && Configuration.read(arguments).config().restarts().isOn()) {
+      throw new Failure(
+          ExitCode.NO,
+          "%s has no records of hosts, so it is not known which hosts have the new key\nSee that the storage is mounted and the daemon runs, and try again."
+              .formatted(store.directory()));
+    }
+    requireOnAllHosts(
+        newest.ids().getFirst(), offers, HostPorts.clock().wallTime(), arguments.flag("force"));
+    store.sealAllWith(newest);
+    write(newest);
+    terminal.print("This host has only " + inWords(newest.ids()) + " now.\n");
+  }
+
+  /**
+   * Fails if a host lacks a key. An offer that is not fresh counts too: its host may be rebooting,
+   * or may have a wrong clock.
+   *
+   * @param force whether only hosts with a fresh offer count
+   */
+  static void requireOnAllHosts(String keyId, List<Offer> offers, Instant now, boolean force)
+      throws Failure {
+    List<Offer> lacking =
+        current(offers, now).stream()
+            .filter(offer -> !offer.keys().contains(keyId) && (!force || offer.isFresh(now)))
+            .toList();
+    if (!lacking.isEmpty()) {
+      throw new Failure(
+          ExitCode.NO,
+          "the old key is still needed, because these hosts lack the new one: %s\nBring it there, wait some seconds, and try again: %s%s"
+              .formatted(
+                  lacking.stream().map(it -> nameOf(it, now)).collect(Collectors.joining(", ")),
+                  PUSH,
+                  lacking.stream().allMatch(it -> it.isFresh(now))
+                      ? ""
+                      : "\n"
+                          + "To continue without the hosts that are off: leasehold key retire"
+                          + " --force"));
+    }
+  }
+}

@@ -1,0 +1,324 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.cluster;
+
+import dev.leasehold.cluster.Cluster;
+import dev.leasehold.cluster.HostRecord;
+import dev.leasehold.cluster.KnownStore;
+import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.ConfException;
+import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.OutageSettings;
+import dev.leasehold.cluster.config.RestartPolicy.Which;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.cluster.store.LockspaceSnapshot;
+import dev.leasehold.console.Command;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Faults;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.json.Json;
+import dev.leasehold.console.report.OutageText;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.stream.Stream;
+
+/** {@code leasehold settings}: shows or changes the settings that all hosts share. */
+public final class SettingsCommand implements Command {
+  /** The value which says that the cluster does not set a key. */
+  private static final String UNSET = "unset";
+
+  @Override
+  public CommandSpec spec() {
+    return CommandSpec.of("settings", "show or change the settings that all hosts share")
+        .described(
+            "The settings io_timeout, watchdog_fire_timeout, lease_identity, restart_guests,"
+                + " reboot_wait, outage_tolerance and fast_failover must be the same on all hosts."
+                + " They are kept once, in the primary lease store, and override each host's"
+                + " leasehold.conf. Without operands, the command shows them, and the values that"
+                + " each host has in effect.",
+            "With KEY and VALUE it changes one; run that as root on one host. The value \"unset\""
+                + " leaves the key to each host's file. A host takes new settings when its daemon"
+                + " is restarted (systemctl restart leasehold), and its guests keep running"
+                + " meanwhile. Until all hosts have done so, each host is judged by the timeouts"
+                + " that it has in effect.")
+        .with(Configuration.CONFIG, Option.flag("json", "Print the settings as JSON."))
+        .taking("[KEY]", "[VALUE]")
+        .example("leasehold settings", "Shows the settings of the cluster and of each host.")
+        .example(
+            "leasehold settings restart_guests all",
+            "Enables high availability for every host, also for those that join later.");
+  }
+
+  @Override
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
+    List<String> operands = arguments.operands();
+    if (operands.size() == 1) {
+      throw new UsageException("give a key and its value, or nothing: " + spec().usage());
+    }
+    LeaseholdConfig config = Configuration.read(arguments).config();
+    if (!operands.isEmpty()) {
+      set(config, key(operands.getFirst()), operands.getLast(), terminal);
+      return ExitCode.OK.number();
+    }
+    return inCluster(
+        config,
+        (primary, lockspace) -> {
+          show(
+              ClusterSettings.read(primary.records()),
+              hosts(primary, lockspace),
+              arguments,
+              terminal);
+          return ExitCode.OK.number();
+        });
+  }
+
+  /** Changes one setting of the cluster, and says when the hosts take it. */
+  public static void set(LeaseholdConfig config, Key key, String value, Terminal terminal)
+      throws Failure {
+    boolean _ =
+        inCluster(
+            config,
+            (primary, _) -> {
+              change(config, primary, key, value, terminal);
+              return true;
+            });
+  }
+
+  /** Reads the cluster's {@code restart_guests}, or takes this host's if the cluster sets none. */
+  public static Which restartGuests(LeaseholdConfig config) throws Failure {
+    return inCluster(
+        config,
+        (primary, _) ->
+            restartGuestsIn(ClusterSettings.read(primary.records()))
+                .orElse(config.restarts().guests()));
+  }
+
+  private static Optional<Which> restartGuestsIn(ClusterSettings settings) {
+    return Optional.ofNullable(settings.values().get(Key.RESTART_GUESTS)).map(Which::of);
+  }
+
+  @FunctionalInterface
+  private interface Work<T> {
+    T in(LeaseStore primary, LockspaceSnapshot lockspace) throws Failure, IOException;
+  }
+
+  /** Does some work in the primary store, and converts its errors into messages for the user. */
+  private static <T> T inCluster(LeaseholdConfig config, Work<T> work) throws Failure {
+    LeaseStore primary = LeaseStore.at(HostPorts.system(), config.primary());
+    try {
+      return work.in(primary, requireCluster(primary));
+    } catch (DamagedRecordException e) {
+      Records records = primary.records();
+      throw new Failure(
+          ExitCode.BAD_CONFIGURATION,
+          "%s is damaged: %s\nRemove it (%s). A daemon then restores it from its host's copy."
+              .formatted(
+                  records.describe(ClusterSettings.RECORD),
+                  Printable.line(String.valueOf(e.getMessage())),
+                  records.removalCommand(ClusterSettings.RECORD)),
+          e);
+    } catch (IOException e) {
+      throw new Failure(
+          ExitCode.IO_ERROR,
+          "the settings in %s: %s\nRun this as root, or as the user of uname if the server squashes root, and check that storage."
+              .formatted(Printable.line(primary.path()), Reason.of(e)),
+          e);
+    }
+  }
+
+  private static LockspaceSnapshot requireCluster(LeaseStore primary) throws Failure {
+    try {
+      primary.requireAnswer();
+      LockspaceSnapshot lockspace =
+          primary
+              .lockspace()
+              .orElseThrow(
+                  () ->
+                      new Failure(
+                          ExitCode.NO_INPUT,
+                          "there is no cluster in %s\nMount its storage, or set this host up first: leasehold setup DIRECTORY"
+                              .formatted(Printable.line(primary.path()))));
+      new KnownStore(HostPorts.system(), primary).requireSame(lockspace.identity());
+      return lockspace;
+    } catch (LeaseFailure e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, Printable.line(e.words()), e);
+    } catch (LeaseException e) {
+      throw new Failure(
+          ExitCode.IO_ERROR, Faults.words(Printable.line(primary.path()), e.code(), e.detail()), e);
+    }
+  }
+
+  private static Key key(String text) throws UsageException {
+    List<String> keys = ClusterSettings.KEYS.stream().map(Key::text).toList();
+    if (!keys.contains(text)) {
+      throw new UsageException(
+          "the cluster has no setting \"%s\"; its settings are %s"
+              .formatted(Printable.line(text), String.join(", ", keys)));
+    }
+    return ClusterSettings.KEYS.get(keys.indexOf(text));
+  }
+
+  private static void change(
+      LeaseholdConfig config, LeaseStore primary, Key key, String value, Terminal terminal)
+      throws Failure, IOException {
+    ClusterSettings before = ClusterSettings.read(primary.records());
+    ClusterSettings after;
+    try {
+      after = before.with(key, Optional.of(value).filter(text -> !text.equals(UNSET)));
+      if (key == Key.FAST_FAILOVER) {
+        after = withFireTimeoutFor(value.equals("1"), after, primary);
+      }
+      after.write(primary.records());
+    } catch (ConfException e) {
+      throw new UsageException(Printable.line(e.words()));
+    }
+    if (key == Key.RESTART_GUESTS
+        && Stream.of(before, after)
+            .allMatch(it -> restartGuestsIn(it).orElse(Which.NONE) != Which.NONE)) {
+      terminal.print(announcement(key, value) + "This takes effect on all hosts within seconds.\n");
+      return;
+    }
+    // A daemon starts from its host's copy of the settings. A daemon that is restarted before it
+    // has replaced that copy misses the change.
+    HostPorts.pause().sleep(Cluster.settingsDelay(config));
+    terminal.print(
+        announcement(key, value)
+            + "To apply that, restart the daemon on each host; guests keep running: systemctl"
+            + " restart leasehold\n");
+    boolean hasNewFireTimeout = !after.fireTimeout().equals(before.fireTimeout());
+    if (key == Key.FAST_FAILOVER && hasNewFireTimeout) {
+      terminal.print(
+          "With it, the cluster's watchdog_fire_timeout is %s now.\n"
+              .formatted(after.values().getOrDefault(Key.WATCHDOG_FIRE_TIMEOUT, UNSET)));
+    }
+    if (key == Key.IO_TIMEOUT || key == Key.WATCHDOG_FIRE_TIMEOUT || hasNewFireTimeout) {
+      terminal.print(
+          "A host that has guests keeps its old timeout until its daemon is stopped and started"
+              + " while it has none.\n");
+    }
+    if (setsUpHa(key, value)) {
+      terminal.print(
+          "Each host also needs the cluster key; \"leasehold key\" says whether a host has it.\n");
+    }
+    if (key == Key.LEASE_IDENTITY) {
+      terminal.print("Until all hosts have it, one disk under two paths may go unnoticed.\n");
+    }
+  }
+
+  /** Returns the line that confirms a new value, and says what it means for HA. */
+  private static String announcement(Key key, String value) {
+    String line = "The cluster's %s is now %s.".formatted(key.text(), value);
+    return setsUpHa(key, value) ? line + " " + haDefaultInWords(Which.of(value)) : line + "\n";
+  }
+
+  /** Returns a line that explains the cluster's default for HA. */
+  public static String haDefaultInWords(Which usual) {
+    return switch (usual) {
+      case NONE -> "HA is not set up. To give it to all guests: leasehold ha on\n";
+      case CHOSEN -> "By default, guests have no HA.\n";
+      case AUTOSTART -> "By default, the guests that have autostart enabled have HA.\n";
+      case ALL -> "By default, all guests have HA.\n";
+    };
+  }
+
+  /** Whether this value of a setting makes the hosts take part in failover. */
+  private static boolean setsUpHa(Key key, String value) {
+    return key == Key.RESTART_GUESTS && !List.of("none", UNSET).contains(value);
+  }
+
+  /**
+   * Adjusts the watchdog timeout to {@code fast_failover}, since it makes up most of a failover's
+   * time.
+   */
+  private static ClusterSettings withFireTimeoutFor(
+      boolean isFast, ClusterSettings settings, LeaseStore primary) throws ConfException, Failure {
+    int fast = OutageSettings.FAST_FIRE_TIMEOUT;
+    int now = settings.fireTimeout().orElse(Integer.MAX_VALUE);
+    if (!isFast) {
+      return now == fast ? settings.with(Key.WATCHDOG_FIRE_TIMEOUT, Optional.empty()) : settings;
+    }
+    if (!requireCluster(primary).first().hasLeaseholdFormat()) {
+      throw new Failure(
+          ExitCode.BAD_CONFIGURATION,
+          "fast_failover needs Leasehold's format, and %s has sanlock's\nIf no host runs sanlock's daemon, convert it first: %s"
+              .formatted(Printable.line(primary.path()), OutageText.CONVERT));
+    }
+    return settings.with(
+        Key.WATCHDOG_FIRE_TIMEOUT, Optional.of(Integer.toString(Math.min(now, fast))));
+  }
+
+  /**
+   * The settings in effect on each host that has not left. The io timeout is that of its delta
+   * lease.
+   */
+  private static Map<String, Map<Key, String>> hosts(
+      LeaseStore primary, LockspaceSnapshot lockspace) throws IOException {
+    Map<String, Map<Key, String>> hosts = new TreeMap<>();
+    for (LeaderRecord member : lockspace.members()) {
+      Map<Key, String> values = new TreeMap<>();
+      HostRecord.read(primary.records(), member.ownerId())
+          .filter(record -> record.member().generation() == member.ownerGeneration())
+          .ifPresent(record -> values.putAll(record.settings().values()));
+      values.put(Key.IO_TIMEOUT, Integer.toString(member.ioTimeout()));
+      if (!HostNames.isRun(member.resourceName().toString())) {
+        hosts.put(HostNames.shown(member.resourceName()), values);
+      }
+    }
+    return hosts;
+  }
+
+  private static void show(
+      ClusterSettings cluster,
+      Map<String, Map<Key, String>> hosts,
+      Arguments arguments,
+      Terminal terminal) {
+    if (arguments.flag("json")) {
+      List<Json> all =
+          hosts.entrySet().stream()
+              .map(it -> json(it.getValue()).put("host", it.getKey()))
+              .toList();
+      terminal.print(new Json().put("cluster", json(cluster.values())).put("hosts", all));
+      return;
+    }
+    int width = Math.max(9, hosts.keySet().stream().mapToInt(String::length).max().orElse(0));
+    terminal.print(row("", width, Key::text));
+    terminal.print(row("(cluster)", width, key -> cluster.values().getOrDefault(key, UNSET)));
+    hosts.forEach(
+        (host, values) -> terminal.print(row(host, width, key -> values.getOrDefault(key, "?"))));
+  }
+
+  private static Json json(Map<Key, String> values) {
+    Json json = new Json();
+    ClusterSettings.KEYS.forEach(key -> json.put(key.text(), Optional.ofNullable(values.get(key))));
+    return json;
+  }
+
+  private static String row(String name, int width, Function<Key, String> cell) {
+    StringBuilder line = new StringBuilder(padded(name, width));
+    ClusterSettings.KEYS.forEach(key -> line.append(padded(cell.apply(key), key.text().length())));
+    return line.toString().stripTrailing() + "\n";
+  }
+
+  private static String padded(String text, int width) {
+    String shown = Printable.line(text);
+    return shown + " ".repeat(Math.max(0, width - shown.length()) + 2);
+  }
+}

@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.cluster;
+
+import dev.leasehold.cli.view.LocalHost;
+import dev.leasehold.cluster.OutagePreparation;
+import dev.leasehold.cluster.StoreChange;
+import dev.leasehold.cluster.StoreFormat;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.store.Claim;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.console.Command;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.report.OutageText;
+import dev.leasehold.ondisk.LeaseException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+
+/** {@code leasehold stores}: lists, adds, removes and converts the lease stores of the cluster. */
+public final class StoresCommand implements Command {
+  /** The number of operands of each action, including the action itself. */
+  private static final Map<String, Integer> OPERANDS = Map.of("", 0, "add", 2, "remove", 2);
+
+  @Override
+  public CommandSpec spec() {
+    return CommandSpec.of("stores", "list, add, remove or convert the cluster's lease stores")
+        .described(
+            "With a lease store on each storage, a storage that fails stops only the guests that"
+                + " have disks there. The lease of a disk lies in the store on its own file system,"
+                + " and else in the primary store, which is disk_lease_dir. Run the command as root"
+                + " on one host. All others follow within seconds, and guests keep running.",
+            "add: DIRECTORY is empty, and has this path on all hosts. The lease of a disk moves"
+                + " there when its guest is next started. From then on sanlock, libvirt's sanlock"
+                + " plugin and \"leasehold run\" are refused that disk.",
+            "Instead of a directory, a logical volume serves the disks in its volume group. It is"
+                + " formatted if it is all zero, and refused if it holds anything else.",
+            "remove: no guest may have a lease in the store. Its disks get new leases at their next"
+                + " start. If the command is interrupted, the hosts put the store back in use.",
+            "convert: with --to leasehold, guests outlive an outage of the storage, and sanlock's"
+                + " daemon cannot join the store any more; each host then opens a UDP port (7655"
+                + " unless witness_listen says otherwise). --to sanlock undoes that. Without"
+                + " DIRECTORY all stores are converted.")
+        .with(
+            Configuration.CONFIG,
+            AcceptedRisks.OPTION,
+            Option.value("to", "FORMAT", "With convert: leasehold or sanlock."),
+            Option.flag(
+                "gone",
+                "With remove: the storage is gone for good, and you have made sure that no guest"
+                    + " with a lease there runs on any host."))
+        .taking("[add|remove|convert]", "[DIRECTORY]")
+        .example("leasehold stores", "Lists the stores, the primary one first.")
+        .example(
+            "leasehold stores add /mnt/fast/leases",
+            "Disks on that storage have their leases there from now on.")
+        .example(OutageText.CONVERT, "From now on an outage of the storage stops no guest.");
+  }
+
+  @Override
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
+    List<String> operands = arguments.operands();
+    String action = operands.isEmpty() ? "" : operands.getFirst();
+    boolean converts = action.equals("convert");
+    if (!converts && operands.size() != OPERANDS.getOrDefault(action, -1)) {
+      throw new UsageException(
+          "give add or remove, and a directory; or convert; or nothing: " + spec().usage());
+    }
+    if (converts != arguments.flag("to")) {
+      throw new UsageException("convert and --to go together: " + OutageText.CONVERT);
+    }
+    if (arguments.flag("gone") && !action.equals("remove")) {
+      throw new UsageException("--gone is for remove");
+    }
+    ConfigFiles files = Configuration.read(arguments);
+    LeaseholdConfig config = files.config();
+    LeaseDirectory primary =
+        new LeaseDirectory(config.diskLeaseDir(), LeaseDirectory.Origin.DAEMON);
+    if (action.isEmpty()) {
+      terminal.print(primary.shown() + "\n");
+      LocalHost.ask(primary).additional().forEach(store -> terminal.print(store.shown() + "\n"));
+      return ExitCode.OK.number();
+    }
+    if (converts) {
+      String format = arguments.choice("to", List.of("leasehold", "sanlock"));
+      for (LeaseStore store : ClusterStores.named(config, operands.stream().skip(1).findFirst())) {
+        convert(store, StoreFormat.valueOf(format.toUpperCase(Locale.ROOT)), terminal);
+      }
+      return ExitCode.OK.number();
+    }
+    String path = Path.of(operands.getLast()).toAbsolutePath().normalize().toString();
+    String outcome;
+    try (StoreClaims claims = new StoreClaims(files, primary, config.ioTimeout(), terminal)) {
+      StoreChange change =
+          new StoreChange(HostPorts.system(), config, () -> open(claims), HostPorts.pause()::sleep);
+      if (action.equals("add")) {
+        requireFit(path, config, arguments, terminal);
+        outcome =
+            change.add(path)
+                ? " is a store of the cluster now. The lease of a disk on its storage moves there"
+                    + " when its guest is next started."
+                : " is a store of the cluster already.";
+      } else {
+        terminal.progress("waiting until no host uses " + Printable.line(path));
+        change.remove(path, arguments.flag("gone"));
+        outcome = " is not a store of the cluster any more.";
+      }
+    } catch (LeaseFailure e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, Printable.line(e.words()), e);
+    } finally {
+      terminal.endProgress();
+    }
+    terminal.print(Printable.line(path + outcome) + "\n");
+    if (action.equals("add") && ClusterStores.hasLeaseholdFormat(primary.store())) {
+      convert(
+          ClusterStores.named(config, Optional.of(path)).getFirst(),
+          StoreFormat.LEASEHOLD,
+          terminal);
+    }
+    return ExitCode.OK.number();
+  }
+
+  /** Converts a store while its guests run, and says what that means. */
+  public static void convert(LeaseStore store, StoreFormat format, Terminal terminal)
+      throws Failure {
+    String path = Printable.line(store.path());
+    try {
+      new OutagePreparation(HostPorts.system(), store, HostPorts.pause()::sleep)
+          .convert(
+              format,
+              hosts ->
+                  terminal.progress(
+                      "converting " + path + ": waiting for " + Printable.line(hosts)));
+    } catch (LeaseFailure e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, Printable.line(e.words()), e);
+    } finally {
+      terminal.endProgress();
+    }
+    terminal.print(
+        format == StoreFormat.SANLOCK
+            ? path
+                + " has sanlock's format: sanlock's daemon can join it, and an outage of its"
+                + " storage stops the guests.\n"
+            : path
+                + " has Leasehold's format: sanlock's daemon cannot join it, and guests can outlive"
+                + " an outage of its storage.\n"
+                + "For that, each host needs the cluster key, and the other hosts must reach its"
+                + " UDP port (witness_listen, usually 7655). \"leasehold status\" says whether they"
+                + " do.\n");
+  }
+
+  private static Claim open(StoreClaims claims) throws LeaseException, LeaseFailure {
+    try {
+      return claims.open();
+    } catch (Failure e) {
+      throw LeaseFailure.unavailable(e.words());
+    }
+  }
+
+  private static void requireFit(
+      String path, LeaseholdConfig config, Arguments arguments, Terminal terminal) throws Failure {
+    LeaseStore store = new LeaseDirectory(path, LeaseDirectory.Origin.NAMED).store();
+    if (store.absence().isPresent()) {
+      throw new Failure(
+          ExitCode.NO_INPUT,
+          "there is no %s %s\nMount or activate its storage, and create it there."
+              .formatted(store.noun(), Printable.line(path)));
+    }
+    ClusterStores.plan(store, config, AcceptedRisks.of(arguments), terminal)
+        .ifPresent(terminal::progress);
+  }
+}

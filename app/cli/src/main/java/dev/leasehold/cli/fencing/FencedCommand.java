@@ -1,0 +1,402 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.fencing;
+
+import dev.leasehold.cli.view.LocalHost;
+import dev.leasehold.cli.view.StatusText;
+import dev.leasehold.cli.view.StoreStatus;
+import dev.leasehold.cli.view.View;
+import dev.leasehold.cluster.KnownStore;
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.Command;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Faults;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.area.LockspaceAreaReader;
+import dev.leasehold.console.area.LockspaceImage;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.disk.LeaseDirectories;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.hostdaemon.DaemonAnswer;
+import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.console.hostdaemon.DaemonSighting;
+import dev.leasehold.console.hostdaemon.DaemonSpace;
+import dev.leasehold.daemon.verdict.SeenHost;
+import dev.leasehold.lease.FencedHost;
+import dev.leasehold.lease.LeaseArea;
+import dev.leasehold.lease.Member;
+import dev.leasehold.linux.HostName;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.storage.BlockStore;
+import dev.leasehold.storage.StorageException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+
+/** {@code leasehold fenced HOST}: confirms that a host is powered off, and frees its leases. */
+public final class FencedCommand implements Command {
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
+
+  @Override
+  public CommandSpec spec() {
+    return CommandSpec.of("fenced", "confirm that a host is powered off, which frees its disks")
+        .described(
+            "Confirms that HOST is fenced, and frees its leases. HOST is a host's name or host id"
+                + " as \"leasehold hosts\" shows it. Without this command other hosts wait for them"
+                + " until the watchdog of HOST must have reset it: 140 s with the usual io timeout."
+                + " With it they wait for 32 s, during which the command verifies that HOST writes"
+                + " no heartbeat.",
+            "Power HOST off first, and make sure that it is off. A host that has only lost its"
+                + " network or its storage may still write: then its guests and those that are"
+                + " started elsewhere damage the same disks. A host that renews its lease is left"
+                + " alone.",
+            "A host that is itself a virtual machine may name the host id that it had before it was"
+                + " reset. You then confirm that no other copy of this machine runs anywhere.")
+        .with(
+            LeaseDirectories.READ_ONLY_OPTION,
+            Option.flag("yes", "Do not ask whether the host is powered off. For scripts."))
+        .taking("HOST")
+        .example(
+            "leasehold fenced kvm2",
+            "Shows what kvm2 holds, asks whether it is off, and frees its leases.");
+  }
+
+  @Override
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
+    String wanted = arguments.operands().getFirst();
+    LeaseDirectory directory = LeaseDirectories.withHosts(arguments, DaemonInquiry::uses);
+    try (View first = View.open(LocalHost.ask(directory), terminal)) {
+      List<StoreStatus> stores = StoreStatus.all(first.host(), terminal, false);
+      try {
+        List<View> views = new ArrayList<>(List.of(first));
+        for (StoreStatus store : stores) {
+          store.fault().ifPresent(why -> terminal.say(why + ": leases there stay as they are"));
+          store.view().ifPresent(views::add);
+        }
+        fence(views, wanted, arguments.flag("yes"), terminal);
+      } finally {
+        stores.forEach(StoreStatus::close);
+      }
+    }
+    return ExitCode.OK.number();
+  }
+
+  /** Frees the leases of the named host in all these stores, once it is confirmed as fenced. */
+  static void fence(List<View> views, String wanted, boolean yes, Terminal terminal)
+      throws Failure {
+    // The host may have left the primary store, or be marked as fenced there, so a name is looked
+    // up in all stores. A host id always refers to the primary store.
+    View view =
+        views.stream()
+            .filter(_ -> !wanted.matches("[0-9]+"))
+            .filter(one -> one.hosts(false).stream().anyMatch(it -> isNamed(it, wanted)))
+            .findFirst()
+            .orElse(views.getFirst());
+    List<SeenHost> named = named(view, wanted);
+    view.observe(seen -> named.stream().anyMatch(host -> host.hostId() == seen.hostId()));
+    List<SeenHost> hosts = named(view, wanted);
+    requireUnresponsive(view, hosts);
+    String name = hosts.getFirst().name();
+    Map<View, List<SeenHost>> all = new LinkedHashMap<>();
+    for (View storeView : views) {
+      all.put(storeView, storeView.equals(view) ? hosts : unresponsiveIn(storeView, hosts));
+    }
+    for (Map.Entry<View, List<SeenHost>> store : all.entrySet()) {
+      store.setValue(withoutClaims(store.getKey(), store.getValue(), terminal));
+    }
+    all.values().removeIf(List::isEmpty);
+    if (all.isEmpty()) {
+      throw new Failure(ExitCode.LEASE_BUSY, "nothing was changed");
+    }
+    requireNoPromise(all);
+    all.forEach((where, those) -> show(where, name, those, terminal));
+    if (!yes) {
+      confirm(terminal, name);
+      requireNoPromise(all); // Check again, because the user may have taken long to answer.
+    }
+    for (Map.Entry<View, List<SeenHost>> one : all.entrySet()) {
+      String which = views.size() == 1 ? name : name + " in " + one.getKey().directory().shown();
+      free(one.getKey(), which, one.getValue(), terminal);
+    }
+  }
+
+  /** Leaves out the records of unfinished joins, which {@link FencedHost} refuses. */
+  private static List<SeenHost> withoutClaims(View view, List<SeenHost> hosts, Terminal terminal)
+      throws Failure {
+    List<SeenHost> joined = new ArrayList<>();
+    for (SeenHost host : hosts) {
+      if (view.lockspace().orElseThrow().read().slot(host.hostId()).record().isClaim()) {
+        terminal.say(
+            ("%s failed while it joined %s, and has no leases under that host id. The host id stays"
+                    + " in use for up to 35 minutes, because another host that has lost the storage"
+                    + " may have it and still run guests")
+                .formatted(described(host), view.directory().shown()));
+      } else {
+        joined.add(host);
+      }
+    }
+    return joined;
+  }
+
+  /**
+   * Finds the same host in another store, where it has another host id. Fails if the host renews
+   * there: then it has only lost one storage, and is not off.
+   */
+  private static List<SeenHost> unresponsiveIn(View storeView, List<SeenHost> first)
+      throws Failure {
+    Predicate<SeenHost> isSame =
+        host ->
+            host.state() != SeenHost.State.LEFT
+                && HostNames.fencer(Name.of(host.signed())).isEmpty()
+                && first.stream().anyMatch(one -> one.signed().equals(host.signed()));
+    storeView.observe(isSame);
+    List<SeenHost> found = storeView.hosts().stream().filter(isSame).toList();
+    requireUnresponsive(storeView, found);
+    // with two matches it is unclear which host is powered off
+    return found.size() == 1 ? found : List.of();
+  }
+
+  /**
+   * Finds the records of the named host: its daemon's, and one for each {@code leasehold run}.
+   * Fails if several daemons match, which can happen because names may be truncated or not unique.
+   */
+  private static List<SeenHost> named(View view, String wanted) throws Failure {
+    List<SeenHost> found =
+        view.hosts(false).stream().filter(host -> isNamed(host, wanted)).toList();
+    if (found.isEmpty()) {
+      throw new Failure(ExitCode.NO_INPUT, notFound(view, wanted));
+    }
+    if (found.stream().filter(host -> !HostNames.isRun(host.signed())).count() > 1) {
+      throw new Failure(
+          ExitCode.USAGE,
+          "several hosts may be called %s%nGive the host id of the one that is off:%s"
+              .formatted(Printable.line(wanted), list(found)));
+    }
+    return found;
+  }
+
+  private static String notFound(View view, String wanted) {
+    if (view.hosts().stream().anyMatch(host -> isNamed(host, wanted))) {
+      return "host " + Printable.line(wanted) + " has left: it holds no lease";
+    }
+    String others =
+        view.hosts(false).isEmpty() ? "" : "\nThese hosts use it:" + list(view.hosts(false));
+    return "no host " + Printable.line(wanted) + " uses " + view.directory().shown() + others;
+  }
+
+  private static String list(List<SeenHost> hosts) {
+    return hosts.stream()
+        .map(host -> "\n  " + host.hostId() + "  " + Printable.line(host.name()))
+        .collect(Collectors.joining());
+  }
+
+  /**
+   * Whether {@code wanted} names this host. A record that is marked as fenced bears the name of the
+   * fencing host, so only its host id matches.
+   */
+  private static boolean isNamed(SeenHost host, String wanted) {
+    boolean marked = HostNames.fencer(Name.of(host.signed())).isPresent();
+    return wanted.equals(Long.toString(host.hostId()))
+        || (!marked && (wanted.equalsIgnoreCase(host.name()) || wanted.equals(host.signed())));
+  }
+
+  private static void requireUnresponsive(View view, List<SeenHost> hosts) throws Failure {
+    for (SeenHost host : hosts) {
+      String which = described(host);
+      if (view.run(host).isPresent()
+          || view.host().isDaemons(host.member())
+          || (HostNames.mayBeOf(host.signed(), HostName.current())
+              && !isOfEarlierBoot(view, host))) {
+        throw new Failure(
+            ExitCode.USAGE,
+            which
+                + " has the name of this host, which is not off\n"
+                + "If you mean another host of that name, run this on a host with a different"
+                + " name.");
+      }
+      switch (host.state()) {
+        case SILENT, DEAD -> {}
+        case DAMAGED ->
+            throw new Failure(
+                ExitCode.BAD_DATA,
+                "the record of %s is damaged: %s"
+                    .formatted(which, Printable.line(host.fault().orElse(""))));
+        default ->
+            throw new Failure(
+                ExitCode.LEASE_BUSY,
+                ("%s is alive: last heartbeat %s%nNothing was changed. Power it off first, or stop"
+                        + " its guests there.")
+                    .formatted(which, host.renewed("more than ")));
+      }
+    }
+  }
+
+  /**
+   * Whether this is the delta lease that this host had before it was booted. A host that is itself
+   * a virtual machine cannot prove that no other copy of it runs, but its administrator may know.
+   */
+  private static boolean isOfEarlierBoot(View view, SeenHost host) {
+    return KnownStore.at(HostPorts.system(), view.directory().address())
+        .wasBefore(HostPorts.processes().bootId(), host.member());
+  }
+
+  /**
+   * Fails if this host has promised to wait for one of these hosts. That host has asked for the
+   * promise, so it is alive, but cannot renew.
+   */
+  private static void requireNoPromise(Map<View, List<SeenHost>> all) throws Failure {
+    for (Map.Entry<View, List<SeenHost>> store : all.entrySet()) {
+      DaemonAnswer daemon = DaemonInquiry.ask(store.getKey().directory(), System.getenv());
+      for (SeenHost host : store.getValue()) {
+        Duration promised =
+            daemon
+                .joined()
+                .map(it -> it.hosts().get(host.hostId()))
+                .map(DaemonSighting::promised)
+                .orElse(Duration.ZERO);
+        if (promised.isPositive()) {
+          Instant now = HostPorts.clock().wallTime();
+          throw new Failure(
+              ExitCode.LEASE_BUSY,
+              ("%s has lost the storage, but was heard on the network, and may keep its guests"
+                   + " until %s by a promise of this host%nNothing was changed. Power it off, and"
+                   + " run this again after that time.")
+                  .formatted(described(host), ClockTime.of(now.plus(promised), now)));
+        }
+      }
+    }
+  }
+
+  private static String described(SeenHost host) {
+    return "host " + Printable.line(host.name()) + " (host id " + host.hostId() + ")";
+  }
+
+  private static void show(View view, String name, List<SeenHost> hosts, Terminal terminal) {
+    for (SeenHost host : hosts) {
+      terminal.print(described(host) + ": last heartbeat " + host.renewed("more than ") + "\n");
+    }
+    Optional<String> leases = StatusText.leasesOf(view, hosts).map(table -> "\n" + table);
+    terminal.print(leases.orElse(Printable.line(name) + " holds no lease") + "\n");
+  }
+
+  private static void confirm(Terminal terminal, String name) throws Failure {
+    String question =
+        ("If %s still runs, its guests and those that start elsewhere damage the same disks.%n"
+                + "Is its power off? Type its name to confirm: ")
+            .formatted(name);
+    Optional<String> answer = terminal.ask(question);
+    if (answer.isEmpty()) {
+      throw new UsageException(
+          "there is no terminal to ask whether " + name + " is off; give --yes if that is certain");
+    }
+    if (!answer.get().strip().equalsIgnoreCase(name)) {
+      throw new Failure(ExitCode.USAGE, "not confirmed; nothing was changed");
+    }
+  }
+
+  private static void free(View view, String name, List<SeenHost> hosts, Terminal terminal)
+      throws Failure {
+    LockspaceAreaReader lockspace = view.lockspace().orElseThrow();
+    LockspaceImage image = lockspace.read();
+    List<LeaderRecord> records = new ArrayList<>();
+    for (SeenHost host : hosts) {
+      records.add(asShown(host, image.slot(host.hostId()).record()));
+    }
+    Duration watched =
+        Duration.ofSeconds(hosts.stream().mapToLong(host -> host.age().age()).min().orElse(0));
+    String path = view.directory().lockspacePath();
+    Optional<Member> by = view.daemon().here().map(DaemonSpace::member);
+    AtomicReference<String> ifItLives = new AtomicReference<>("Nothing was changed.");
+    try (BlockStore store = HostPorts.storage().open(path, TIMEOUT)) {
+      FencedHost fenced =
+          new FencedHost(
+              new LeaseArea(store, 0, lockspace.geometry()),
+              lockspace.name(),
+              by,
+              HostName.current(),
+              TIMEOUT,
+              HostPorts.clock(),
+              HostPorts.pause());
+      fenced.run(
+          records,
+          watched,
+          step -> {
+            ifItLives.set(after(step));
+            tell(step, name, hosts, terminal);
+          });
+    } catch (StorageException e) {
+      throw Faults.of(e);
+    } catch (LeaseException e) {
+      if (e.code() == ErrorCode.HOSTID_BUSY) {
+        String then = ifItLives.get();
+        throw new Failure(ExitCode.LEASE_BUSY, Printable.lines(e.detail()) + "\n" + then, e);
+      }
+      throw Faults.of(path, e);
+    }
+  }
+
+  /** Fails if the host has written to its record since it was shown, because then it is not off. */
+  private static LeaderRecord asShown(SeenHost host, LeaderRecord now) throws Failure {
+    if (host.timestamp() != now.timestamp()
+        || host.generation() != now.ownerGeneration()
+        || !now.resourceName().toString().equals(host.signed())) {
+      throw new Failure(
+          ExitCode.LEASE_BUSY,
+          described(host)
+              + " is alive: it has written to its record meanwhile\nNothing was changed.");
+    }
+    return now;
+  }
+
+  private static String after(FencedHost.Step last) {
+    return last == FencedHost.Step.MARKED
+        ? "None of its leases was given away. If it reads in its record that it was fenced, it"
+            + " stops its guests."
+        : "ITS LEASES ARE FREE, and its guests may still write: power it off now.";
+  }
+
+  private static void tell(
+      FencedHost.Step step, String name, List<SeenHost> hosts, Terminal terminal) {
+    int slowest = hosts.stream().mapToInt(host -> host.ioTimeout()).max().orElse(0);
+    Instant now = HostPorts.clock().wallTime();
+    String then = ClockTime.of(now.plus(FencedHost.interval(slowest)), now);
+    String host = Printable.line(name);
+    switch (step) {
+      case MARKED ->
+          terminal.say(
+              "the leases of "
+                  + name
+                  + " will be free at "
+                  + then
+                  + ", unless it renews them before");
+      case FREE -> {
+        terminal.print(
+            "the leases of %s are free since %s; \"leasehold status\" says which of its guests are down%n"
+                .formatted(host, ClockTime.of(now, now)));
+        terminal.flush();
+        terminal.say("watching for late writes from " + name + " until " + then);
+      }
+      case REVIVED ->
+          terminal.say(
+              ("A LATE WRITE OF %s HAS ARRIVED: make sure that it is off. Its leases were set free"
+                      + " again")
+                  .formatted(name));
+    }
+  }
+}

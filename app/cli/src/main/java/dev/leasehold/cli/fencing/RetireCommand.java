@@ -1,0 +1,262 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.fencing;
+
+import dev.leasehold.cli.cluster.WritableGuests;
+import dev.leasehold.cli.view.LocalHost;
+import dev.leasehold.cli.view.StoreStatus;
+import dev.leasehold.cli.view.View;
+import dev.leasehold.cluster.Heartbeat;
+import dev.leasehold.cluster.HostRecord;
+import dev.leasehold.cluster.RetiredHosts;
+import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.console.Command;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.disk.LeaseDirectories;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.daemon.verdict.SeenHost;
+import dev.leasehold.guests.failover.GuestRecord;
+import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.failover.Retirement;
+import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/** {@code leasehold retire HOST}: removes a host from the cluster for good. */
+public final class RetireCommand implements Command {
+  /**
+   * One host id of the host, in one store. A host may have several, because of resets and of {@code
+   * leasehold run}.
+   */
+  private record Seat(LeaseDirectory store, SeenHost host) {
+    boolean isGone() {
+      return host.state() == SeenHost.State.LEFT
+          || host.age().heartbeat().mark() == Heartbeat.Mark.FENCED;
+    }
+
+    boolean lives() {
+      return host.state() == SeenHost.State.ALIVE;
+    }
+  }
+
+  @Override
+  public CommandSpec spec() {
+    return CommandSpec.of("retire", "remove a host from the cluster for good")
+        .described(
+            "Run this as root on another host, after HOST was drained and shut down. The cluster"
+                + " then no longer lists HOST, and no longer warns that it is offline. If HOST has"
+                + " died instead, the command first frees its leases, as \"leasehold fenced\""
+                + " does.",
+            "The command refuses while HOST is alive, and while it is the last host on which some"
+                + " guest has run. If the daemon of a retired host is started again, that host"
+                + " joins as usual.")
+        .with(
+            LeaseDirectories.READ_ONLY_OPTION,
+            Option.flag(
+                "force",
+                "Retire HOST although it is the last host of some guests. They stay down, and"
+                    + " \"leasehold guests GUEST --xml\" still prints their definitions."),
+            Option.flag(
+                "yes", "If HOST has died, do not ask whether it is powered off. For scripts."))
+        .taking("HOST")
+        .example("leasehold retire kvm2", "Removes kvm2, which is powered off.");
+  }
+
+  @Override
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
+    String name = arguments.operands().getFirst();
+    LeaseDirectory directory = LeaseDirectories.withHosts(arguments, DaemonInquiry::uses);
+    try {
+      // Fencing changes the delta leases, so everything is read and checked again after it.
+      List<Seat> fenced = retire(directory, name, arguments, List.of(), terminal);
+      if (!fenced.isEmpty()) {
+        List<Seat> _ = retire(directory, name, arguments, fenced, terminal);
+      }
+    } catch (ClusterKeyException e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, Reason.of(e), e);
+    } catch (IOException e) {
+      throw new Failure(
+          ExitCode.IO_ERROR,
+          "the records of host %s in %s: %s%nRun this again as root, with the storage mounted."
+              .formatted(Printable.line(name), directory.shown(), Reason.of(e)),
+          e);
+    }
+    return ExitCode.OK.number();
+  }
+
+  /**
+   * Retires the host, or fences it if it has died.
+   *
+   * @param fenced the result of an earlier call
+   * @return the host ids of the host if it has only been fenced; empty if it is retired
+   */
+  private static List<Seat> retire(
+      LeaseDirectory directory,
+      String name,
+      Arguments arguments,
+      List<Seat> fenced,
+      Terminal terminal)
+      throws Failure, IOException {
+    try (View primary = View.open(LocalHost.ask(directory), terminal)) {
+      List<StoreStatus> others = StoreStatus.all(primary.host(), terminal, false);
+      try {
+        List<View> views = new ArrayList<>(List.of(primary));
+        for (StoreStatus store : others) {
+          views.add(store.view().orElseThrow(() -> new IOException(store.fault().orElse(""))));
+        }
+        List<Seat> seats = new ArrayList<>();
+        for (View view : views) {
+          seats.addAll(seatsOf(name, view, fenced));
+        }
+        GuestStore store = WritableGuests.at(directory.path());
+        Retirement retirement = retirement(name, store, primary);
+        boolean lives = seats.stream().anyMatch(Seat::lives);
+        requireRetirable(name, seats, retirement, arguments.flag("force"));
+        Optional<Seat> held = seats.stream().filter(seat -> !seat.isGone() && !lives).findFirst();
+        if (held.isPresent()) {
+          requireFenceable(name, held.get(), fenced.isEmpty());
+          FencedCommand.fence(views, name, arguments.flag("yes"), terminal);
+          return seats;
+        }
+        retirement.carryOut(store);
+        for (Seat seat : seats.stream().filter(Seat::isGone).toList()) {
+          RetiredHosts.mark(seat.store().store().records(), seat.host().member());
+        }
+        tell(Printable.line(name), lives, terminal);
+        return List.of();
+      } finally {
+        others.forEach(StoreStatus::close);
+      }
+    }
+  }
+
+  /**
+   * Finds the host ids of a host in a store. Fencing replaces the host's name in its delta lease,
+   * but not in its host record.
+   */
+  private static List<Seat> seatsOf(String name, View view, List<Seat> fenced)
+      throws Failure, IOException {
+    Records records = view.directory().store().records();
+    List<Long> ids = new ArrayList<>();
+    for (SeenHost host : view.hosts(true)) {
+      if (host.name().equalsIgnoreCase(name)
+          || fenced.stream()
+              .anyMatch(
+                  it ->
+                      it.store().equals(view.directory())
+                          && it.host().member().equals(host.member()))
+          || HostRecord.read(records, host.hostId())
+              .filter(it -> it.member().equals(host.member()) && it.name().equalsIgnoreCase(name))
+              .isPresent()) {
+        ids.add(host.hostId());
+      }
+    }
+    view.observe(host -> ids.contains(host.hostId()));
+    return view.hosts(true).stream()
+        .filter(host -> ids.contains(host.hostId()))
+        .map(host -> new Seat(view.directory(), host))
+        .toList();
+  }
+
+  private static Retirement retirement(String name, GuestStore store, View primary)
+      throws IOException, Failure {
+    if (!store.hasRecords()) {
+      return Retirement.NOTHING;
+    }
+    List<GuestStore.Offer> offers = store.offers();
+    List<Member> members =
+        offers.stream()
+            .filter(it -> it.host().equalsIgnoreCase(name))
+            .map(GuestStore.Offer::member)
+            .toList();
+    primary.observe(host -> members.contains(host.member()));
+    List<Member> alive =
+        primary.hosts().stream()
+            .filter(host -> host.state() == SeenHost.State.ALIVE)
+            .map(SeenHost::member)
+            .toList();
+    return Retirement.of(name, offers, store.records(), alive::contains);
+  }
+
+  private static void requireRetirable(
+      String name, List<Seat> seats, Retirement retirement, boolean force) throws Failure {
+    String host = Printable.line(name);
+    if (seats.isEmpty() && retirement.machines().isEmpty()) {
+      throw new Failure(
+          ExitCode.NO_INPUT,
+          "the cluster has no host %s, or it is retired already%n\"leasehold hosts --all\" lists the hosts."
+              .formatted(host));
+    }
+    if (seats.stream().anyMatch(Seat::lives) && retirement.machines().isEmpty()) {
+      throw new Failure(
+          ExitCode.LEASE_BUSY,
+          ("host %s is alive, so nothing was changed%nOn that host, run \"leasehold drain\" and"
+                  + " shut it down. Then run this on another host.")
+              .formatted(host));
+    }
+    if (!retirement.guests().isEmpty() && !force) {
+      StringBuilder list = new StringBuilder();
+      for (GuestRecord guest : retirement.guests()) {
+        list.append("\n  ")
+            .append(Printable.line(guest.guest().name()))
+            .append("  ")
+            .append(state(guest.wantsFailover(), guest.run().end()));
+      }
+      throw new Failure(
+          ExitCode.NO,
+          ("host %s is not retired, because it is the last host on which these guests have"
+               + " run:%s%n\"leasehold status\" says what a failover waits for. To keep any other"
+               + " guest, define it here (leasehold guests GUEST --xml | virsh define /dev/stdin),"
+               + " and start it once. To leave these guests down: leasehold retire %s --force")
+              .formatted(host, list, ShellWord.of(name)));
+    }
+  }
+
+  /** Describes a guest whose last host is to be retired. */
+  static String state(boolean wantsFailover, GuestRecord.End end) {
+    if (wantsFailover) {
+      return "waits for its failover";
+    }
+    return switch (end) {
+      case ON_PURPOSE, HOST_SHUTDOWN, DRAINED -> "is stopped";
+      case NONE, STORE_LOST, CRASHED -> "was not shut down, and does not fail over";
+    };
+  }
+
+  private static void requireFenceable(String name, Seat held, boolean mayFence) throws Failure {
+    if (!mayFence || !held.host().name().equalsIgnoreCase(name)) {
+      throw new Failure(
+          ExitCode.LEASE_BUSY,
+          "host %s still has the host id %d%nIf its power is off, run \"leasehold fenced %2$d\", and then this command again."
+              .formatted(Printable.line(name), held.host().hostId()));
+    }
+  }
+
+  private static void tell(String name, boolean hasSuccessor, Terminal terminal) {
+    terminal.print(
+        hasSuccessor
+            ? "The earlier installation of host %s is retired. The present one stays.\n"
+                .formatted(name)
+            : "Host %s is retired. Take the shared storage away from it, so that it cannot join again.\n"
+                .formatted(name));
+    if (ClusterKey.exists(ClusterKey.FILE)) {
+      terminal.print(
+          ("Its disk still has the cluster key, which gives root on all hosts to whoever can also"
+                  + " write to the storage.\nErase %s there. If you cannot, change the key:"
+                  + " leasehold key new --stolen\n")
+              .formatted(ClusterKey.FILE));
+    }
+  }
+}

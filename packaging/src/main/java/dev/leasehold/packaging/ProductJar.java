@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.packaging;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.lang.classfile.ClassFile;
+import java.lang.classfile.ClassTransform;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.time.LocalDateTime;
+import java.time.ZoneOffset;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.jar.JarEntry;
+import java.util.jar.JarFile;
+import java.util.jar.JarOutputStream;
+import java.util.regex.Pattern;
+import java.util.zip.Deflater;
+import java.util.zip.ZipEntry;
+
+/**
+ * Merges all classes of the product into one jar. The JVM opens a jar when it first needs it, so
+ * with several jars a daemon that was started before an upgrade would load classes of the new
+ * version. A single jar stays open from the start.
+ */
+final class ProductJar {
+  private static final String MANIFEST = "Manifest-Version: 1.0\r\nMulti-Release: false\r\n\r\n";
+
+  private static final Pattern LEFT_OUT =
+      Pattern.compile(
+          "META-INF/(MANIFEST.MF|maven/.*|versions/.*)|.*(module|package)-info\\.class");
+
+  private ProductJar() {}
+
+  /**
+   * Merges jars. Of two resources with the same name the first wins; a duplicate class is an error.
+   */
+  static void merge(List<Path> jars, Path to, Instant time) throws IOException {
+    Map<String, byte[]> entries = new TreeMap<>();
+    for (Path jar : jars) {
+      add(jar, entries);
+    }
+    try (OutputStream file = Files.newOutputStream(to);
+        JarOutputStream out = new JarOutputStream(file)) {
+      out.setLevel(Deflater.BEST_COMPRESSION);
+      put(out, JarFile.MANIFEST_NAME, MANIFEST.getBytes(StandardCharsets.UTF_8), time);
+      for (Map.Entry<String, byte[]> entry : entries.entrySet()) {
+        put(out, entry.getKey(), entry.getValue(), time);
+      }
+    }
+  }
+
+  private static void add(Path jar, Map<String, byte[]> entries) throws IOException {
+    try (JarFile file = new JarFile(jar.toFile())) {
+      for (JarEntry entry : Collections.list(file.entries())) {
+        String name = entry.getName();
+        if (entry.isDirectory() || LEFT_OUT.matcher(name).matches()) {
+          continue;
+        }
+        byte[] bytes = file.getInputStream(entry).readAllBytes();
+        if (entries.putIfAbsent(name, stripped(name, bytes)) != null && name.endsWith(".class")) {
+          throw new IOException("two jars have " + name + ", one is " + jar);
+        }
+      }
+    }
+  }
+
+  /**
+   * Removes the names of local variables from a class, which only a debugger needs. Line numbers
+   * stay.
+   */
+  private static byte[] stripped(String name, byte[] bytes) {
+    if (!name.endsWith(".class")) {
+      return bytes;
+    }
+    ClassFile format = ClassFile.of(ClassFile.DebugElementsOption.DROP_DEBUG);
+    return format.transformClass(format.parse(bytes), ClassTransform.ACCEPT_ALL);
+  }
+
+  private static void put(JarOutputStream out, String name, byte[] bytes, Instant time)
+      throws IOException {
+    ZipEntry entry = new ZipEntry(name);
+    entry.setTimeLocal(
+        LocalDateTime.ofInstant(time, ZoneOffset.UTC)); // the same bytes in every time zone
+    out.putNextEntry(entry);
+    out.write(bytes);
+    out.closeEntry();
+  }
+}

@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.packaging;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.testkit.Needs;
+import dev.leasehold.testkit.Polling;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Assumptions;
+
+/**
+ * A Debian with its own systemd, libvirt and QEMU, as {@code testing/lab/debian.sh} boots it. The
+ * hosts of a test see one directory as {@code /mnt/share}, where the packages lie too.
+ */
+final class DebianHost implements AutoCloseable {
+  private static final String LAB = Tool.SOURCES.resolve("testing/lab/debian.sh").toString();
+  private static final int UNAVAILABLE = 69;
+  private static final Pattern MIGRATION =
+      Pattern.compile("virsh migrate .*[?]socket=/mnt/share/sockets/(\\w+)");
+
+  private final Path test;
+  private final String name;
+
+  private DebianHost(Path test, String name) {
+    this.test = test;
+    this.name = name;
+  }
+
+  /**
+   * Boots a fresh one; the tree of its release is made once for all builds on this machine.
+   *
+   * @param test its directory, as {@link #directory} has made it
+   */
+  static DebianHost boot(Path test, String name, String release) throws Exception {
+    base(release);
+    Tool.Result booted = lab(test, "boot", name, release);
+    assertThat(booted.code()).as(booted.out()).isZero();
+    return new DebianHost(test, name);
+  }
+
+  /** The base system of a release, without libvirt, as a tar file. */
+  static Path base(String release) throws Exception {
+    Needs.programs("debootstrap", "unshare", "nsenter", "pgrep");
+    Tool.Result tree = Tool.run(LAB, "tree", release);
+    Assumptions.assumeTrue(tree.code() != UNAVAILABLE, "needs the archive of Debian");
+    assertThat(tree.code()).as(tree.out()).isZero();
+    return Path.of(tree.out().lines().toList().getLast(), "base.tar");
+  }
+
+  /**
+   * A directory for the hosts of a test. They share a part of it, which has the packages and a
+   * guest.
+   *
+   * @param guest the definition of a guest, {@code /mnt/share/web1.xml}
+   */
+  static Path directory(String test, String guest) throws Exception {
+    Path directory = Tool.TARGET.resolve("hosts").resolve(test);
+    Path share = directory.resolve("share");
+    Tool.run("rm", "-rf", "--one-file-system", share.toString());
+    Files.createDirectories(share);
+    for (Control control : Control.values()) {
+      Files.copy(Tool.deb(control), share.resolve(Tool.deb(control).getFileName()));
+    }
+    Files.writeString(share.resolve("web1.xml"), guest);
+    return directory;
+  }
+
+  private static List<String> line(Path test, String... words) {
+    List<String> line = new ArrayList<>(List.of("env", "LAB=" + test, LAB));
+    line.addAll(List.of(words));
+    return line;
+  }
+
+  private static Tool.Result lab(Path test, String... words)
+      throws IOException, InterruptedException {
+    return Tool.run(line(test, words));
+  }
+
+  /**
+   * What an administrator types there. The file "typed" beside the hosts says how long each took.
+   */
+  Tool.Result type(String command) throws Exception {
+    long begin = System.nanoTime();
+    Tool.Result result = lab(test, "in", name, "sh", "-c", command);
+    Files.writeString(
+        test.resolve("typed"),
+        "%5.1f s  %s# %s%n".formatted((System.nanoTime() - begin) / 1e9, name, command),
+        StandardOpenOption.CREATE,
+        StandardOpenOption.APPEND);
+    return result.out().contains("Process exited prior to exec\n")
+        ? hostThatStartsQemu(command).withReason(result)
+        : result;
+  }
+
+  /** The destination if the command is a migration, and otherwise this host. */
+  private DebianHost hostThatStartsQemu(String command) {
+    Matcher destination = MIGRATION.matcher(command);
+    return destination.find() ? new DebianHost(test, destination.group(1)) : this;
+  }
+
+  /** On a busy host libvirt may read a guest's log before virtlogd has written the reason to it. */
+  private Tool.Result withReason(Tool.Result refused) throws Exception {
+    String reason =
+        until("tail -n 3 $(ls -t /var/log/libvirt/qemu/*.log | head -n 1) | grep '^libvirt: '");
+    return new Tool.Result(
+        refused.code(), refused.out().replace("prior to exec\n", "prior to exec: " + reason));
+  }
+
+  /** The same, which must succeed; what it prints. */
+  String ok(String command) throws Exception {
+    Tool.Result result = type(command);
+    assertThat(result.code()).as("%s# %s\n%s", name, command, result.out()).isZero();
+    return result.out();
+  }
+
+  /** Types it and goes on; it is still there when this host ends, unless it is destroyed. */
+  Process begin(String command, Path out) throws IOException {
+    return new ProcessBuilder(line(test, "in", name, "sh", "-c", command))
+        .redirectErrorStream(true)
+        .redirectOutput(out.toFile())
+        .start();
+  }
+
+  /**
+   * Repeats a command until it succeeds, and returns its output. Fails at once if the host is down.
+   */
+  String until(String command) throws Exception {
+    long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(300);
+    Polling polling = new Polling(500);
+    Tool.Result result = type(command);
+    while (result.code() != 0) {
+      assertThat(System.nanoTime())
+          .as("%s# %s\n%s", name, command, result.out())
+          .isLessThan(deadline);
+      assertThat(lab(test, "up", name).code())
+          .as("%s is down, so it cannot run: %s", name, command)
+          .isZero();
+      polling.pause();
+      result = type(command);
+    }
+    return result.out();
+  }
+
+  /** Boots the host again; if it is up, its power is cut first. */
+  void reboot() throws Exception {
+    Tool.Result booted = lab(test, "boot", name);
+    assertThat(booted.code()).as(booted.out()).isZero();
+  }
+
+  /** Types {@code systemctl reboot}, and waits until the host is down. It stays down. */
+  void shutDown() throws Exception {
+    Tool.Result down = lab(test, "halt", name);
+    assertThat(down.code()).as(down.out()).isZero();
+  }
+
+  @Override
+  public void close() throws IOException {
+    try {
+      lab(test, "end", name);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+}

@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.packaging;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.testkit.NeedsRoot;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+
+/**
+ * The programs of Debian 13 that use libvirt work on one host, and harm no image from another host.
+ * This takes too long for each build: docs/internals/testing.md has the command.
+ */
+@NeedsRoot
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class LibvirtToolRuns {
+  private static final String GUESTFISH =
+      "LIBGUESTFS_BACKEND=libvirt LIBGUESTFS_BACKEND_SETTINGS=force_tcg guestfish ";
+
+  private static final String VIRT_INSTALL =
+      "virt-install --import --virt-type qemu --osinfo generic --memory 32 --network none"
+          + " --graphics none --noautoconsole ";
+
+  private HostPair hosts;
+  private DebianHost kvm1;
+  private DebianHost kvm2;
+
+  @BeforeAll
+  void bootHosts() throws Exception {
+    hosts = HostPair.boot("libvirt-tools", "trixie-tools");
+    kvm1 = hosts.kvm1();
+    kvm2 = hosts.kvm2();
+  }
+
+  @BeforeEach
+  void destroyGuestsOfEarlierTests() throws Exception {
+    HostPair.destroyGuests(kvm1);
+    HostPair.destroyGuests(kvm2);
+  }
+
+  @AfterAll
+  void endHosts() throws Exception {
+    if (hosts != null) { // It is null if the hosts did not boot.
+      hosts.close();
+    }
+  }
+
+  private PatternGuest runningOnKvm1(String name) throws Exception {
+    return PatternGuest.runningOnKvm1(hosts, name, PatternGuest.LAZY_REFCOUNTS);
+  }
+
+  @Test
+  void virtnbdbackupSavesARunningGuest() throws Exception {
+    PatternGuest guest = runningOnKvm1("online");
+
+    kvm1.ok("virtnbdbackup -d online -l full -o /srv/online");
+    guest.write(kvm1);
+    kvm1.ok("virtnbdbackup -d online -l inc -o /srv/online");
+
+    kvm1.ok("virtnbdrestore -i /srv/online -o /srv/online-restored");
+    guest.checkImage(kvm1, "/srv/online-restored/online.qcow2");
+    guest.destroyAndCheckImage(kvm1);
+  }
+
+  @Test
+  void virtnbdbackupStartsAGuestThatIsShutOff() throws Exception {
+    PatternGuest guest = runningOnKvm1("offline");
+    kvm1.ok("virsh destroy offline");
+
+    kvm1.ok("virtnbdbackup -S -d offline -l full -o /srv/offline");
+
+    kvm1.ok("virsh start offline");
+    kvm1.ok("virtnbdrestore -i /srv/offline -o /srv/offline-restored");
+    guest.checkImage(kvm1, "/srv/offline-restored/offline.qcow2");
+    guest.destroyAndCheckImage(kvm1);
+  }
+
+  @Test
+  void virtnbdbackupCannotStartAGuestThatRunsOnAnotherHost() throws Exception {
+    PatternGuest guest = runningOnKvm1("elsewhere");
+
+    assertThat(guest.refused(kvm2, "virtnbdbackup -S -d elsewhere -l full -o /srv/elsewhere"))
+        .contains("is in use by");
+
+    guest.write(kvm1);
+    guest.destroyAndCheckImage(kvm1);
+  }
+
+  @Test
+  void guestfishWritesToAGuestThatIsShutOff() throws Exception {
+    PatternGuest guest = runningOnKvm1("edited");
+    kvm1.ok("virsh destroy edited");
+
+    kvm1.ok(GUESTFISH + "--rw -d edited run : pwrite-device /dev/sda hello 4096");
+
+    assertThat(kvm1.ok("qemu-io -r -c 'read -v 4096 5' " + guest.image())).contains("hello");
+    kvm1.ok("virsh start edited");
+    guest.destroyAndCheckImage(kvm1);
+  }
+
+  @Test
+  void guestfishReadsARunningGuestOnEitherHost() throws Exception {
+    PatternGuest guest = runningOnKvm1("inspected");
+    String before = guest.fingerprint(kvm1);
+
+    String read = GUESTFISH + "--ro -d inspected run : blockdev-getsize64 /dev/sda";
+    assertThat(kvm1.ok(read)).contains("42949672960");
+    assertThat(guest.fingerprint(kvm1)).isEqualTo(before);
+    assertThat(kvm2.ok(read)).contains("42949672960");
+
+    // The libvirt of kvm2 removes the extended attributes in which that of kvm1 counts the users of
+    // the image, with or without a lock manager. Bytes, owner and mode must stay.
+    assertThat(guest.fingerprint(kvm1).lines().limit(2))
+        .containsExactlyElementsOf(before.lines().limit(2).toList());
+    guest.write(kvm1);
+    guest.destroyAndCheckImage(kvm1);
+  }
+
+  @Test
+  void guestfishCannotWriteToAGuestThatRunsOnAnotherHost() throws Exception {
+    PatternGuest guest = runningOnKvm1("guarded");
+
+    String write = GUESTFISH + "--rw -d guarded run : pwrite-device /dev/sda hello 4096";
+    assertThat(guest.refused(kvm2, write)).contains("is in use by guest guarded");
+
+    guest.write(kvm1);
+    guest.destroyAndCheckImage(kvm1);
+  }
+
+  @Test
+  void virtInstallCreatesAGuestAndCannotReuseItsImageOnAnotherHost() throws Exception {
+    PatternGuest guest = new PatternGuest("installed", HostPair.IMAGES + "/installed.qcow2");
+    String disk = "--disk bus=virtio,path=" + guest.image();
+    kvm1.ok(VIRT_INSTALL + "--name installed " + disk + ",size=4");
+    guest.write(kvm1);
+
+    assertThat(guest.refused(kvm2, VIRT_INSTALL + "--name intruder " + disk))
+        .contains("is in use by guest installed");
+
+    guest.write(kvm1);
+    guest.destroyAndCheckImage(kvm1);
+  }
+
+  @Test
+  void virtCloneCopiesAGuestThatIsShutOff() throws Exception {
+    PatternGuest guest = runningOnKvm1("original");
+    kvm1.ok("virsh destroy original");
+
+    kvm1.ok("virt-clone --original original --name twin --auto-clone");
+
+    kvm1.ok("virsh start original && virsh start twin && virsh destroy twin");
+    guest.checkImage(kvm1, HostPair.IMAGES + "/twin.qcow2");
+    guest.destroyAndCheckImage(kvm1);
+  }
+
+  /** virt-clone only reads, and asks for no lease. Its copy of an image in use may be useless. */
+  @Test
+  void virtCloneDoesNotHarmAGuestThatRunsOnAnotherHost() throws Exception {
+    PatternGuest guest = runningOnKvm1("busy");
+    String before = guest.fingerprint(kvm2);
+
+    kvm2.ok("virt-clone --original busy --name busy-twin --auto-clone");
+
+    assertThat(guest.fingerprint(kvm2)).isEqualTo(before);
+    guest.write(kvm1);
+    guest.destroyAndCheckImage(kvm1);
+  }
+}

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.console.json.Json;
+import dev.leasehold.console.json.JsonParser;
+import dev.leasehold.console.json.JsonWriter;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.console.report.ReportJson;
+import dev.leasehold.linux.Threads;
+import dev.leasehold.linux.socket.SocketFile;
+import dev.leasehold.linux.socket.StreamConnection;
+import dev.leasehold.linux.socket.StreamListener;
+import dev.leasehold.linux.socket.UnixSockets;
+import java.io.IOException;
+import java.nio.channels.ClosedChannelException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Runs {@code status} and {@code why} beside a real daemon, whose report socket the test has
+ * replaced by a socket that reports 500 guests as down.
+ */
+class ManyGuestsDownTest {
+  private static final int GUESTS = 500;
+
+  private static String sentence(int guest) {
+    return "guest web" + guest + ", lost with host kvm2, is DOWN: it needs " + guest + " MiB";
+  }
+
+  private static Report report() {
+    Report.Builder report = new Report.Builder("kvm1");
+    for (int i = 0; i < GUESTS; i++) {
+      report.addProblem(
+          ProblemKind.GUEST_DOWN
+              .problem()
+              .with(Field.GUEST, "web" + i)
+              .with(Field.HOST, "kvm2")
+              .because("it needs " + i + " MiB"));
+    }
+    return report.build();
+  }
+
+  private static void serve(StreamListener listener) {
+    byte[] bytes = JsonWriter.line(ReportJson.encode(report())).getBytes(StandardCharsets.UTF_8);
+    while (true) {
+      try (StreamConnection client = listener.accept()) {
+        client.write(bytes, 0, bytes.length);
+      } catch (ClosedChannelException e) {
+        return;
+      } catch (IOException e) {
+        // The daemon connects without reading, to see whether somebody listens.
+      }
+    }
+  }
+
+  @Test
+  void statusAndWhyTellOfEachGuest() throws Exception {
+    try (Sandbox box = Sandbox.create();
+        UnixSockets sockets = new UnixSockets()) {
+      box.run("--disk", box.disk("a.img").toString(), "--", "true").expect(0);
+      box.daemon(List.of(), 5, 2, "-w", "0");
+      String dir = box.leases().toString();
+      String[] json = {"status", "--no-wait", "--json", "--lease-dir", dir};
+      Json real = JsonParser.parse(box.pollUntil(out -> out.contains("\"problems\""), json));
+      assertThat(ReportJson.parse(JsonWriter.line(real.get("report", Json.class))).problems())
+          .isEmpty();
+
+      Path replacement = box.directory().resolve("sanlock-one/test.sock");
+      StreamListener listener = sockets.listen(SocketFile.ownedByUs(replacement));
+      Threads.start("report", () -> serve(listener));
+      Files.move(
+          replacement, replacement.resolveSibling("report.sock"), StandardCopyOption.ATOMIC_MOVE);
+
+      String status =
+          box.pollUntil(out -> out.contains("DOWN"), "status", "--no-wait", "--lease-dir", dir);
+      for (int i = 0; i < GUESTS; i++) {
+        assertThat(status).contains(sentence(i) + "\n");
+      }
+      Json all = JsonParser.parse(box.pollUntil(out -> out.contains("DOWN"), json));
+      assertThat(ReportJson.parse(JsonWriter.line(all.get("report", Json.class))))
+          .isEqualTo(report());
+      // RecordedGuestsTest asks for all guests, without a process for each.
+      for (int i : List.of(0, GUESTS - 1)) {
+        assertThat(
+                box.pollUntil(
+                    out -> out.contains("DOWN"), "why", "--no-wait", "--lease-dir", dir, "web" + i))
+            .startsWith(sentence(i) + "\n");
+      }
+    }
+  }
+}

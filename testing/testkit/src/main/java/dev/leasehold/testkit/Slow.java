@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.testkit;
+
+import java.lang.annotation.ElementType;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
+import java.lang.annotation.Target;
+import org.junit.jupiter.api.condition.EnabledIf;
+
+/**
+ * Marks a class of tests that needs nothing but a JDK, and would take the README's test command
+ * beyond its twelve minutes. The class runs with {@code -Dslow}, which {@code .ci/run} always
+ * gives, and when {@code -Dtest} names it.
+ */
+@Target(ElementType.TYPE)
+@Retention(RetentionPolicy.RUNTIME)
+@EnabledIf(
+    value = "dev.leasehold.testkit.Needs#areSlowTestsWanted",
+    disabledReason = "needs more time: ./mvnw verify -Dslow")
+public @interface Slow {}
