@@ -1,0 +1,321 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.interop.libvirt;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_16LE;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.leasehold.interop.Programs;
+import dev.leasehold.testkit.Needs;
+import dev.leasehold.testkit.NeedsRoot;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.file.Files;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+
+/**
+ * The promises of high availability in one story, with real libvirt, swtpm and OVMF. A guest with a
+ * TPM crashes, is drained to the other host, outlives an outage of the storage, and fails over
+ * after a power cut.
+ *
+ * <p>In each place the guest writes a new pattern to its disk and a new secret to its TPM, and must
+ * still have all earlier ones. The host to which it fails over has run it before, so a stale state
+ * would be noticed as well as an empty one. The test reads only JSON and the names of events.
+ */
+@NeedsRoot
+@Order(1) // This class takes long, so it begins first.
+class HighAvailabilityTest {
+  private static final String GUEST = "vault";
+  private static final int IO_TIMEOUT = 5;
+  private static final int FIRE_TIMEOUT = 20;
+
+  /** Without promises, the guest would have been stopped and its host reset after this time. */
+  private static final int BEYOND_RESET_SECONDS = 8 * IO_TIMEOUT + FIRE_TIMEOUT + 5;
+
+  private static final int MIB = 1 << 20;
+  private static final int PATTERN_BYTES = 64 << 10;
+  private static final String FIRMWARE = "/usr/share/OVMF/OVMF_CODE_4M.fd";
+  private static final String VARIABLES = "/var/lib/libvirt/qemu/nvram/vault_VARS.fd";
+  private static final String CONSOLE = "/var/log/libvirt/vault.console";
+
+  private static final String CONF =
+      """
+      restart_guests = "all"
+      restart_reserve = 0
+      io_timeout = %d
+      watchdog_fire_timeout = %d
+      grace_period = 2
+      """
+          .formatted(IO_TIMEOUT, FIRE_TIMEOUT);
+
+  private static final String DEFINITION =
+      """
+      <domain type='qemu'><name>%s</name><memory unit='MiB'>128</memory>
+        <os><type arch='x86_64' machine='q35'>hvm</type>
+          <loader readonly='yes' type='pflash'>%s</loader>
+          <nvram template='/usr/share/OVMF/OVMF_VARS_4M.fd'>%s</nvram></os>
+        <features><acpi/></features>
+        <devices>
+          <disk type='file'><driver type='raw' cache='none'/><source file='%s'/><target dev='vda'/></disk>
+          <tpm model='tpm-crb'><backend type='emulator' version='2.0'/></tpm>
+          <serial type='file'><source path='%s'/></serial>
+          <controller type='usb' model='none'/><memballoon model='none'/>
+        </devices>
+      </domain>
+      """;
+
+  private LibvirtLab lab;
+  private String disk;
+
+  /** What the guest has stored in its TPM. It has written one pattern with each secret. */
+  private final List<String> secrets = new ArrayList<>();
+
+  @Test
+  void aGuestKeepsItsDiskAndTpmThroughACrashADrainAnOutageAndAPowerCut() throws Exception {
+    LibvirtLab.require("swtpm", "swtpm_setup");
+    Needs.file(FIRMWARE, "ovmf");
+    Programs.needFuse();
+    Map<String, String> settings =
+        Map.of(
+            "CONF_LINES", CONF, "WDMD_FIRE", "" + FIRE_TIMEOUT, "LEASES_FS", LibvirtLab.faultFs());
+    try (LibvirtLab hosts = LibvirtLab.up(settings)) {
+      lab = hosts;
+      lab.explained(
+          () -> {
+            setUpTheCluster();
+            startTheGuest();
+            itCrashesAndIsRestarted();
+            itIsDrainedToTheOtherHost();
+            itOutlivesAnOutageOfTheStorage();
+            itFailsOverAfterAPowerCut();
+          });
+    }
+  }
+
+  private void setUpTheCluster() throws IOException {
+    lab.run("connect").succeeded();
+    lab.allowDrains();
+    lab.shareNewKey();
+    lab.awaitEvent("a", "lockspace_joined");
+    lab.awaitEvent("b", "lockspace_joined");
+    lab.leasehold("a", "stores", "convert", "--to", "leasehold").succeeded();
+  }
+
+  private void startTheGuest() throws IOException {
+    disk = lab.disk(GUEST + ".raw");
+    String xml = DEFINITION.formatted(GUEST, FIRMWARE, VARIABLES, disk, CONSOLE);
+    lab.sh("a", "virsh define /dev/stdin <<END\n" + xml + "END");
+    lab.start("a", GUEST).succeeded();
+    awaitBoot("a");
+    runsOnlyOn("a", "b");
+    write("a", "before the crash");
+  }
+
+  private void itCrashesAndIsRestarted() throws IOException {
+    int boots = bootsInUefiVariables("a");
+    lab.sh("a", "kill -KILL " + qemuOn("a").getFirst());
+
+    lab.awaitEvent("a", "guest_restarted");
+    awaitBoot("a");
+    runsOnlyOn("a", "b");
+    assertThat(eventsOfTheGuest("a")).containsExactly("guest_crashed", "guest_restarted");
+    assertThat(bootsInUefiVariables("a")).isEqualTo(boots + 1);
+    hasAllThatItWrote("a");
+    write("a", "before the drain");
+  }
+
+  private void itIsDrainedToTheOtherHost() throws IOException {
+    int boots = bootsInUefiVariables("a");
+    lab.leasehold("a", "drain").succeeded();
+
+    runsOnlyOn("b", "a");
+    assertThat(problems(status("a"))).contains("host_drained");
+    assertThat(bootsInUefiVariables("b")).as("a migration boots nothing").isEqualTo(boots);
+    hasAllThatItWrote("b");
+    // A boot changes the UEFI variables, so that those which stay on host a are stale.
+    lab.virsh("b", "reset", GUEST).succeeded();
+    awaitBoot("b");
+    assertThat(bootsInUefiVariables("b")).isEqualTo(boots + 1);
+    write("b", "before the outage");
+    lab.leasehold("a", "drain", "--end").succeeded();
+  }
+
+  private void itOutlivesAnOutageOfTheStorage() throws IOException {
+    for (String host : List.of("a", "b")) {
+      awaitStatus(host, "a promise", status -> status.at("/report/outages/0/obstacle").isNull());
+    }
+    List<String> qemu = qemuOn("b");
+
+    lab.fault("hang", LibvirtLab.LEASES, "a", "b");
+    lab.fault("hang", LibvirtLab.IMAGES, "a", "b");
+    // This write stays in flight for the whole outage, as a guest's own write would.
+    qemuIo("b", "aio_write -q -P 255 7M 64k");
+    lab.awaitEvent("b", "storage_outage");
+    awaitStatus(
+        "b",
+        "an outage that outlasts the leases",
+        status ->
+            status.at("/daemon/lockspaces/0/renewed_seconds_ago").asInt() > BEYOND_RESET_SECONDS);
+    lab.fault("ok", LibvirtLab.IMAGES, "a", "b");
+    lab.fault("ok", LibvirtLab.LEASES, "a", "b");
+
+    for (String host : List.of("a", "b")) {
+      lab.await(
+          host,
+          "the end of the outage",
+          () -> lab.log(host).matches("(?s).*event=storage_outage .*event=lease_safe_again .*"));
+      assertThat(events(host))
+          .extracting(event -> event.path("event").asText())
+          .containsSubsequence("storage_outage", "lease_safe_again")
+          .doesNotContain("lease_lost", "host_dead");
+    }
+    assertThat(qemuOn("b")).as("the guest's process").isEqualTo(qemu);
+    runsOnlyOn("b", "a");
+    qemuIo("b", "aio_flush");
+    hasPattern(7, 255);
+    hasAllThatItWrote("b");
+  }
+
+  private void itFailsOverAfterAPowerCut() throws IOException {
+    int boots = bootsInUefiVariables("b");
+    awaitStatus(
+        "b",
+        "that the guest would fail over",
+        status -> status.at("/report/guests/0/ha").asText().equals("on"));
+    qemuIo("b", "write -q -P 254 6M 64k");
+    lab.run("cut", "b").succeeded();
+
+    lab.awaitEvent("a", "lease_taken_over");
+    lab.await("a", "the failover", () -> lab.timesOfEvent("a", "guest_restarted") == 2);
+    awaitBoot("a");
+    JsonNode restart = events("a").stream().filter(this::isOfTheGuest).toList().getLast();
+    assertThat(restart.path("event").asText()).isEqualTo("guest_restarted");
+    assertThat(restart.at("/facts/lost_with").asText()).isEqualTo("labb");
+    assertThat(bootsInUefiVariables("a")).isEqualTo(boots + 1);
+    assertThat(qemuOn("a")).hasSize(1);
+    assertThat(status("a").at("/report/guests/0/host").asText()).isEqualTo("laba");
+    hasPattern(6, 254);
+    write("a", "after the failover");
+    hasAllThatItWrote("a");
+  }
+
+  // ---- what the guest writes ----
+
+  private void write(String host, String secret) throws IOException {
+    secrets.add(secret);
+    int number = secrets.size();
+    qemuIo(host, "write -q -P %1$d %1$dM 64k".formatted(number));
+    try (GuestTpm tpm = GuestTpm.of(lab, host, GUEST)) {
+      tpm.store(number, secret);
+    }
+  }
+
+  private void hasAllThatItWrote(String host) throws IOException {
+    try (GuestTpm tpm = GuestTpm.of(lab, host, GUEST)) {
+      for (int number = 1; number <= secrets.size(); number++) {
+        assertThat(tpm.read(number)).isEqualTo(secrets.get(number - 1));
+        hasPattern(number, number);
+      }
+    }
+  }
+
+  private void hasPattern(int mebibyte, int value) throws IOException {
+    byte[] image = Files.readAllBytes(lab.image(disk));
+    assertThat(Arrays.copyOfRange(image, mebibyte * MIB, mebibyte * MIB + PATTERN_BYTES))
+        .as("the disk at %d MiB", mebibyte)
+        .containsOnly((byte) value);
+  }
+
+  private void qemuIo(String host, String command) {
+    String device = "/machine/peripheral/virtio-disk0/virtio-backend";
+    assertThat(lab.monitor(host, GUEST, "qemu-io -d %s \"%s\"".formatted(device, command)))
+        .isBlank();
+  }
+
+  /**
+   * Reads the UEFI variable MTC, to which OVMF adds one at each boot. The file keeps earlier values
+   * of a variable, too, and the last one counts.
+   */
+  private int bootsInUefiVariables(String host) throws IOException {
+    byte[] variables = Files.readAllBytes(lab.file(host, VARIABLES));
+    String name = new String("MTC\0".getBytes(UTF_16LE), ISO_8859_1);
+    int at = new String(variables, ISO_8859_1).lastIndexOf(name);
+    assertThat(at).as("the place of the variable MTC on host %s", host).isPositive();
+    return ByteBuffer.wrap(variables).order(ByteOrder.LITTLE_ENDIAN).getInt(at + name.length());
+  }
+
+  /** Waits until OVMF has found nothing to boot and has opened its shell, where it is idle. */
+  private void awaitBoot(String host) {
+    lab.await(
+        host,
+        "the UEFI shell",
+        () -> {
+          assertThat(qemuOn(host)).as("the guest's process on host %s", host).hasSize(1);
+          return Files.readString(lab.file(host, CONSOLE), ISO_8859_1).contains("Shell>");
+        });
+  }
+
+  // ---- what the hosts say ----
+
+  /** Counts the guest's processes, and waits until the other host reports the same. */
+  private void runsOnlyOn(String host, String other) {
+    assertThat(lab.state(host, GUEST)).isEqualTo("running");
+    assertThat(qemuOn(host)).hasSize(1);
+    assertThat(qemuOn(other)).isEmpty();
+    awaitStatus(
+        other,
+        "a protected guest on host " + host,
+        status -> {
+          JsonNode guest = status.at("/report/guests/0");
+          return guest.path("state").asText().equals("running")
+              && guest.path("host").asText().equals("lab" + host)
+              && guest.path("protected").asBoolean();
+        });
+  }
+
+  private List<String> qemuOn(String host) {
+    return lab.on(host, "pgrep", "-f", "^[^ ]*qemu-system.*guest=" + GUEST)
+        .output()
+        .lines()
+        .toList();
+  }
+
+  private JsonNode status(String host) {
+    return lab.json(host, "status --no-wait").getFirst();
+  }
+
+  private void awaitStatus(String host, String what, Predicate<JsonNode> condition) {
+    try {
+      lab.await(host, what, () -> condition.test(status(host)));
+    } catch (AssertionError e) {
+      throw new AssertionError(e.getMessage() + "\n" + status(host).toPrettyString(), e);
+    }
+  }
+
+  private static List<String> problems(JsonNode status) {
+    return status.at("/report/problems").findValuesAsText("kind");
+  }
+
+  private List<JsonNode> events(String host) {
+    return lab.json(host, "events");
+  }
+
+  private boolean isOfTheGuest(JsonNode event) {
+    return event.at("/facts/guest").asText().equals(GUEST);
+  }
+
+  private List<String> eventsOfTheGuest(String host) {
+    return events(host).stream()
+        .filter(this::isOfTheGuest)
+        .map(event -> event.path("event").asText())
+        .toList();
+  }
+}
