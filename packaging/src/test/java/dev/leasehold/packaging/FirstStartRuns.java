@@ -50,7 +50,7 @@ class FirstStartRuns {
       "LEASEHOLD_STATE_DIR=" + dir.resolve("state"),
       "LEASEHOLD_RUNTIME_DIR=" + dir.resolve("run"),
       "timeout",
-      "600"
+      "1800" // Beside the hosts of other long runs, a build gets a tenth of one processor.
     };
     Tool.Result result = Tool.run(both(own, command));
     assertThat(result.code()).as("%s: %s", command[0], result.out()).isZero();
