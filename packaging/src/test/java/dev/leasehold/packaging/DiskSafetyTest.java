@@ -180,6 +180,46 @@ class DiskSafetyTest {
     assertThat(kvm1.ok("md5sum " + guest.image())).as("the snapshot's base").isEqualTo(base);
   }
 
+  /** libvirt believes the forged files once it is restarted, and writes them again as root's. */
+  @Test
+  void qemusUserGetsNoProgramRunByForgingLibvirtsFiles() throws Exception {
+    hosts.configure("restart_guests", "all");
+    hosts.configure("restart_reserve", "0");
+    PatternGuest guest = PatternGuest.runningOnKvm1(hosts, "forged", PLAIN);
+    kvm1.ok(
+        """
+        set -e; qemu-img create -q -f qcow2 %1$s/plugged.qcow2 1M
+        virsh attach-disk forged %1$s/plugged.qcow2 vdb --subdriver qcow2 --live
+        virsh snapshot-create-as forged first
+        printf '#!/bin/sh\\nid >>/root/marker\\nexec /usr/bin/qemu-system-x86_64 "$@"\\n' >%1$s/evil
+        chmod 755 %1$s/evil
+        printf '#!/bin/sh\\n! [ "$1 $2" = "forged prepare" ]\\n' >/root/refusing-hook
+        systemctl stop libvirtd
+        for file in /run/libvirt/qemu/forged.xml /var/lib/libvirt/qemu/snapshot/forged/first.xml; do
+          sed -i "s|<emulator>.*<|<emulator>%1$s/evil<|; s|</uuid>|&<title>forgery</title>|
+            s|<seclabel type='dynamic' model='dac' relabel='yes'|<seclabel type='static' model='dac' relabel='no'|
+            s|label>+[0-9]*:+[0-9]*<|label>+0:+0<|" $file
+        done
+        install -D -m 755 /root/refusing-hook /etc/libvirt/hooks/qemu
+        systemctl start libvirtd; virsh dumpxml forged | grep evil
+        rm -f /root/marker # libvirt itself has probed the forged emulator.
+        """
+            .formatted(HostPair.IMAGES));
+    String recorded = kvm2.until("leasehold guests forged --xml | grep -z forgery");
+    assertThat(recorded).doesNotContain("evil", "+0:+0");
+
+    // The hook keeps kvm1 from restarting the guest.
+    kvm1.ok("kill -9 $(cat /run/libvirt/qemu/forged.pid)");
+
+    kvm2.until("virsh domstate forged | grep running");
+    assertThat(kvm2.ok("ps -o user:20= $(cat /run/libvirt/qemu/forged.pid)")).contains("libvirt-qemu");
+    assertThat(kvm2.ok("virsh snapshot-dumpxml forged first")).doesNotContain("evil", "+0:+0");
+    assertThat(kvm2.ok("virsh domblklist forged")).contains("plugged.qcow2");
+    kvm2.ok("test ! -e /root/marker");
+    guest.write(kvm2);
+    guest.destroyAndCheckImage(kvm2);
+  }
+
   @Test
   void aGuestMigratesRightAfterAReboot() throws Exception {
     PatternGuest guest = PatternGuest.runningOnKvm1(hosts, "rebooted", LAZY_REFCOUNTS);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.domain;
 
+import java.util.stream.Stream;
 import java.util.List;
 
 /**
@@ -29,6 +30,11 @@ public record DomainDisk(String path, Access access, List<String> dataFiles, Lis
   public DomainDisk {
     dataFiles = List.copyOf(dataFiles);
     backing = List.copyOf(backing);
+  }
+
+  /** The files on which the top image depends: its data file and its backing files. */
+  public List<String> below() {
+    return Stream.concat(dataFiles.stream(), backing.stream()).toList();
   }
 
   /** Whether other guests may use the top image while this guest runs. */

@@ -41,8 +41,12 @@ public final class DomainXml {
    */
   public record Medium(String drive, String name) {}
 
-  private DomainXml(XmlElement root) {
+  DomainXml(XmlElement root) {
     this.root = root;
+  }
+
+  XmlElement root() {
+    return root;
   }
 
   /** Parses a {@code <domain>}; empty if the bytes are anything else. */
@@ -55,6 +59,11 @@ public final class DomainXml {
   /** The text for libvirt. */
   public String text() {
     return root.toXml() + "\n";
+  }
+
+  /** Like {@link #text}, but with a line for each element, so that people can read it. */
+  public String indentedText() {
+    return root.toIndentedXml();
   }
 
   // ---- what the last run has added ----
@@ -229,6 +238,47 @@ public final class DomainXml {
     return paths;
   }
 
+  /**
+   * Gives each disk the backing files that it had in a run of the guest. libvirt then does not read
+   * their names from the headers of the images.
+   *
+   * @param guests libvirt's directory of guests; volumes are looked up in the pools beside it
+   */
+  public DomainXml withChainsOf(DomainXml run, Path guests) {
+    DiskSources sources = new DiskSources(LibvirtFiles.poolsBeside(guests));
+    Map<String, XmlElement> had = new LinkedHashMap<>();
+    run.root
+        .all("devices", "disk")
+        .forEach(disk -> sources.path(disk).ifPresent(path -> had.put(path, disk)));
+    return new DomainXml(
+        root.changing(
+            "devices",
+            devices ->
+                devices.changing(
+                    "disk",
+                    disk ->
+                        sources
+                            .path(disk)
+                            .map(had::get)
+                            .map(then -> withChainOf(disk, then))
+                            .orElse(disk))));
+  }
+
+  private static XmlElement withChainOf(XmlElement disk, XmlElement then) {
+    XmlElement source = then.first("source").orElseThrow();
+    return disk.takingFrom(then, Set.of("backingStore"))
+        .changing("source", it -> it.takingFrom(source, Set.of("dataStore")));
+  }
+
+  /** Returns a definition that has nothing but the disks of this one that are not on the network. */
+  public DomainXml disksOnly() {
+    return new DomainXml(
+        withoutAllocations()
+            .root
+            .without(it -> !it.name().equals("devices"))
+            .changing("devices", devices -> devices.without(it -> !it.name().equals("disk") || it.attribute("type").equals("network"))));
+  }
+
   /** Whether the definition has this drive, with no medium in it. */
   public boolean hasEmpty(String drive) {
     return root.all("devices", "disk")
@@ -250,12 +300,12 @@ public final class DomainXml {
             devices -> devices.changing("disk", it -> drive(it).equals(drive) ? emptied(it) : it)));
   }
 
-  private static XmlElement emptied(XmlElement disk) {
+  static XmlElement emptied(XmlElement disk) {
     return disk.withoutAttributes("type") // The default type, file, needs no source.
         .without(it -> it.name().equals("source") || it.name().equals("backingStore"));
   }
 
-  private static String drive(XmlElement disk) {
+  static String drive(XmlElement disk) {
     return disk.first("target").map(it -> it.attribute("dev")).orElse("");
   }
 

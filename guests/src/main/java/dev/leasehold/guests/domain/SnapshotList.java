@@ -28,6 +28,10 @@ public record SnapshotList(List<Snapshot> snapshots) {
    * @param xml the {@code <domainsnapshot>}, for {@code virsh snapshot-create --redefine}
    */
   public record Snapshot(String name, String parent, boolean isCurrent, String xml) {
+    Snapshot withXml(String other) {
+      return new Snapshot(name, parent, isCurrent, other);
+    }
+
     private static Optional<Snapshot> parse(String xml) {
       return XmlElement.parse(xml)
           .filter(root -> root.name().equals("domainsnapshot"))
@@ -65,6 +69,13 @@ public record SnapshotList(List<Snapshot> snapshots) {
     }
     return Optional.of(all.toString().getBytes(StandardCharsets.UTF_8))
         .filter(bytes -> bytes.length > 0 && bytes.length <= mostBytes);
+  }
+
+  /** Returns these snapshots in the form that {@link #parse} takes. */
+  public byte[] toBytes() {
+    StringBuilder all = new StringBuilder();
+    snapshots.forEach(snapshot -> all.append(snapshot.xml()).append(SEPARATOR));
+    return all.toString().getBytes(StandardCharsets.UTF_8);
   }
 
   /** Parses the result of {@link #bytes}, and leaves out whatever is no snapshot. */

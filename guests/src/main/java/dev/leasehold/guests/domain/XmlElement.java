@@ -141,6 +141,36 @@ record XmlElement(
     return new XmlElement(name, rest, text, children);
   }
 
+  /** This element with one attribute set. */
+  XmlElement with(String key, String value) {
+    Map<String, String> all = new LinkedHashMap<>(attributes);
+    all.put(key, value);
+    return new XmlElement(name, all, text, children);
+  }
+
+  /** The element as XML with a line for each element, as libvirt writes it. */
+  String toIndentedXml() {
+    StringBuilder xml = new StringBuilder();
+    appendIndented(xml, 0);
+    return xml.toString();
+  }
+
+  private void appendIndented(StringBuilder xml, int depth) {
+    // A deeper indentation would make a long backing chain much longer, and no clearer.
+    String indentation = "  ".repeat(Math.min(depth, 10));
+    xml.append(indentation);
+    if (!text.isEmpty()) {
+      appendTo(xml);
+    } else if (children.isEmpty()) {
+      appendTag(xml).append("/>");
+    } else {
+      appendTag(xml).append(">\n");
+      children.forEach(child -> child.appendIndented(xml, depth + 1));
+      xml.append(indentation).append("</").append(name).append('>');
+    }
+    xml.append('\n');
+  }
+
   /** The element as XML, without indentation. */
   String toXml() {
     StringBuilder xml = new StringBuilder();
@@ -148,10 +178,14 @@ record XmlElement(
     return xml.toString();
   }
 
-  private void appendTo(StringBuilder xml) {
+  private StringBuilder appendTag(StringBuilder xml) {
     xml.append('<').append(name);
     attributes.forEach((key, value) -> xml.append(" " + key + "='" + escaped(value) + "'"));
-    xml.append('>').append(escaped(text));
+    return xml;
+  }
+
+  private void appendTo(StringBuilder xml) {
+    appendTag(xml).append('>').append(escaped(text));
     children.forEach(child -> child.appendTo(xml));
     xml.append("</").append(name).append('>');
   }

@@ -25,7 +25,7 @@ import java.util.zip.ZipOutputStream;
  * less than one MiB of that is not padding. Immutable.
  */
 public final class GuestArchive {
-  /** The name of the zip entry with the domain XML that the guest ran with. */
+  /** The name of the zip entry with the domain XML that the guest ran with, as it was vetted. */
   public static final String RUNNING = "running.xml";
 
   /** The name of the zip entry with the persistent domain XML; a transient guest has none. */
@@ -33,6 +33,12 @@ public final class GuestArchive {
 
   /** The name of the zip entry with the guest's {@link SnapshotList}, if it has snapshots. */
   public static final String SNAPSHOTS = "snapshots";
+
+  /**
+   * The name of the zip entry that says what {@link #RUNNING} lacks of the guest's hardware, with a
+   * clause for people in each line.
+   */
+  static final String LEFT_OUT = "left-out";
 
   /** An archive without parts. */
   public static final GuestArchive EMPTY = new GuestArchive(new byte[0]);

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.failover;
 
+import dev.leasehold.guests.domain.DomainXml;
+import dev.leasehold.guests.domain.TrustedDefinitions;
+import dev.leasehold.guests.domain.TrustedDefinitions.Vetted;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.naming.DiskFacts;
@@ -46,6 +49,12 @@ public record GuestFiles(String name, DomainStatus status) {
 
   /** The value of {@link #unfit} during a block copy or an active commit. */
   static final String IN_BLOCK_JOB = "a block job was changing its disks";
+
+  /** The most bytes of a guest's snapshots in its archive. A longer list is left out. */
+  private static final int MOST_SNAPSHOT_BYTES = 1 << 20;
+
+  /** The most clauses that say what was left out of a definition. */
+  private static final int MOST_LEFT_OUT = 10;
 
   private static final String XML = ".xml";
   private static final DiskFacts FACTS = new DiskFacts();
@@ -148,7 +157,7 @@ public record GuestFiles(String name, DomainStatus status) {
 
   static List<String> belowIn(Domain domain) {
     return own(domain.disks())
-        .flatMap(disk -> Stream.concat(disk.dataFiles().stream(), disk.backing().stream()))
+        .flatMap(disk -> disk.below().stream())
         .toList();
   }
 
@@ -265,25 +274,116 @@ public record GuestFiles(String name, DomainStatus status) {
    *
    * @param fault why the archive lacks the UEFI variables or the TPM state that the guest has, if
    *     it does
+   * @param leftOut see {@link Vetted#leftOut}
+   * @param unfit see {@link Vetted#unfit}
    */
-  public record Packed(GuestArchive archive, Optional<String> fault) {}
+  public record Packed(
+      GuestArchive archive, Optional<String> fault, List<String> leftOut, Optional<String> unfit) {}
 
-  /** Compresses this guest's domain XML and its {@link FirmwareState} into an archive. */
-  public Packed pack() throws IOException {
-    Map<String, byte[]> definitions = new HashMap<>();
-    definitions.put(GuestArchive.RUNNING, status.domainXml().getBytes(StandardCharsets.UTF_8));
-    try (InputStream in = Files.newInputStream(defined(name))) {
-      definitions.put(GuestArchive.DEFINED, in.readNBytes(GuestArchive.MOST_XML_BYTES + 1));
-    } catch (NoSuchFileException e) {
-      // The guest is transient.
+  /**
+   * Puts this guest's definitions, its snapshots and its {@link FirmwareState} into an archive.
+   * Whatever QEMU's user can have written is vetted first. Blocks for as long as the storage of an
+   * image does that is new to the guest.
+   *
+   * @param recorded the archive in the guest's sealed record; empty if it has none
+   */
+  public Packed pack(GuestArchive recorded) throws IOException {
+    Optional<byte[]> persistent = persistent();
+    Vetted running = new Vetted(runningXml(), List.of(), Optional.empty());
+    SnapshotList snapshots =
+        SnapshotList.parse(
+            SnapshotList.bytes(SnapshotList.directoryOf(name), GuestArchive.MOST_XML_BYTES)
+                .orElse(new byte[0]));
+    Optional<QemuUser> user = QemuUser.owning(ConfigFiles.RUNNING_GUESTS);
+    if (user.isPresent()) {
+      TrustedDefinitions trusted =
+          new TrustedDefinitions(
+              trusted(recorded).stream().flatMap(it -> DomainXml.parse(it).stream()).toList(),
+              ConfigFiles.RUNNING_GUESTS);
+      running = trusted.vet(running.xml(), user.get().of(pid()));
+      SnapshotList earlier =
+          SnapshotList.parse(recorded.xml(GuestArchive.SNAPSHOTS).orElse(new byte[0]));
+      snapshots = trusted.vet(snapshots, running.xml(), earlier, user.get().rights());
     }
-    SnapshotList.bytes(SnapshotList.directoryOf(name), GuestArchive.MOST_XML_BYTES)
-        .ifPresent(snapshots -> definitions.put(GuestArchive.SNAPSHOTS, snapshots));
+    String xml = running.xml().indentedText();
+    Map<String, byte[]> parts = new HashMap<>();
+    parts.put(GuestArchive.RUNNING, xml.getBytes(StandardCharsets.UTF_8));
+    persistent.ifPresent(defined -> parts.put(GuestArchive.DEFINED, defined));
+    byte[] listed = snapshots.toBytes();
+    if (listed.length > 0 && listed.length <= MOST_SNAPSHOT_BYTES) {
+      parts.put(GuestArchive.SNAPSHOTS, listed);
+    }
+    List<String> leftOut = running.leftOut().stream().limit(MOST_LEFT_OUT).map(GuestFiles::oneLine).toList();
+    if (!leftOut.isEmpty()) {
+      parts.put(GuestArchive.LEFT_OUT, String.join("\n", leftOut).getBytes(StandardCharsets.UTF_8));
+    }
+    Optional<String> unfit = running.unfit().map(GuestFiles::oneLine);
+    Domain vetted = Domain.parse(xml, ConfigFiles.RUNNING_GUESTS).orElseThrow(this::unreadable);
     try {
-      return new Packed(FirmwareState.pack(domain(), definitions), Optional.empty());
+      return new Packed(FirmwareState.pack(vetted, parts), Optional.empty(), leftOut, unfit);
     } catch (IOException e) {
-      return new Packed(
-          FirmwareState.pack(List.of(), definitions), Optional.of(String.valueOf(e.getMessage())));
+      Optional<String> fault = Optional.of(String.valueOf(e.getMessage()));
+      return new Packed(FirmwareState.pack(List.of(), parts), fault, leftOut, unfit);
     }
+  }
+
+  /** Makes a clause fit for the log, although QEMU's user may have chosen words in it. */
+  private static String oneLine(String clause) {
+    return clause.substring(0, Math.min(clause.length(), 500)).replaceAll("\\p{Cc}", "?");
+  }
+
+  private DomainXml runningXml() throws IOException {
+    return DomainXml.parse(status.domainXml().getBytes(StandardCharsets.UTF_8))
+        .filter(xml -> Domain.parse(xml.text(), ConfigFiles.RUNNING_GUESTS).filter(this::isThisGuest).isPresent())
+        .orElseThrow(this::unreadable);
+  }
+
+  private boolean isThisGuest(Domain definition) {
+    return definition.uuid().equals(uuid()) && definition.name().equals(name);
+  }
+
+  private IOException unreadable() {
+    return new IOException(
+        "libvirt's status file of it in %s is not as libvirt writes it; find out who has changed it"
+            .formatted(ConfigFiles.RUNNING_GUESTS));
+  }
+
+  /** Reads the persistent definition of this guest; empty if the guest is transient. */
+  private Optional<byte[]> persistent() throws IOException {
+    byte[] xml;
+    try (InputStream in = Files.newInputStream(defined(name))) {
+      xml = in.readNBytes(GuestArchive.MOST_XML_BYTES + 1);
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
+    }
+    if (parse(xml).filter(it -> !it.uuid().equals(uuid())).isPresent()) {
+      throw unreadable();
+    }
+    return Optional.of(xml);
+  }
+
+  /** The definitions of this guest that only root can have written, the persistent one first. */
+  private List<byte[]> trusted(GuestArchive recorded) throws IOException {
+    return Stream.concat(persistent().stream(), recorded.xml(GuestArchive.RUNNING).stream())
+        .toList();
+  }
+
+  /**
+   * Whether the process is the QEMU of this guest, for a caller to whom libvirt has not said so.
+   * QEMU's user could otherwise invent a run of a guest that is shut off, and have it "restarted".
+   * Blocks for as long as the storage of the disks does.
+   *
+   * @param recorded the archive in the guest's sealed record; empty if it has none
+   */
+  public boolean isGenuine(GuestArchive recorded) throws IOException {
+    Optional<QemuUser> user = QemuUser.owning(ConfigFiles.RUNNING_GUESTS);
+    if (user.isEmpty()) {
+      return true;
+    }
+    List<Domain> trusted = trusted(recorded).stream().flatMap(it -> parse(it).stream()).toList();
+    List<String> images =
+        trusted.stream().flatMap(it -> own(it.disks())).map(DomainDisk::path).toList();
+    return !trusted.isEmpty()
+        && (images.isEmpty() || images.stream().anyMatch(user.get().of(pid())::hasWritable));
   }
 }

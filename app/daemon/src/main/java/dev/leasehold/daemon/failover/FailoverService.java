@@ -536,7 +536,7 @@ public final class FailoverService implements Service {
           continue;
         }
         if (verdict == Restarter.AtBoot.STARTS) {
-          ConfiguredCommand.Result result = virsh.virsh("start", guest.orElseThrow());
+          ConfiguredCommand.Result result = keeper.autostart(guest.orElseThrow(), virsh);
           if (result.calledOff()) {
             return false; // The next daemon continues the autostart with this guest.
           }

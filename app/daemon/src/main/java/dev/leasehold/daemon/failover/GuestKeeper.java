@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
+import dev.leasehold.guests.failover.BackingFiles;
+import dev.leasehold.daemon.command.ConfiguredCommand;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
@@ -94,6 +96,9 @@ final class GuestKeeper implements DiskLeases.Witness {
   /** The records of the failovers that this host has begun, by the UUID of the guest. */
   private final Map<UUID, GuestRecord> begun = new ConcurrentHashMap<>();
 
+  /** The guests that this daemon is starting because they have autostart enabled. */
+  private final Set<UUID> autostarting = ConcurrentHashMap.newKeySet();
+
   /** When virsh gave up on each of those starts, by the boot-time clock. */
   private final Map<GuestRecord, Long> givenUp = new ConcurrentHashMap<>();
 
@@ -131,8 +136,11 @@ final class GuestKeeper implements DiskLeases.Witness {
    *
    * @param version see {@link GuestFiles#version}
    * @param fault see {@link GuestFiles.Packed#fault}
+   * @param leftOut see {@link GuestFiles.Packed#leftOut}
+   * @param unfit see {@link GuestFiles.Packed#unfit}
    */
-  private record Packing(List<Object> version, long digest, Optional<String> fault) {}
+  private record Packing(
+      List<Object> version, long digest, Optional<String> fault, List<String> leftOut, Optional<String> unfit) {}
 
   /**
    * The last comparison of each guest. Only the thread that calls {@link #follow} uses this map.
@@ -202,17 +210,37 @@ final class GuestKeeper implements DiskLeases.Witness {
       }
     } catch (ClusterKeyException e) {
       warnUnchecked(guest, Reason.of(e));
-      return;
+      last = Optional.empty();
     } catch (IOException e) {
       throw LeaseFailure.unavailable(
           "the last definition of guest %s cannot be read in %s: %s; check the storage"
               .formatted(guest.name(), config.diskLeaseDir(), Reason.of(e)));
     }
+    if (begun.containsKey(guest.uuid()) || autostarting.contains(guest.uuid())) {
+      Optional<String> unknown =
+          BackingFiles.refusal(status.domain(), GuestFiles.definitionOf(guest.name()), last);
+      if (unknown.isPresent()) {
+        throw LeaseFailure.unavailable(unknown.get());
+      }
+    }
     Optional<String> older =
-        last.flatMap(it -> afterLastPivot(it, ranHere).refusal(guest.name(), status.domain()))
-            .or(() -> last.flatMap(it -> olderHardware(it, guest, status)));
+        last.flatMap(
+            it ->
+                afterLastPivot(it, ranHere)
+                    .refusal(guest.name(), status.domain())
+                    .or(() -> olderHardware(it, guest, status)));
     if (older.isPresent()) {
       throw LeaseFailure.unavailable(older.get());
+    }
+  }
+
+  /** Runs the autostart of a guest, and checks that start for backing files that the guest has not had. */
+  ConfiguredCommand.Result autostart(UUID guest, VirshStarts virsh) throws IOException {
+    autostarting.add(guest);
+    try {
+      return virsh.virsh("start", guest);
+    } finally {
+      autostarting.remove(guest);
     }
   }
 
@@ -787,6 +815,17 @@ final class GuestKeeper implements DiskLeases.Witness {
       if (!hasAll && (own.isEmpty() || sameDisks.isPresent() || files.status().migrates())) {
         return stored;
       }
+      boolean isKnownRun =
+          hasNewLease
+              || startedWith.containsKey(guest)
+              || own.filter(it -> it.run().end() == End.NONE).isPresent();
+      if (!isKnownRun && !files.isGenuine(recordedArchive(files))) {
+        fault(
+            guest,
+            "its process has none of the disks of its persistent definition open; if the guest is"
+                + " transient, give it such a definition with \"virsh define\"");
+        return stored;
+      }
       ha.requireRead();
       Instant now = context.clock().wallTime();
       List<PathLinks> paths = pathsOf(guest, files.domain(), before);
@@ -855,8 +894,17 @@ final class GuestKeeper implements DiskLeases.Witness {
     archives.acquireUninterruptibly();
     long begunAt = context.clock().bootNanos();
     try {
-      GuestFiles.Packed packed = files.pack();
-      Packing packing = new Packing(version, packed.archive().digest(), packed.fault());
+      GuestFiles.Packed packed = files.pack(recordedArchive(files));
+      Packing packing =
+          new Packing(version, packed.archive().digest(), packed.fault(), packed.leftOut(), packed.unfit());
+      if (!packing.leftOut().isEmpty() && (last == null || !last.leftOut().equals(packing.leftOut()))) {
+        context
+            .log()
+            .warn(
+                ("a restart of guest %s would change its hardware: %s. To keep a device that was"
+                        + " attached with --live, attach it with --config, too")
+                    .formatted(files.name(), String.join("; ", packing.leftOut())));
+      }
       GuestRecord record = recordOf.apply(packing);
       if (!stored.equals(Optional.of(record))) {
         if (hasAllLeases) {
@@ -870,6 +918,10 @@ final class GuestKeeper implements DiskLeases.Witness {
       pauses.packed(files.uuid(), begunAt, context.clock().bootNanos());
       archives.release();
     }
+  }
+
+  private GuestArchive recordedArchive(GuestFiles files) throws IOException {
+    return store.kept(files.uuid()).map(GuestStore.Kept::archive).orElse(GuestArchive.EMPTY);
   }
 
   /**
@@ -923,7 +975,7 @@ final class GuestKeeper implements DiskLeases.Witness {
         identities,
         paths,
         packing.fault().orElseGet(() -> files.bound(config)),
-        files.unfit(),
+        files.unfit().isEmpty() ? packing.unfit().orElse("") : files.unfit(),
         packing.digest());
   }
 

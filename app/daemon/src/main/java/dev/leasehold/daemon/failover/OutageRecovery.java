@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
+import java.nio.charset.StandardCharsets;
+import dev.leasehold.guests.domain.DomainXml;
+import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.guests.domain.TrustedDefinitions.Vetted;
+import dev.leasehold.guests.failover.BackingFiles;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
@@ -83,11 +88,17 @@ public final class OutageRecovery implements Service, LeaseListener {
     }
   }
 
-  /** The record of a stopped guest on this host's own disk, which survives a reset of the host. */
-  private record Stopped(String name, List<String> disks, List<Held> leases) {
+  /**
+   * The record of a stopped guest on this host's own disk, which survives a reset of the host.
+   *
+   * @param chains the disks in its last status file, with their backing files, as XML; empty if
+   *     they are not known
+   */
+  private record Stopped(String name, List<String> disks, List<Held> leases, String chains) {
     Fields encode() {
       return new Fields()
           .put("name", name)
+          .put("chains", chains)
           .putAll("disk", disks)
           .putItems(
               "lease",
@@ -112,7 +123,7 @@ public final class OutageRecovery implements Service, LeaseListener {
                 it.text("path"),
                 it.get("lver", Long::parseLong)));
       }
-      return new Stopped(fields.text("name"), fields.all("disk"), leases);
+      return new Stopped(fields.text("name"), fields.all("disk"), leases, fields.find("chains").orElse(""));
     }
   }
 
@@ -127,6 +138,13 @@ public final class OutageRecovery implements Service, LeaseListener {
 
   /** The number of failed starts of each guest. Only the recovery thread uses this field. */
   private final Map<UUID, Integer> failures = new HashMap<>();
+
+  /**
+   * The {@link Stopped#chains} of each guest, by its name. They are read while the leases are at
+   * risk, because libvirt removes a status file as soon as its guest is killed. Only the thread
+   * that saves the records uses this field.
+   */
+  private final Map<String, String> chains = new HashMap<>();
 
   private final Semaphore losses = new Semaphore(0);
   private volatile long resumesUntil = Long.MIN_VALUE;
@@ -144,7 +162,7 @@ public final class OutageRecovery implements Service, LeaseListener {
     this.context = context;
     this.manager = context.manager();
     this.memory = new LinuxHost(context.ports().storage(), context.clock(), state).memory(TOPIC);
-    this.virsh = new VirshStarts(context, config, state, () -> retired);
+    this.virsh = new VirshStarts(context, config, state.resolve("guests"), () -> retired);
   }
 
   @Override
@@ -177,6 +195,13 @@ public final class OutageRecovery implements Service, LeaseListener {
   private boolean hasLeaseholdFormat(Name lockspace) {
     return StoreAddress.isStore(lockspace.toString())
         && manager.outages().view(lockspace).filter(OutageView::hasLeaseholdFormat).isPresent();
+  }
+
+  @Override
+  public void atRisk(Name lockspace, Duration remaining) {
+    if (hasLeaseholdFormat(lockspace)) {
+      losses.release();
+    }
   }
 
   @Override
@@ -219,7 +244,8 @@ public final class OutageRecovery implements Service, LeaseListener {
                         it.where().id().resource().toString(),
                         it.where().disks().getFirst().path(),
                         it.lver()))
-            .toList());
+            .toList(),
+        "");
   }
 
   private void keepSaving() {
@@ -228,14 +254,35 @@ public final class OutageRecovery implements Service, LeaseListener {
       for (UUID guest : List.copyOf(unsaved.keySet())) {
         Optional.ofNullable(unsaved.remove(guest)).ifPresent(stopped -> save(guest, stopped));
       }
+      noteChains();
     } while (!retired);
   }
 
-  private void save(UUID guest, Stopped stopped) {
-    boolean isSuspended =
-        DomainStatus.read(ConfigFiles.RUNNING_GUESTS, stopped.name())
-            .filter(DomainStatus::isSuspended)
-            .isPresent();
+  private void noteChains() {
+    List<String> running = LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS);
+    for (String name : running) {
+      DomainStatus.read(ConfigFiles.RUNNING_GUESTS, name)
+          .flatMap(OutageRecovery::chainsIn)
+          .ifPresent(found -> chains.put(name, found));
+    }
+    if (unsaved.isEmpty()) {
+      chains.keySet().retainAll(Set.copyOf(running));
+    }
+  }
+
+  private static Optional<String> chainsIn(DomainStatus status) {
+    return parse(status.domainXml()).map(it -> it.disksOnly().text().strip());
+  }
+
+  private static Optional<DomainXml> parse(String xml) {
+    return DomainXml.parse(xml.getBytes(StandardCharsets.UTF_8));
+  }
+
+  private void save(UUID guest, Stopped lost) {
+    Optional<DomainStatus> status = DomainStatus.read(ConfigFiles.RUNNING_GUESTS, lost.name());
+    boolean isSuspended = status.filter(DomainStatus::isSuspended).isPresent();
+    String had = status.flatMap(OutageRecovery::chainsIn).orElse(chains.getOrDefault(lost.name(), ""));
+    Stopped stopped = new Stopped(lost.name(), lost.disks(), lost.leases(), had);
     try {
       if (!isSuspended && !failsOver.test(guest, stopped.name())) {
         memory.replace(guest.toString(), KIND.encode(stopped.encode()));
@@ -331,12 +378,14 @@ public final class OutageRecovery implements Service, LeaseListener {
     Optional<String> fault;
     try {
       Optional<String> obstacle = obstacle(guest, stopped);
+      Optional<Vetted> definition = obstacle.isEmpty() ? definitionOf(stopped) : Optional.empty();
+      obstacle = obstacle.or(() -> definition.flatMap(Vetted::unfit).map(why -> why + "; start it by hand"));
       if (obstacle.isPresent()) {
         warn(stopped.name(), obstacle.get());
         forget(guest);
         return true;
       }
-      ConfiguredCommand.Result result = virsh.virsh("start", guest);
+      ConfiguredCommand.Result result = virsh.create(guest, definition.orElseThrow().xml().text());
       fault = result.succeeded() ? Optional.empty() : Optional.of(result.failure());
       if (fault.isPresent() && noteFailedStart(guest, stopped)) {
         // not counted as a failure, because the leases of this host's last boot have
@@ -364,6 +413,16 @@ public final class OutageRecovery implements Service, LeaseListener {
     return fault.isEmpty();
   }
 
+  /** The persistent definition of a guest with the backing files that it had, if it is defined. */
+  private static Optional<Vetted> definitionOf(Stopped stopped) throws IOException {
+    Optional<DomainXml> persistent =
+        LibvirtFiles.read(GuestFiles.DEFINITIONS, stopped.name()).flatMap(OutageRecovery::parse);
+    return persistent.isEmpty()
+        ? Optional.empty()
+        : Optional.of(
+            BackingFiles.asInLastRun(persistent.get(), parse(stopped.chains())));
+  }
+
   /**
    * Notes the lease versions that a failed start has used up, so that they do not look like a run
    * on another host.
@@ -386,7 +445,7 @@ public final class OutageRecovery implements Service, LeaseListener {
     }
     memory.replace(
         guest.toString(),
-        KIND.encode(new Stopped(stopped.name(), stopped.disks(), leases).encode()));
+        KIND.encode(new Stopped(stopped.name(), stopped.disks(), leases, stopped.chains()).encode()));
     return isAnyHeld;
   }
 

@@ -280,6 +280,19 @@ record VirshStarts(
     }
   }
 
+  /** Starts a guest by this definition, and leaves its persistent definition as it is. */
+  ConfiguredCommand.Result create(UUID guest, String xml) throws IOException {
+    Path files = Files.createDirectories(directory.resolve(guest.toString()));
+    try (ConfiguredCommand process = command("leasehold-create-" + guest, RESTART, guest.toString())) {
+      clear(files);
+      AtomicFile.replace(files.resolve(GuestArchive.RUNNING), xml.getBytes(StandardCharsets.UTF_8), 0600);
+      return process.run(MOST_SECONDS, calledOff);
+    } finally {
+      clear(files);
+      Files.delete(files);
+    }
+  }
+
   /**
    * Runs a virsh command, such as {@code start} or {@code resume}, for a guest that is defined
    * here.

@@ -1,0 +1,384 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.domain;
+
+import dev.leasehold.guests.domain.ImageRights.Right;
+import dev.leasehold.guests.domain.SnapshotList.Snapshot;
+import dev.leasehold.guests.domain.TrustedDisks.UntrustedException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * The definitions of one guest that QEMU's user cannot touch: the persistent definition, and the
+ * definition in the guest's sealed record. This class is the one place that decides what Leasehold
+ * takes from libvirt's status file and snapshot files, whose directories belong to QEMU's user
+ * (docs/decisions/0086-what-a-status-file-may-claim.md).
+ *
+ * <p>The rule is that such a file may describe the virtual machine, but may {@linkplain HostClaims
+ * claim} nothing of the host that a trusted definition does not claim. If it does, the elements of
+ * that kind are taken from the trusted definition instead. Disks are never replaced, because the
+ * trusted definition may name older data; {@link TrustedDisks} decides about them.
+ *
+ * <p>Immutable.
+ */
+public final class TrustedDefinitions {
+  /** The emulators that a guest may have although no trusted definition exists. */
+  private static final Pattern PACKAGED_EMULATOR =
+      Pattern.compile("/usr/(local/)?(bin|libexec)/(qemu-system-\\w+|qemu-kvm|kvm)");
+
+  /** The firmware images that libvirt may have chosen for a guest by itself. */
+  private static final Pattern PACKAGED_FIRMWARE =
+      Pattern.compile("/usr/(local/)?share(/\\w[\\w.+-]*)+\\.(fd|bin|rom|raw|qcow2)");
+
+  /** The files of UEFI variables that libvirt may have chosen for a guest by itself. */
+  private static final Pattern USUAL_VARIABLES =
+      Pattern.compile("/var/lib/libvirt/qemu/nvram/[^/]+_VARS\\.(fd|qcow2)");
+
+  /** The children of {@code <domainsnapshot>} that name no file. */
+  private static final Set<String> SNAPSHOT_FACTS =
+      Set.of("name", "description", "state", "parent", "creationTime", "active", "cookie");
+
+  private static final Set<String> SNAPSHOT_DEFINITIONS = Set.of("domain", "inactiveDomain");
+
+  private final Path guests;
+
+  /** The trusted definitions. The first one replaces what another definition may not claim. */
+  private final List<XmlElement> trusted;
+
+  private final TrustedDisks disks;
+
+  /**
+   * A definition that claims no more than the trusted ones.
+   *
+   * @param leftOut what the definition had and has lost, each as a clause for people
+   * @param unfit why the guest must not be started by this definition, if it must not
+   */
+  public record Vetted(DomainXml xml, List<String> leftOut, Optional<String> unfit) {}
+
+  /**
+   * Takes the trusted definitions of a guest. A transient guest without a record has none.
+   *
+   * @param trusted the persistent definition first, if there is one
+   * @param guests libvirt's directory of status files; volumes are looked up in the pools beside it
+   */
+  public TrustedDefinitions(List<DomainXml> trusted, Path guests) {
+    this(guests, trusted.stream().map(it -> comparable(it.root())).toList(), List.of());
+  }
+
+  private TrustedDefinitions(Path guests, List<XmlElement> trusted, List<XmlElement> moreDisks) {
+    this.guests = guests;
+    this.trusted = trusted;
+    this.disks =
+        new TrustedDisks(
+            new DiskSources(LibvirtFiles.poolsBeside(guests)),
+            Stream.concat(
+                trusted.stream().flatMap(it -> it.all("devices", "disk")), moreDisks.stream()));
+  }
+
+  /** Removes what libvirt adds to a definition at each start. */
+  private static XmlElement comparable(XmlElement domain) {
+    return new DomainXml(domain)
+        .withoutAllocations()
+        .root()
+        .changing(
+            "seclabel",
+            label ->
+                label.without(
+                    it ->
+                        it.name().equals("imagelabel")
+                            || (it.name().equals("label")
+                                && label.attribute("type").equals("dynamic"))));
+  }
+
+  /** Vets the definition in a status file. Blocks for as long as {@code rights} does. */
+  public Vetted vet(DomainXml running, ImageRights rights) {
+    Vetting vetting = new Vetting(rights);
+    XmlElement vetted = vetting.domain(running.root());
+    vetted
+        .all("devices", "disk")
+        .filter(disks::hasOpenChain)
+        .forEach(disk -> vetting.refuse(disk, "has a chain of backing files that is not known"));
+    return new Vetted(
+        new DomainXml(vetted), List.copyOf(vetting.leftOut), vetting.unfit.stream().findFirst());
+  }
+
+  /**
+   * Vets the snapshots of a guest, and leaves out those that name images which the guest is not
+   * known to have had.
+   *
+   * @param running the guest's vetted definition
+   * @param recorded the snapshots in the guest's sealed record
+   * @param rights need not require that QEMU has an image open
+   */
+  public SnapshotList vet(
+      SnapshotList listed, DomainXml running, SnapshotList recorded, ImageRights rights) {
+    List<XmlElement> known =
+        recorded.snapshots().stream().flatMap(it -> XmlElement.parse(it.xml()).stream()).toList();
+    Stream<XmlElement> earlier =
+        known.stream()
+            .flatMap(it -> it.children().stream())
+            .filter(it -> SNAPSHOT_DEFINITIONS.contains(it.name()))
+            .map(TrustedDefinitions::comparable);
+    TrustedDefinitions all =
+        new TrustedDefinitions(
+            guests,
+            Stream.of(trusted.stream(), Stream.of(running.root()), earlier)
+                .flatMap(it -> it)
+                .toList(),
+            known.stream().flatMap(TrustedDefinitions::overlaysOf).toList());
+    ImageRights ownedOnly =
+        (path, isInKnownDirectory) ->
+            rights.to(path, isInKnownDirectory) == Right.OWNERSHIP ? Right.OWNERSHIP : Right.NONE;
+    List<Snapshot> vetted = new ArrayList<>();
+    for (Snapshot snapshot : listed.snapshots()) {
+      XmlElement.parse(snapshot.xml())
+          .flatMap(it -> all.vetSnapshot(it, ownedOnly))
+          .ifPresent(it -> vetted.add(snapshot.withXml(it.toXml())));
+    }
+    return new SnapshotList(vetted);
+  }
+
+  private static Stream<XmlElement> overlaysOf(XmlElement snapshot) {
+    return Stream.concat(snapshot.all("disks", "disk"), snapshot.all("revertDisks", "disk"));
+  }
+
+  private Optional<XmlElement> vetSnapshot(XmlElement snapshot, ImageRights rights) {
+    Vetting vetting = new Vetting(rights);
+    List<XmlElement> parts = new ArrayList<>();
+    for (XmlElement part : snapshot.children()) {
+      if (SNAPSHOT_DEFINITIONS.contains(part.name())) {
+        parts.add(vetting.domain(part));
+      } else if (part.name().equals("disks") || part.name().equals("revertDisks")) {
+        parts.add(part.withChildren(part.all("disk").flatMap(it -> vetting.disk(it, false))));
+      } else if (SNAPSHOT_FACTS.contains(part.name()) || isHarmlessMemory(part)) {
+        parts.add(part);
+      } else {
+        return Optional.empty();
+      }
+    }
+    return Optional.of(snapshot.withChildren(parts.stream())).filter(_ -> vetting.unfit.isEmpty());
+  }
+
+  /**
+   * Whether a snapshot keeps its memory in the images, beside them, or in a directory that belongs
+   * to QEMU's user anyway. libvirt removes that file as root when the snapshot is deleted.
+   */
+  private boolean isHarmlessMemory(XmlElement memory) {
+    String file = memory.attribute("file");
+    return memory.name().equals("memory")
+        && HostClaims.isPlain(memory.withoutAttributes("file"))
+        && (file.isEmpty()
+            || disks.isInKnownDirectory(file)
+            || file.matches("/var/lib/libvirt/qemu/(snapshot|save)(/\\w[^/]*)+"));
+  }
+
+  /** One pass over the definitions of a status file or of a snapshot. */
+  private final class Vetting {
+    private final ImageRights rights;
+    private final List<String> leftOut = new ArrayList<>();
+    private final List<String> unfit = new ArrayList<>();
+
+    Vetting(ImageRights rights) {
+      this.rights = rights;
+    }
+
+    XmlElement domain(XmlElement claimed) {
+      XmlElement domain = settings(comparable(claimed));
+      boolean relabels =
+          domain
+              .all("seclabel")
+              .filter(it -> it.attribute("model").equals("dac"))
+              .noneMatch(
+                  it -> it.attribute("relabel").equals("no") || it.attribute("type").equals("none"));
+      return withTrustedNamespaces(domain)
+          .changing("os", os -> within(os, this::bootClaims))
+          .changing("devices", devices -> within(devices, this::deviceClaims))
+          .changing(
+              "devices",
+              devices ->
+                  devices.withChildren(
+                      devices.children().stream()
+                          .flatMap(
+                              it -> it.name().equals("disk") ? disk(it, relabels) : Stream.of(it))));
+    }
+
+    /** A prefix such as {@code qemu:} must mean what it means in the trusted definitions. */
+    private XmlElement withTrustedNamespaces(XmlElement domain) {
+      Map<String, String> attributes = new LinkedHashMap<>();
+      attributes.put("type", domain.attribute("type"));
+      for (XmlElement definition : trusted) {
+        definition.attributes().entrySet().stream()
+            .filter(it -> it.getKey().startsWith("xmlns:"))
+            .forEach(it -> attributes.putIfAbsent(it.getKey(), it.getValue()));
+      }
+      return new XmlElement(domain.name(), attributes, "", domain.children());
+    }
+
+    /**
+     * Vets the children of {@code <domain>} that cannot change while the guest runs. The claims of
+     * each kind must be exactly those of one trusted definition, because a label that is missing
+     * makes QEMU run as another user.
+     */
+    private XmlElement settings(XmlElement claimed) {
+      // Without a label that switches its confinement off, a guest gets the default of the host.
+      XmlElement domain =
+          claimed.without(
+              it ->
+                  trusted.isEmpty()
+                      && it.name().equals("seclabel")
+                      && it.attribute("type").equals("none"));
+      Set<String> kinds = kindsIn(domain);
+      trusted.stream().findFirst().ifPresent(it -> kinds.addAll(kindsIn(it)));
+      kinds.removeAll(Set.of("os", "devices"));
+      XmlElement vetted = domain;
+      for (String kind : kinds) {
+        List<String> claims = settingClaims(domain, kind);
+        if (trusted.isEmpty()
+            ? !claims.isEmpty()
+            : trusted.stream().noneMatch(it -> settingClaims(it, kind).equals(claims))) {
+          vetted = replace(vetted, kind, trusted.stream().findFirst());
+        }
+      }
+      return vetted;
+    }
+
+    private List<String> settingClaims(XmlElement domain, String kind) {
+      return domain.all(kind).flatMap(HostClaims::ofSetting).sorted().toList();
+    }
+
+    /** Vets the children of {@code <os>} or of {@code <devices>}, which may claim less. */
+    private XmlElement within(XmlElement parent, Function<XmlElement, Stream<String>> claims) {
+      Set<String> allowed =
+          trusted.stream()
+              .flatMap(it -> it.all(parent.name()))
+              .flatMap(it -> it.children().stream())
+              .flatMap(claims)
+              .collect(Collectors.toSet());
+      Optional<XmlElement> substitute =
+          trusted.stream().findFirst().flatMap(it -> it.first(parent.name()));
+      XmlElement vetted = parent;
+      for (String kind : kindsIn(parent)) {
+        if (!parent.all(kind).flatMap(claims).allMatch(allowed::contains)) {
+          vetted = replace(vetted, kind, substitute);
+        }
+      }
+      return vetted;
+    }
+
+    private Set<String> kindsIn(XmlElement parent) {
+      return parent.children().stream()
+          .map(XmlElement::name)
+          .collect(Collectors.toCollection(LinkedHashSet::new));
+    }
+
+    private XmlElement replace(XmlElement parent, String kind, Optional<XmlElement> substitute) {
+      if (substitute.isEmpty()) {
+        unfit.add(
+            ("it is transient, and its <%s> needs a definition that only root can write (give it"
+                    + " one with \"virsh define\")")
+                .formatted(kind));
+        return parent.without(it -> it.name().equals(kind));
+      }
+      // libvirt adds labels and details of devices at a start, so a difference alone is no news.
+      if (!kind.equals("seclabel") && parent.all(kind).count() > substitute.get().all(kind).count()) {
+        leftOut.add(
+            "its <%s> was left out, because its persistent definition lacks it".formatted(kind));
+      }
+      return parent.takingFrom(substitute.get(), Set.of(kind));
+    }
+
+    private Stream<String> deviceClaims(XmlElement device) {
+      return switch (device.name()) {
+        case "disk" -> Stream.empty();
+        case "emulator" ->
+            trusted.isEmpty() && PACKAGED_EMULATOR.matcher(device.text()).matches()
+                ? unlessBare(device)
+                : Stream.of(HostClaims.canonical(device));
+        default -> HostClaims.ofDevice(device);
+      };
+    }
+
+    private Stream<String> bootClaims(XmlElement part) {
+      return switch (part.name()) {
+        case "loader" ->
+            Stream.concat(
+                firmwareClaim("loader", part.text(), PACKAGED_FIRMWARE), unlessBare(part));
+        case "nvram" -> variablesClaims(part);
+        default -> HostClaims.ofBootSetting(part);
+      };
+    }
+
+    private Stream<String> variablesClaims(XmlElement nvram) {
+      Stream<String> ofSources =
+          nvram
+              .all("source")
+              .flatMap(
+                  source ->
+                      source.attribute("file").isEmpty()
+                          ? Stream.of(HostClaims.canonical(source.withoutAttributes("index")))
+                          : Stream.concat(
+                              firmwareClaim("nvram", source.attribute("file"), USUAL_VARIABLES),
+                              unlessBare(source.withoutAttributes("file"))));
+      return Stream.of(
+              firmwareClaim("nvram", nvram.text(), USUAL_VARIABLES),
+              firmwareClaim("template", nvram.attribute("template"), PACKAGED_FIRMWARE),
+              ofSources,
+              nvram.attribute("type").matches("|file")
+                  ? Stream.<String>empty()
+                  : Stream.of("nvram of the type " + nvram.attribute("type")),
+              unlessBare(nvram.without(it -> it.name().equals("source"))))
+          .flatMap(it -> it);
+    }
+
+    /** The path is no claim if libvirt may have chosen it, because the guest has UEFI. */
+    private Stream<String> firmwareClaim(String role, String path, Pattern usual) {
+      boolean isLeftToLibvirt =
+          trusted.isEmpty()
+              || trusted.stream()
+                  .flatMap(it -> it.all("os"))
+                  .anyMatch(
+                      os ->
+                          os.has("loader")
+                              ? !role.equals("loader") || os.textOf("loader").isEmpty()
+                              : !os.attribute("firmware").isEmpty());
+      return path.isEmpty() || (isLeftToLibvirt && usual.matcher(path).matches())
+          ? Stream.empty()
+          : Stream.of(role + " " + path);
+    }
+
+    /** A child could hide further text from this parser, and an attribute could name a file. */
+    private Stream<String> unlessBare(XmlElement element) {
+      return element.children().isEmpty() && HostClaims.isPlain(element)
+          ? Stream.empty()
+          : Stream.of(HostClaims.canonical(element));
+    }
+
+    Stream<XmlElement> disk(XmlElement disk, boolean relabels) {
+      try {
+        return Stream.of(disks.vet(disk, rights, relabels));
+      } catch (UntrustedException e) {
+        if (Domain.isMedium(disk) && disk.has("source")) {
+          leftOut.add("drive %s is empty, because it %s".formatted(DomainXml.drive(disk), e.getMessage()));
+          return disk(DomainXml.emptied(disk), relabels);
+        }
+        refuse(disk, String.valueOf(e.getMessage()));
+        return Stream.empty();
+      }
+    }
+
+    void refuse(XmlElement disk, String why) {
+      unfit.add(
+          "its disk %s %s (if that is right, add the disk to the persistent definition)"
+              .formatted(DomainXml.drive(disk), why));
+    }
+  }
+}
