@@ -212,7 +212,8 @@ class DiskSafetyTest {
     kvm1.ok("kill -9 $(cat /run/libvirt/qemu/forged.pid)");
 
     kvm2.until("virsh domstate forged | grep running");
-    assertThat(kvm2.ok("ps -o user:20= $(cat /run/libvirt/qemu/forged.pid)")).contains("libvirt-qemu");
+    assertThat(kvm2.ok("ps -o user:20= $(cat /run/libvirt/qemu/forged.pid)"))
+        .contains("libvirt-qemu");
     assertThat(kvm2.ok("virsh snapshot-dumpxml forged first")).doesNotContain("evil", "+0:+0");
     assertThat(kvm2.ok("virsh domblklist forged")).contains("plugged.qcow2");
     kvm2.ok("test ! -e /root/marker");

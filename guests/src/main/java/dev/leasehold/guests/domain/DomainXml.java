@@ -270,13 +270,20 @@ public final class DomainXml {
         .changing("source", it -> it.takingFrom(source, Set.of("dataStore")));
   }
 
-  /** Returns a definition that has nothing but the disks of this one that are not on the network. */
+  /**
+   * Returns a definition that has nothing but the disks of this one that are not on the network.
+   */
   public DomainXml disksOnly() {
     return new DomainXml(
         withoutAllocations()
             .root
             .without(it -> !it.name().equals("devices"))
-            .changing("devices", devices -> devices.without(it -> !it.name().equals("disk") || it.attribute("type").equals("network"))));
+            .changing(
+                "devices",
+                devices ->
+                    devices.without(
+                        it ->
+                            !it.name().equals("disk") || it.attribute("type").equals("network"))));
   }
 
   /** Whether the definition has this drive, with no medium in it. */

@@ -93,7 +93,8 @@ final class HostClaims {
       return Stream.of(canonical(device.without(it -> it.name().equals("address"))));
     }
     // The same path means something else for a device of another type.
-    String kind = device.name().equals("disk") ? "" : device.name() + " " + device.attribute("type");
+    String kind =
+        device.name().equals("disk") ? "" : device.name() + " " + device.attribute("type");
     return device.children().stream().flatMap(it -> inside(device, it)).map(kind::concat);
   }
 
@@ -144,7 +145,8 @@ final class HostClaims {
       case "rng" ->
           backend.attribute("model").equals("builtin")
               || (backend.attribute("model").equals("random")
-                  && RANDOM_SOURCES.contains(backend.text()) && backend.children().isEmpty());
+                  && RANDOM_SOURCES.contains(backend.text())
+                  && backend.children().isEmpty());
       default -> false;
     };
   }

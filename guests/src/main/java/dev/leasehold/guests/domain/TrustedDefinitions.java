@@ -198,7 +198,8 @@ public final class TrustedDefinitions {
               .all("seclabel")
               .filter(it -> it.attribute("model").equals("dac"))
               .noneMatch(
-                  it -> it.attribute("relabel").equals("no") || it.attribute("type").equals("none"));
+                  it ->
+                      it.attribute("relabel").equals("no") || it.attribute("type").equals("none"));
       return withTrustedNamespaces(domain)
           .changing("os", os -> within(os, this::bootClaims))
           .changing("devices", devices -> within(devices, this::deviceClaims))
@@ -208,7 +209,8 @@ public final class TrustedDefinitions {
                   devices.withChildren(
                       devices.children().stream()
                           .flatMap(
-                              it -> it.name().equals("disk") ? disk(it, relabels) : Stream.of(it))));
+                              it ->
+                                  it.name().equals("disk") ? disk(it, relabels) : Stream.of(it))));
     }
 
     /** A prefix such as {@code qemu:} must mean what it means in the trusted definitions. */
@@ -289,7 +291,8 @@ public final class TrustedDefinitions {
         return parent.without(it -> it.name().equals(kind));
       }
       // libvirt adds labels and details of devices at a start, so a difference alone is no news.
-      if (!kind.equals("seclabel") && parent.all(kind).count() > substitute.get().all(kind).count()) {
+      if (!kind.equals("seclabel")
+          && parent.all(kind).count() > substitute.get().all(kind).count()) {
         leftOut.add(
             "its <%s> was left out, because its persistent definition lacks it".formatted(kind));
       }
@@ -367,7 +370,8 @@ public final class TrustedDefinitions {
         return Stream.of(disks.vet(disk, rights, relabels));
       } catch (UntrustedException e) {
         if (Domain.isMedium(disk) && disk.has("source")) {
-          leftOut.add("drive %s is empty, because it %s".formatted(DomainXml.drive(disk), e.getMessage()));
+          leftOut.add(
+              "drive %s is empty, because it %s".formatted(DomainXml.drive(disk), e.getMessage()));
           return disk(DomainXml.emptied(disk), relabels);
         }
         refuse(disk, String.valueOf(e.getMessage()));

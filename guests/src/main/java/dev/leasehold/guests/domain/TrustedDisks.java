@@ -28,7 +28,14 @@ final class TrustedDisks {
   /** The children of the {@code <source>} of a network disk that only QEMU acts on. */
   private static final Set<String> CONNECTION =
       Set.of(
-          "host", "config", "snapshot", "initiator", "timeout", "readahead", "ssl", "cookies",
+          "host",
+          "config",
+          "snapshot",
+          "initiator",
+          "timeout",
+          "readahead",
+          "ssl",
+          "cookies",
           "reconnect");
 
   /** The formats of images whose header cannot name a backing file. */
@@ -71,7 +78,8 @@ final class TrustedDisks {
   private static Stream<XmlElement> imagesOf(XmlElement top) {
     return Stream.concat(
         Stream.of(top),
-        top.withDescendants().filter(it -> Set.of("backingStore", "dataStore").contains(it.name())));
+        top.withDescendants()
+            .filter(it -> Set.of("backingStore", "dataStore").contains(it.name())));
   }
 
   private static String typeOf(XmlElement image) {
@@ -238,12 +246,15 @@ final class TrustedDisks {
    */
   boolean hasOpenChain(XmlElement disk) {
     return imagesOf(disk)
-        .anyMatch(image -> nameOf(image).isPresent() && !image.has("backingStore") && !isFlat(image));
+        .anyMatch(
+            image -> nameOf(image).isPresent() && !image.has("backingStore") && !isFlat(image));
   }
 
   private static boolean isFlat(XmlElement image) {
-    List<XmlElement> formats = image.all(image.name().equals("disk") ? "driver" : "format").toList();
+    List<XmlElement> formats =
+        image.all(image.name().equals("disk") ? "driver" : "format").toList();
     return !formats.isEmpty()
-        && formats.stream().allMatch(it -> FLAT.contains(it.attribute("type")) && HostClaims.isPlain(it));
+        && formats.stream()
+            .allMatch(it -> FLAT.contains(it.attribute("type")) && HostClaims.isPlain(it));
   }
 }

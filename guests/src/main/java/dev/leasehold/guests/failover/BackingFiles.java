@@ -41,10 +41,10 @@ public final class BackingFiles {
     return asInLastRun(persistent, ran, QemuUser.owning(QEMU_HOME));
   }
 
-  static Vetted asInLastRun(DomainXml persistent, Optional<DomainXml> ran, Optional<QemuUser> user) {
+  static Vetted asInLastRun(
+      DomainXml persistent, Optional<DomainXml> ran, Optional<QemuUser> user) {
     Path guests = ConfigFiles.RUNNING_GUESTS;
-    ImageRights rights =
-        user.map(QemuUser::rights).orElse((_, _) -> ImageRights.Right.OWNERSHIP);
+    ImageRights rights = user.map(QemuUser::rights).orElse((_, _) -> ImageRights.Right.OWNERSHIP);
     return new TrustedDefinitions(List.of(persistent), guests)
         .vet(ran.map(it -> persistent.withChainsOf(it, guests)).orElse(persistent), rights);
   }

@@ -120,7 +120,11 @@ public final class FirmwareState {
     try {
       Map<String, byte[]> definitions = new HashMap<>();
       for (String part :
-          List.of(GuestArchive.RUNNING, GuestArchive.DEFINED, GuestArchive.SNAPSHOTS, GuestArchive.LEFT_OUT)) {
+          List.of(
+              GuestArchive.RUNNING,
+              GuestArchive.DEFINED,
+              GuestArchive.SNAPSHOTS,
+              GuestArchive.LEFT_OUT)) {
         last.xml(part).ifPresent(xml -> definitions.put(part, xml));
       }
       Optional<Domain> domain = last.xml(GuestArchive.RUNNING).flatMap(GuestFiles::parse);

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.failover;
 
-import dev.leasehold.guests.domain.DomainXml;
-import dev.leasehold.guests.domain.TrustedDefinitions;
-import dev.leasehold.guests.domain.TrustedDefinitions.Vetted;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.naming.DiskFacts;
@@ -14,8 +11,11 @@ import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.Domain.Feature;
 import dev.leasehold.guests.domain.DomainDisk;
 import dev.leasehold.guests.domain.DomainStatus;
+import dev.leasehold.guests.domain.DomainXml;
 import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.guests.domain.SnapshotList;
+import dev.leasehold.guests.domain.TrustedDefinitions;
+import dev.leasehold.guests.domain.TrustedDefinitions.Vetted;
 import dev.leasehold.linux.ProcFile;
 import java.io.IOException;
 import java.io.InputStream;
@@ -156,9 +156,7 @@ public record GuestFiles(String name, DomainStatus status) {
   }
 
   static List<String> belowIn(Domain domain) {
-    return own(domain.disks())
-        .flatMap(disk -> disk.below().stream())
-        .toList();
+    return own(domain.disks()).flatMap(disk -> disk.below().stream()).toList();
   }
 
   /**
@@ -313,7 +311,8 @@ public record GuestFiles(String name, DomainStatus status) {
     if (listed.length > 0 && listed.length <= MOST_SNAPSHOT_BYTES) {
       parts.put(GuestArchive.SNAPSHOTS, listed);
     }
-    List<String> leftOut = running.leftOut().stream().limit(MOST_LEFT_OUT).map(GuestFiles::oneLine).toList();
+    List<String> leftOut =
+        running.leftOut().stream().limit(MOST_LEFT_OUT).map(GuestFiles::oneLine).toList();
     if (!leftOut.isEmpty()) {
       parts.put(GuestArchive.LEFT_OUT, String.join("\n", leftOut).getBytes(StandardCharsets.UTF_8));
     }
@@ -334,7 +333,11 @@ public record GuestFiles(String name, DomainStatus status) {
 
   private DomainXml runningXml() throws IOException {
     return DomainXml.parse(status.domainXml().getBytes(StandardCharsets.UTF_8))
-        .filter(xml -> Domain.parse(xml.text(), ConfigFiles.RUNNING_GUESTS).filter(this::isThisGuest).isPresent())
+        .filter(
+            xml ->
+                Domain.parse(xml.text(), ConfigFiles.RUNNING_GUESTS)
+                    .filter(this::isThisGuest)
+                    .isPresent())
         .orElseThrow(this::unreadable);
   }
 

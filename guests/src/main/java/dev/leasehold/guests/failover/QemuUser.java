@@ -107,12 +107,15 @@ public record QemuUser(int uid) {
       return open.orElseThrow();
     }
 
-    /** The permissions of a link in /proc are the access mode. O_PATH gives none, and needs none. */
+    /**
+     * The permissions of a link in /proc are the access mode. O_PATH gives none, and needs none.
+     */
     private void note(Path descriptor, Map<Path, Boolean> files) {
       try {
         Path file = Files.readSymbolicLink(descriptor);
         int mode = (int) Files.getAttribute(descriptor, "unix:mode", LinkOption.NOFOLLOW_LINKS);
-        if ((mode & (OWNER_READS | OWNER_WRITES)) != 0 && file.toString().length() <= LONGEST_PATH) {
+        if ((mode & (OWNER_READS | OWNER_WRITES)) != 0
+            && file.toString().length() <= LONGEST_PATH) {
           files.merge(file, (mode & OWNER_WRITES) != 0, Boolean::logicalOr);
         }
       } catch (IOException e) {
@@ -144,7 +147,10 @@ public record QemuUser(int uid) {
     try {
       Path real = withoutLinks(path).toAbsolutePath();
       Map<String, Object> file =
-          Files.readAttributes(root.resolve(Path.of("/").relativize(real)), "unix:uid,mode", LinkOption.NOFOLLOW_LINKS);
+          Files.readAttributes(
+              root.resolve(Path.of("/").relativize(real)),
+              "unix:uid,mode",
+              LinkOption.NOFOLLOW_LINKS);
       int owner = number(file, "uid");
       int type = number(file, "mode") & TYPE;
       return owner != 0

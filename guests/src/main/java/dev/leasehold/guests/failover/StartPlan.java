@@ -68,7 +68,8 @@ public record StartPlan(
     Optional<byte[]> keptDefinition = kept.archive().xml(GuestArchive.DEFINED);
     Optional<DomainXml> defined = keptDefinition.flatMap(DomainXml::parse);
     byte[] untrusted = kept.archive().xml(GuestArchive.LEFT_OUT).orElse(new byte[0]);
-    List<String> leftOut = new ArrayList<>(new String(untrusted, StandardCharsets.UTF_8).lines().toList());
+    List<String> leftOut =
+        new ArrayList<>(new String(untrusted, StandardCharsets.UTF_8).lines().toList());
 
     DomainXml xml = running(kept.archive()).withoutAllocations();
     if (defined.isPresent()) {

@@ -84,7 +84,8 @@ class TrustedDefinitionsTest {
     rights.put("/share/g.raw", Right.OWNERSHIP);
     Vetted withoutDefinition = vet(forged);
     assertThat(withoutDefinition.xml().text()).doesNotContain("evil");
-    assertThat(withoutDefinition.unfit()).hasValueSatisfying(it -> assertThat(it).contains("virsh define"));
+    assertThat(withoutDefinition.unfit())
+        .hasValueSatisfying(it -> assertThat(it).contains("virsh define"));
   }
 
   @ParameterizedTest
@@ -92,7 +93,8 @@ class TrustedDefinitionsTest {
       strings = {
         "<seclabel type='static' model='dac' relabel='no'><label>evil</label></seclabel>",
         "<qemu:commandline><qemu:arg value='evil'/></qemu:commandline>",
-        "<commandline xmlns='http://libvirt.org/schemas/domain/qemu/1.0'><env name='evil'/></commandline>",
+        "<commandline xmlns='http://libvirt.org/schemas/domain/qemu/1.0'><env"
+            + " name='evil'/></commandline>",
         "<sysinfo type='fwcfg'><entry name='opt/a' file='evil'/></sysinfo>",
         "<sysinfo x:type='fwcfg' type='smbios'><entry name='opt/a' file='evil'/></sysinfo>",
         "<resource><partition>/evil</partition></resource>",
@@ -178,14 +180,16 @@ class TrustedDefinitionsTest {
   @ParameterizedTest
   @ValueSource(
       strings = {
-        "<interface type='bridge'><mac address='52:54:00:00:00:01'/><source bridge='br1'/><model type='virtio'/></interface>",
+        "<interface type='bridge'><mac address='52:54:00:00:00:01'/><source bridge='br1'/><model"
+            + " type='virtio'/></interface>",
         "<interface type='direct'><source dev='eth0' mode='bridge'/></interface>",
         "<memory model='dimm'><target><size>1024</size><node>0</node></target></memory>",
         "<channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0'/></channel>",
         "<rng model='virtio'><backend model='random'>/dev/urandom</backend></rng>",
         "<graphics type='vnc' passwd='new'><listen type='address' address='::'/></graphics>",
         "<lease><lockspace>l</lockspace><key>k</key><target path='/share/l'/></lease>",
-        "<disk type='network'><source protocol='nbd'><host name='h'/></source><target dev='vdb'/></disk>"
+        "<disk type='network'><source protocol='nbd'><host name='h'/></source><target"
+            + " dev='vdb'/></disk>"
       })
   void anOrdinaryDeviceMayBePluggedIn(String device) {
     assertUnchanged(plain(device), plain(""));
@@ -244,16 +248,24 @@ class TrustedDefinitionsTest {
   @ParameterizedTest
   @ValueSource(
       strings = {
-        "<disk type='block'><driver type='raw'/><source file='/share/g.raw' dev='/dev/evil'/></disk>",
-        "<disk type='file'><driver type='raw'/><source x:file='/etc/evil' file='/share/g.raw'/></disk>",
-        "<disk type='file'><driver type='raw'/><source file='/share/g.raw'/><source file='/evil'/></disk>",
+        "<disk type='block'><driver type='raw'/><source file='/share/g.raw'"
+            + " dev='/dev/evil'/></disk>",
+        "<disk type='file'><driver type='raw'/><source x:file='/etc/evil'"
+            + " file='/share/g.raw'/></disk>",
+        "<disk type='file'><driver type='raw'/><source file='/share/g.raw'/><source"
+            + " file='/evil'/></disk>",
         "<disk type='file' rawio='evil'><driver type='raw'/><source file='/share/g.raw'/></disk>",
-        "<disk type='file'><driver type='raw'/><source file='/share/g.raw'><dataStore type='file'><source file='/evil'/></dataStore></source></disk>",
-        "<disk type='file'><driver type='raw'/><source file='/share/g.raw'><encryption><secret uuid='evil'/></encryption></source></disk>",
-        "<disk type='file'><driver type='raw'/><source file='/share/g.raw'><seclabel model='dac'><label>evil</label></seclabel></source></disk>",
-        "<disk type='file'><driver type='raw'/><source file='/share/g.raw'/><mirror file='/evil'/></disk>",
+        "<disk type='file'><driver type='raw'/><source file='/share/g.raw'><dataStore"
+            + " type='file'><source file='/evil'/></dataStore></source></disk>",
+        "<disk type='file'><driver type='raw'/><source file='/share/g.raw'><encryption><secret"
+            + " uuid='evil'/></encryption></source></disk>",
+        "<disk type='file'><driver type='raw'/><source file='/share/g.raw'><seclabel"
+            + " model='dac'><label>evil</label></seclabel></source></disk>",
+        "<disk type='file'><driver type='raw'/><source file='/share/g.raw'/><mirror"
+            + " file='/evil'/></disk>",
         "<disk type='network'><auth><secret usage='evil'/></auth><source protocol='rbd'/></disk>",
-        "<disk type='network'><source protocol='nbd'/><backingStore type='file'><source file='/evil'/></backingStore></disk>",
+        "<disk type='network'><source protocol='nbd'/><backingStore type='file'><source"
+            + " file='/evil'/></backingStore></disk>",
         "<disk type='nvme'><source type='pci'><address bus='evil'/></source></disk>",
         "<disk type='volume'><source pool='evil' volume='v'/></disk>",
         "<disk type='file' device='cdrom'><source file='/evil'/><readonly/></disk>"
@@ -269,8 +281,7 @@ class TrustedDefinitionsTest {
   }
 
   private List<String> vetSnapshots(String recorded, String... parts) {
-    String listed =
-        "<domainsnapshot><name>s</name>" + String.join("", parts) + "</domainsnapshot>";
+    String listed = "<domainsnapshot><name>s</name>" + String.join("", parts) + "</domainsnapshot>";
     return trusting(plain(""))
         .vet(snapshots(listed), parse(plain("")), snapshots(recorded), this::rightTo)
         .snapshots()
@@ -286,7 +297,13 @@ class TrustedDefinitionsTest {
   @Test
   void aSnapshotGetsTheTrustedEmulator() {
     String forged = domain("", "", "<emulator>/share/evil</emulator>" + DISK);
-    assertThat(vetSnapshots("", forged, forged.replace("domain>", "inactiveDomain>").replace("<domain ", "<inactiveDomain ")))
+    assertThat(
+            vetSnapshots(
+                "",
+                forged,
+                forged
+                    .replace("domain>", "inactiveDomain>")
+                    .replace("<domain ", "<inactiveDomain ")))
         .singleElement()
         .asString()
         .doesNotContain("evil")

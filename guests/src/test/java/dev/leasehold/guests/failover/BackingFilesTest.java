@@ -62,7 +62,8 @@ class BackingFilesTest {
 
   @Test
   void aStartAtBootIsRefusedIfAHeaderNamesAFileOfTheHost() {
-    assertThat(atBoot(on("/etc/passwd"), "").orElseThrow()).contains("/share/g.qcow2", "/etc/passwd");
+    assertThat(atBoot(on("/etc/passwd"), "").orElseThrow())
+        .contains("/share/g.qcow2", "/etc/passwd");
     assertThat(atBoot(on("/share/../etc/passwd"), "")).isPresent();
   }
 

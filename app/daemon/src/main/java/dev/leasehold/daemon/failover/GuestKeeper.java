@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
-import dev.leasehold.guests.failover.BackingFiles;
-import dev.leasehold.daemon.command.ConfiguredCommand;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
@@ -12,12 +10,14 @@ import dev.leasehold.console.report.Problem.Field;
 import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.daemon.command.ConfiguredCommand;
 import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.Hardware;
+import dev.leasehold.guests.failover.BackingFiles;
 import dev.leasehold.guests.failover.Definition;
 import dev.leasehold.guests.failover.DiskIdentities;
 import dev.leasehold.guests.failover.DiskIdentity;
@@ -140,7 +140,11 @@ final class GuestKeeper implements DiskLeases.Witness {
    * @param unfit see {@link GuestFiles.Packed#unfit}
    */
   private record Packing(
-      List<Object> version, long digest, Optional<String> fault, List<String> leftOut, Optional<String> unfit) {}
+      List<Object> version,
+      long digest,
+      Optional<String> fault,
+      List<String> leftOut,
+      Optional<String> unfit) {}
 
   /**
    * The last comparison of each guest. Only the thread that calls {@link #follow} uses this map.
@@ -234,7 +238,10 @@ final class GuestKeeper implements DiskLeases.Witness {
     }
   }
 
-  /** Runs the autostart of a guest, and checks that start for backing files that the guest has not had. */
+  /**
+   * Runs the autostart of a guest, and checks that start for backing files that the guest has not
+   * had.
+   */
   ConfiguredCommand.Result autostart(UUID guest, VirshStarts virsh) throws IOException {
     autostarting.add(guest);
     try {
@@ -896,8 +903,10 @@ final class GuestKeeper implements DiskLeases.Witness {
     try {
       GuestFiles.Packed packed = files.pack(recordedArchive(files));
       Packing packing =
-          new Packing(version, packed.archive().digest(), packed.fault(), packed.leftOut(), packed.unfit());
-      if (!packing.leftOut().isEmpty() && (last == null || !last.leftOut().equals(packing.leftOut()))) {
+          new Packing(
+              version, packed.archive().digest(), packed.fault(), packed.leftOut(), packed.unfit());
+      if (!packing.leftOut().isEmpty()
+          && (last == null || !last.leftOut().equals(packing.leftOut()))) {
         context
             .log()
             .warn(

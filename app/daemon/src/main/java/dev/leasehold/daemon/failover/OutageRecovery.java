@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
-import java.nio.charset.StandardCharsets;
-import dev.leasehold.guests.domain.DomainXml;
-import dev.leasehold.guests.domain.LibvirtFiles;
-import dev.leasehold.guests.domain.TrustedDefinitions.Vetted;
-import dev.leasehold.guests.failover.BackingFiles;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
@@ -32,6 +27,10 @@ import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.guests.domain.DomainStatus;
+import dev.leasehold.guests.domain.DomainXml;
+import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.guests.domain.TrustedDefinitions.Vetted;
+import dev.leasehold.guests.failover.BackingFiles;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.linux.Threads;
@@ -40,6 +39,7 @@ import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -123,7 +123,8 @@ public final class OutageRecovery implements Service, LeaseListener {
                 it.text("path"),
                 it.get("lver", Long::parseLong)));
       }
-      return new Stopped(fields.text("name"), fields.all("disk"), leases, fields.find("chains").orElse(""));
+      return new Stopped(
+          fields.text("name"), fields.all("disk"), leases, fields.find("chains").orElse(""));
     }
   }
 
@@ -281,7 +282,8 @@ public final class OutageRecovery implements Service, LeaseListener {
   private void save(UUID guest, Stopped lost) {
     Optional<DomainStatus> status = DomainStatus.read(ConfigFiles.RUNNING_GUESTS, lost.name());
     boolean isSuspended = status.filter(DomainStatus::isSuspended).isPresent();
-    String had = status.flatMap(OutageRecovery::chainsIn).orElse(chains.getOrDefault(lost.name(), ""));
+    String had =
+        status.flatMap(OutageRecovery::chainsIn).orElse(chains.getOrDefault(lost.name(), ""));
     Stopped stopped = new Stopped(lost.name(), lost.disks(), lost.leases(), had);
     try {
       if (!isSuspended && !failsOver.test(guest, stopped.name())) {
@@ -379,7 +381,9 @@ public final class OutageRecovery implements Service, LeaseListener {
     try {
       Optional<String> obstacle = obstacle(guest, stopped);
       Optional<Vetted> definition = obstacle.isEmpty() ? definitionOf(stopped) : Optional.empty();
-      obstacle = obstacle.or(() -> definition.flatMap(Vetted::unfit).map(why -> why + "; start it by hand"));
+      obstacle =
+          obstacle.or(
+              () -> definition.flatMap(Vetted::unfit).map(why -> why + "; start it by hand"));
       if (obstacle.isPresent()) {
         warn(stopped.name(), obstacle.get());
         forget(guest);
@@ -419,8 +423,7 @@ public final class OutageRecovery implements Service, LeaseListener {
         LibvirtFiles.read(GuestFiles.DEFINITIONS, stopped.name()).flatMap(OutageRecovery::parse);
     return persistent.isEmpty()
         ? Optional.empty()
-        : Optional.of(
-            BackingFiles.asInLastRun(persistent.get(), parse(stopped.chains())));
+        : Optional.of(BackingFiles.asInLastRun(persistent.get(), parse(stopped.chains())));
   }
 
   /**
@@ -445,7 +448,8 @@ public final class OutageRecovery implements Service, LeaseListener {
     }
     memory.replace(
         guest.toString(),
-        KIND.encode(new Stopped(stopped.name(), stopped.disks(), leases, stopped.chains()).encode()));
+        KIND.encode(
+            new Stopped(stopped.name(), stopped.disks(), leases, stopped.chains()).encode()));
     return isAnyHeld;
   }
 

@@ -283,9 +283,11 @@ record VirshStarts(
   /** Starts a guest by this definition, and leaves its persistent definition as it is. */
   ConfiguredCommand.Result create(UUID guest, String xml) throws IOException {
     Path files = Files.createDirectories(directory.resolve(guest.toString()));
-    try (ConfiguredCommand process = command("leasehold-create-" + guest, RESTART, guest.toString())) {
+    try (ConfiguredCommand process =
+        command("leasehold-create-" + guest, RESTART, guest.toString())) {
       clear(files);
-      AtomicFile.replace(files.resolve(GuestArchive.RUNNING), xml.getBytes(StandardCharsets.UTF_8), 0600);
+      AtomicFile.replace(
+          files.resolve(GuestArchive.RUNNING), xml.getBytes(StandardCharsets.UTF_8), 0600);
       return process.run(MOST_SECONDS, calledOff);
     } finally {
       clear(files);
