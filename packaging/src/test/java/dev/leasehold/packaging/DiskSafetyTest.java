@@ -184,7 +184,6 @@ class DiskSafetyTest {
   @Test
   void qemusUserGetsNoProgramRunByForgingLibvirtsFiles() throws Exception {
     hosts.configure("restart_guests", "all");
-    hosts.configure("restart_reserve", "0");
     PatternGuest guest = PatternGuest.runningOnKvm1(hosts, "forged", PLAIN);
     kvm1.ok(
         """
