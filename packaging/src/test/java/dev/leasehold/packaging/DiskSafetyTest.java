@@ -207,6 +207,8 @@ class DiskSafetyTest {
     String recorded = kvm2.until("leasehold guests forged --xml | grep -z forgery");
     assertThat(recorded).doesNotContain("evil", "+0:+0");
 
+    guest.write(kvm1); // This also flushes what the snapshot has changed in the image.
+
     // The hook keeps kvm1 from restarting the guest.
     kvm1.ok("kill -9 $(cat /run/libvirt/qemu/forged.pid)");
 
