@@ -8,7 +8,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -268,6 +270,46 @@ public final class DomainXml {
     XmlElement source = then.first("source").orElseThrow();
     return disk.takingFrom(then, Set.of("backingStore"))
         .changing("source", it -> it.takingFrom(source, Set.of("dataStore")));
+  }
+
+  /**
+   * The paths of the images whose owner libvirt must not change.
+   *
+   * @param guests libvirt's directory of guests; volumes are looked up in the pools beside it
+   */
+  public Set<String> imagesWithoutRelabel(Path guests) {
+    return images(
+        guests,
+        image ->
+            image
+                .all("source", "seclabel")
+                .anyMatch(
+                    it ->
+                        it.attribute("model").equals("dac")
+                            && it.attribute("relabel").equals("no")));
+  }
+
+  /**
+   * The paths of the qcow2 images for which this definition names no external data file.
+   *
+   * @param guests libvirt's directory of guests; volumes are looked up in the pools beside it
+   */
+  public Set<String> qcow2WithoutDataFile(Path guests) {
+    return images(
+        guests,
+        image ->
+            !image.has("source", "dataStore")
+                && Stream.concat(image.all("driver"), image.all("format"))
+                    .anyMatch(it -> it.attribute("type").equals("qcow2")));
+  }
+
+  private Set<String> images(Path guests, Predicate<XmlElement> isWanted) {
+    DiskSources sources = new DiskSources(LibvirtFiles.poolsBeside(guests));
+    return root.all("devices", "disk")
+        .flatMap(XmlElement::withDescendants)
+        .filter(isWanted)
+        .flatMap(image -> sources.path(image).stream())
+        .collect(Collectors.toSet());
   }
 
   /**

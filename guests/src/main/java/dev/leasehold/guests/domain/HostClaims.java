@@ -26,6 +26,10 @@ final class HostClaims {
           on_crash on_lockfailure\
           """);
 
+  /** The elements in those settings with which a guest could starve the daemon that renews. */
+  private static final Set<String> PRIVILEGES =
+      words("vcpusched iothreadsched emulatorsched cachetune memorytune locked");
+
   /** The children of {@code <os>} that name no file. */
   private static final Set<String> BOOT_SETTINGS =
       words("type firmware boot bootmenu smbios bios cmdline");
@@ -69,14 +73,24 @@ final class HostClaims {
     return Set.of(text.split(" ", -1));
   }
 
+  /** Whether this class looks into the children of {@code <domain>} that have this name. */
+  static boolean isKnown(String kind) {
+    return SETTINGS.contains(kind) || Set.of("os", "devices", "resource", "sysinfo").contains(kind);
+  }
+
   /** The claims of a child of {@code <domain>} other than {@code <os>} and {@code <devices>}. */
   static Stream<String> ofSetting(XmlElement setting) {
+    if (SETTINGS.contains(setting.name())) {
+      return setting.children().stream()
+          .filter(it -> !setting.name().equals("metadata") && PRIVILEGES.contains(it.name()))
+          .map(HostClaims::canonical);
+    }
     boolean isHarmless =
         switch (setting.name()) {
           case "resource" ->
               setting.children().stream().allMatch(it -> it.text().strip().equals("/machine"));
           case "sysinfo" -> setting.attribute("type").equals("smbios") && isPlain(setting);
-          default -> SETTINGS.contains(setting.name());
+          default -> false;
         };
     return isHarmless ? Stream.empty() : Stream.of(canonical(setting));
   }
@@ -88,7 +102,10 @@ final class HostClaims {
 
   /** The claims of a device. The caller has removed the images from a disk. */
   static Stream<String> ofDevice(XmlElement device) {
-    if (!DEVICES.contains(device.name()) || !isPlain(device) || isOfHostsKind(device)) {
+    if (!DEVICES.contains(device.name())
+        || !isPlain(device)
+        || hasSlash(device)
+        || isOfHostsKind(device)) {
       // libvirt may give the device another address in the guest than its definition has.
       return Stream.of(canonical(device.without(it -> it.name().equals("address"))));
     }
@@ -111,7 +128,10 @@ final class HostClaims {
 
   private static Stream<String> inside(XmlElement device, XmlElement part) {
     if (GUEST_SIDE.contains(part.name())) {
-      return Stream.empty();
+      // Only Leasehold itself opens the target of a lease.
+      boolean isHarmless =
+          device.name().equals("lease") || part.withDescendants().noneMatch(HostClaims::hasSlash);
+      return isHarmless ? Stream.empty() : Stream.of(canonical(part));
     }
     boolean isContainer =
         switch (part.name()) {
@@ -119,7 +139,7 @@ final class HostClaims {
           case "backend" -> isHarmlessBackend(device, part);
           default -> CONTAINERS.contains(part.name());
         };
-    return isContainer && (isPlain(part) || isOfMacvtap(device, part))
+    return isContainer && !hasSlash(part) && (isPlain(part) || isOfMacvtap(device, part))
         ? part.children().stream().flatMap(it -> inside(device, it))
         : Stream.of(canonical(part));
   }
@@ -158,6 +178,15 @@ final class HostClaims {
   static boolean isPlain(XmlElement element) {
     return element.attributes().keySet().stream()
         .noneMatch(key -> HOST_ATTRIBUTES.contains(key) || key.contains(":"));
+  }
+
+  /**
+   * Whether an attribute could lead out of a directory. libvirt builds paths from some names, as
+   * the socket of a channel from the name of its target.
+   */
+  private static boolean hasSlash(XmlElement element) {
+    return element.withoutAttributes("passwd").attributes().values().stream()
+        .anyMatch(value -> value.contains("/"));
   }
 
   /** The text of an element, in which the order of attributes makes no difference. */

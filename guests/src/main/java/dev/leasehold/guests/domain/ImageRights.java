@@ -20,10 +20,6 @@ public interface ImageRights {
     OWNERSHIP
   }
 
-  /**
-   * Returns what QEMU's user has of an image.
-   *
-   * @param isInKnownDirectory whether root has put another image of the guest into that directory
-   */
-  Right to(String path, boolean isInKnownDirectory);
+  /** Returns what QEMU's user has of the image at an absolute path. */
+  Right to(String path);
 }

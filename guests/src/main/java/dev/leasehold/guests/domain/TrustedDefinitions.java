@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -24,9 +25,9 @@ import java.util.stream.Stream;
  * (docs/decisions/0086-what-a-status-file-may-claim.md).
  *
  * <p>The rule is that such a file may describe the virtual machine, but may {@linkplain HostClaims
- * claim} nothing of the host that a trusted definition does not claim. If it does, the elements of
- * that kind are taken from the trusted definition instead. Disks are never replaced, because the
- * trusted definition may name older data; {@link TrustedDisks} decides about them.
+ * claim} nothing of the host that a trusted definition does not claim. If it does, the element is
+ * taken from the persistent definition instead. Disks are never replaced, because the trusted
+ * definition may name older data; {@link TrustedDisks} decides about them.
  *
  * <p>Immutable.
  */
@@ -37,21 +38,29 @@ public final class TrustedDefinitions {
 
   /** The firmware images that libvirt may have chosen for a guest by itself. */
   private static final Pattern PACKAGED_FIRMWARE =
-      Pattern.compile("/usr/(local/)?share(/\\w[\\w.+-]*)+\\.(fd|bin|rom|raw|qcow2)");
+      Pattern.compile("/usr/(local/)?share(/\\w[\\w.+-]*){1,8}\\.(fd|bin|rom|raw|qcow2)");
 
   /** The files of UEFI variables that libvirt may have chosen for a guest by itself. */
   private static final Pattern USUAL_VARIABLES =
       Pattern.compile("/var/lib/libvirt/qemu/nvram/[^/]+_VARS\\.(fd|qcow2)");
 
-  /** The children of {@code <domainsnapshot>} that name no file. */
+  /** The files of saved memory in directories that belong to QEMU's user anyway. */
+  private static final Pattern QEMUS_OWN_FILE =
+      Pattern.compile("/var/lib/libvirt/qemu/(snapshot|save)(/\\w[^/]*){1,3}");
+
+  /** The children of {@code <domainsnapshot>} that name no image. */
   private static final Set<String> SNAPSHOT_FACTS =
-      Set.of("name", "description", "state", "parent", "creationTime", "active", "cookie");
+      Set.of(
+          "name", "description", "state", "parent", "creationTime", "active", "cookie", "memory");
 
   private static final Set<String> SNAPSHOT_DEFINITIONS = Set.of("domain", "inactiveDomain");
 
   private final Path guests;
 
-  /** The trusted definitions. The first one replaces what another definition may not claim. */
+  /** The persistent definition, which replaces what another definition may not claim. */
+  private final Optional<XmlElement> persistent;
+
+  /** All trusted definitions, the persistent one first. */
   private final List<XmlElement> trusted;
 
   private final TrustedDisks disks;
@@ -65,16 +74,29 @@ public final class TrustedDefinitions {
   public record Vetted(DomainXml xml, List<String> leftOut, Optional<String> unfit) {}
 
   /**
-   * Takes the trusted definitions of a guest. A transient guest without a record has none.
+   * Takes the trusted definitions of a guest.
    *
-   * @param trusted the persistent definition first, if there is one
+   * @param persistent empty for a transient guest
+   * @param recorded the definition in the guest's sealed record, if it has one
    * @param guests libvirt's directory of status files; volumes are looked up in the pools beside it
    */
-  public TrustedDefinitions(List<DomainXml> trusted, Path guests) {
-    this(guests, trusted.stream().map(it -> comparable(it.root())).toList(), List.of());
+  public TrustedDefinitions(
+      Optional<DomainXml> persistent, Optional<DomainXml> recorded, Path guests) {
+    this(
+        guests,
+        persistent.map(it -> comparable(it.root())),
+        Stream.concat(persistent.stream(), recorded.stream())
+            .map(it -> comparable(it.root()))
+            .toList(),
+        List.of());
   }
 
-  private TrustedDefinitions(Path guests, List<XmlElement> trusted, List<XmlElement> moreDisks) {
+  private TrustedDefinitions(
+      Path guests,
+      Optional<XmlElement> persistent,
+      List<XmlElement> trusted,
+      List<XmlElement> moreDisks) {
+    this.persistent = persistent;
     this.guests = guests;
     this.trusted = trusted;
     this.disks =
@@ -86,7 +108,16 @@ public final class TrustedDefinitions {
 
   /** Removes what libvirt adds to a definition at each start. */
   private static XmlElement comparable(XmlElement domain) {
-    return new DomainXml(domain)
+    // Only metadata and the claims that need an exact match in a trusted definition have
+    // namespaces.
+    Stream<XmlElement> parts =
+        domain.children().stream()
+            .map(
+                it ->
+                    HostClaims.isKnown(it.name()) && !it.name().equals("metadata")
+                        ? it.unambiguous()
+                        : it);
+    return new DomainXml(domain.withChildren(parts))
         .withoutAllocations()
         .root()
         .changing(
@@ -118,9 +149,14 @@ public final class TrustedDefinitions {
    * @param running the guest's vetted definition
    * @param recorded the snapshots in the guest's sealed record
    * @param rights need not require that QEMU has an image open
+   * @param isShared whether a path is on shared storage
    */
   public SnapshotList vet(
-      SnapshotList listed, DomainXml running, SnapshotList recorded, ImageRights rights) {
+      SnapshotList listed,
+      DomainXml running,
+      SnapshotList recorded,
+      ImageRights rights,
+      Predicate<String> isShared) {
     List<XmlElement> known =
         recorded.snapshots().stream().flatMap(it -> XmlElement.parse(it.xml()).stream()).toList();
     Stream<XmlElement> earlier =
@@ -131,20 +167,24 @@ public final class TrustedDefinitions {
     TrustedDefinitions all =
         new TrustedDefinitions(
             guests,
+            persistent,
             Stream.of(trusted.stream(), Stream.of(running.root()), earlier)
                 .flatMap(it -> it)
                 .toList(),
             known.stream().flatMap(TrustedDefinitions::overlaysOf).toList());
     ImageRights ownedOnly =
-        (path, isInKnownDirectory) ->
-            rights.to(path, isInKnownDirectory) == Right.OWNERSHIP ? Right.OWNERSHIP : Right.NONE;
+        path -> rights.to(path) == Right.OWNERSHIP ? Right.OWNERSHIP : Right.NONE;
     List<Snapshot> vetted = new ArrayList<>();
     for (Snapshot snapshot : listed.snapshots()) {
       XmlElement.parse(snapshot.xml())
-          .flatMap(it -> all.vetSnapshot(it, ownedOnly))
+          .flatMap(it -> all.vetSnapshot(all.withHarmlessMemory(it, isShared), ownedOnly))
           .ifPresent(it -> vetted.add(snapshot.withXml(it.toXml())));
     }
     return new SnapshotList(vetted);
+  }
+
+  private static boolean hasUefi(XmlElement os) {
+    return os.has("loader") || !os.attribute("firmware").isEmpty();
   }
 
   private static Stream<XmlElement> overlaysOf(XmlElement snapshot) {
@@ -158,8 +198,10 @@ public final class TrustedDefinitions {
       if (SNAPSHOT_DEFINITIONS.contains(part.name())) {
         parts.add(vetting.domain(part));
       } else if (part.name().equals("disks") || part.name().equals("revertDisks")) {
-        parts.add(part.withChildren(part.all("disk").flatMap(it -> vetting.disk(it, false))));
-      } else if (SNAPSHOT_FACTS.contains(part.name()) || isHarmlessMemory(part)) {
+        parts.add(
+            part.withChildren(
+                part.unambiguous().all("disk").flatMap(it -> vetting.disk(it, false))));
+      } else if (SNAPSHOT_FACTS.contains(part.name())) {
         parts.add(part);
       } else {
         return Optional.empty();
@@ -169,16 +211,27 @@ public final class TrustedDefinitions {
   }
 
   /**
-   * Whether a snapshot keeps its memory in the images, beside them, or in a directory that belongs
-   * to QEMU's user anyway. libvirt removes that file as root when the snapshot is deleted.
+   * Makes a snapshot one of the disks alone if it keeps its memory in a local file of root's.
+   * libvirt would remove that file when the snapshot is deleted, and no other host has the memory.
    */
-  private boolean isHarmlessMemory(XmlElement memory) {
-    String file = memory.attribute("file");
-    return memory.name().equals("memory")
-        && HostClaims.isPlain(memory.withoutAttributes("file"))
-        && (file.isEmpty()
-            || disks.isInKnownDirectory(file)
-            || file.matches("/var/lib/libvirt/qemu/(snapshot|save)(/\\w[^/]*)+"));
+  private XmlElement withHarmlessMemory(XmlElement claimed, Predicate<String> isShared) {
+    XmlElement snapshot = claimed.changing("memory", XmlElement::unambiguous);
+    boolean isHarmless =
+        snapshot
+            .all("memory")
+            .map(memory -> memory.attribute("file"))
+            .allMatch(
+                file ->
+                    file.isEmpty()
+                        || disks.isInKnownDirectory(file)
+                        || QEMUS_OWN_FILE.matcher(file).matches()
+                        || isShared.test(file));
+    return isHarmless
+        ? snapshot
+        : snapshot
+            .changing("memory", it -> it.withoutAttributes("file").with("snapshot", "no"))
+            .changing(
+                "state", it -> new XmlElement(it.name(), Map.of(), "disk-snapshot", List.of()));
   }
 
   /** One pass over the definitions of a status file or of a snapshot. */
@@ -201,8 +254,8 @@ public final class TrustedDefinitions {
                   it ->
                       it.attribute("relabel").equals("no") || it.attribute("type").equals("none"));
       return withTrustedNamespaces(domain)
-          .changing("os", os -> within(os, this::bootClaims))
-          .changing("devices", devices -> within(devices, this::deviceClaims))
+          .changing("os", os -> withTrustedFirmware(boot(os)))
+          .changing("devices", this::devices)
           .changing(
               "devices",
               devices ->
@@ -211,6 +264,14 @@ public final class TrustedDefinitions {
                           .flatMap(
                               it ->
                                   it.name().equals("disk") ? disk(it, relabels) : Stream.of(it))));
+    }
+
+    /** A guest for which libvirt chooses the firmware gets a file for its variables, too. */
+    private XmlElement withTrustedFirmware(XmlElement os) {
+      boolean isTrusted =
+          trusted.isEmpty()
+              || trusted.stream().flatMap(it -> it.all("os")).anyMatch(TrustedDefinitions::hasUefi);
+      return isTrusted ? os : new XmlElement(os.name(), Map.of(), "", os.children());
     }
 
     /** A prefix such as {@code qemu:} must mean what it means in the trusted definitions. */
@@ -232,12 +293,10 @@ public final class TrustedDefinitions {
      */
     private XmlElement settings(XmlElement claimed) {
       // Without a label that switches its confinement off, a guest gets the default of the host.
-      XmlElement domain =
-          claimed.without(
-              it ->
-                  trusted.isEmpty()
-                      && it.name().equals("seclabel")
-                      && it.attribute("type").equals("none"));
+      boolean isConfined =
+          persistent.isEmpty()
+              && trusted.stream().flatMap(it -> it.all("seclabel")).noneMatch(this::isOff);
+      XmlElement domain = claimed.without(it -> isConfined && isOff(it));
       Set<String> kinds = kindsIn(domain);
       trusted.stream().findFirst().ifPresent(it -> kinds.addAll(kindsIn(it)));
       kinds.removeAll(Set.of("os", "devices"));
@@ -247,7 +306,7 @@ public final class TrustedDefinitions {
         if (trusted.isEmpty()
             ? !claims.isEmpty()
             : trusted.stream().noneMatch(it -> settingClaims(it, kind).equals(claims))) {
-          vetted = replace(vetted, kind, trusted.stream().findFirst());
+          vetted = replace(vetted, kind, persistent);
         }
       }
       return vetted;
@@ -257,23 +316,65 @@ public final class TrustedDefinitions {
       return domain.all(kind).flatMap(HostClaims::ofSetting).sorted().toList();
     }
 
-    /** Vets the children of {@code <os>} or of {@code <devices>}, which may claim less. */
-    private XmlElement within(XmlElement parent, Function<XmlElement, Stream<String>> claims) {
-      Set<String> allowed =
-          trusted.stream()
-              .flatMap(it -> it.all(parent.name()))
-              .flatMap(it -> it.children().stream())
-              .flatMap(claims)
-              .collect(Collectors.toSet());
-      Optional<XmlElement> substitute =
-          trusted.stream().findFirst().flatMap(it -> it.first(parent.name()));
-      XmlElement vetted = parent;
-      for (String kind : kindsIn(parent)) {
-        if (!parent.all(kind).flatMap(claims).allMatch(allowed::contains)) {
-          vetted = replace(vetted, kind, substitute);
+    private boolean isOff(XmlElement label) {
+      return label.name().equals("seclabel") && label.attribute("type").equals("none");
+    }
+
+    /**
+     * The claims of the children of {@code <os>} or {@code <devices>} in the trusted definitions.
+     */
+    private Set<String> allowedIn(String parent, Function<XmlElement, Stream<String>> claims) {
+      return trusted.stream()
+          .flatMap(it -> it.all(parent))
+          .flatMap(it -> it.children().stream())
+          .flatMap(claims)
+          .collect(Collectors.toSet());
+    }
+
+    private XmlElement boot(XmlElement os) {
+      Set<String> allowed = allowedIn("os", this::bootClaims);
+      XmlElement vetted = os;
+      for (String kind : kindsIn(os)) {
+        if (!os.all(kind).flatMap(this::bootClaims).allMatch(allowed::contains)) {
+          vetted = replace(vetted, kind, persistent.flatMap(it -> it.first("os")));
         }
       }
       return vetted;
+    }
+
+    /** Vets all devices but the disks. libvirt adds details to some devices when it starts them. */
+    private XmlElement devices(XmlElement devices) {
+      Set<String> allowed = allowedIn("devices", this::deviceClaims);
+      List<XmlElement> vetted = new ArrayList<>();
+      for (XmlElement device : devices.children()) {
+        if (deviceClaims(device).allMatch(allowed::contains)) {
+          vetted.add(device);
+        } else {
+          counterpart(device, devices).ifPresentOrElse(vetted::add, () -> lose(device.name()));
+        }
+      }
+      return devices.withChildren(vetted.stream());
+    }
+
+    /** Finds a device in the persistent definition, and gives it the address that it has now. */
+    private Optional<XmlElement> counterpart(XmlElement device, XmlElement devices) {
+      Predicate<XmlElement> isAlike = it -> identityOf(it).equals(identityOf(device));
+      int position = devices.all(device.name()).filter(isAlike).toList().indexOf(device);
+      return persistent.stream()
+          .flatMap(it -> it.all("devices", device.name()))
+          .filter(isAlike)
+          .skip(position)
+          .findFirst()
+          .map(it -> device.has("address") ? it.takingFrom(device, Set.of("address")) : it);
+    }
+
+    /** What tells a device from the others of its kind: its MAC address, or else its target. */
+    private List<String> identityOf(XmlElement device) {
+      return device
+          .first("mac")
+          .or(() -> device.first("target"))
+          .map(it -> Stream.of("address", "name", "port", "dir").map(it::attribute).toList())
+          .orElse(List.of());
     }
 
     private Set<String> kindsIn(XmlElement parent) {
@@ -282,21 +383,27 @@ public final class TrustedDefinitions {
           .collect(Collectors.toCollection(LinkedHashSet::new));
     }
 
-    private XmlElement replace(XmlElement parent, String kind, Optional<XmlElement> substitute) {
-      if (substitute.isEmpty()) {
+    /**
+     * Replaces all children of one kind by those of the same parent in the persistent definition.
+     */
+    private XmlElement replace(XmlElement parent, String kind, Optional<XmlElement> defined) {
+      // libvirt adds labels of its own at a start, so a further label is no news.
+      if (defined.isEmpty() || (!defined.get().has(kind) && !kind.equals("seclabel"))) {
+        lose(kind);
+      }
+      return parent.takingFrom(defined.orElse(parent.without(_ -> true)), Set.of(kind));
+    }
+
+    private void lose(String kind) {
+      if (persistent.isPresent()) {
+        leftOut.add(
+            "its <%s> was left out, because its persistent definition lacks it".formatted(kind));
+      } else {
         unfit.add(
             ("it is transient, and its <%s> needs a definition that only root can write (give it"
                     + " one with \"virsh define\")")
                 .formatted(kind));
-        return parent.without(it -> it.name().equals(kind));
       }
-      // libvirt adds labels and details of devices at a start, so a difference alone is no news.
-      if (!kind.equals("seclabel")
-          && parent.all(kind).count() > substitute.get().all(kind).count()) {
-        leftOut.add(
-            "its <%s> was left out, because its persistent definition lacks it".formatted(kind));
-      }
-      return parent.takingFrom(substitute.get(), Set.of(kind));
     }
 
     private Stream<String> deviceClaims(XmlElement device) {
@@ -326,7 +433,7 @@ public final class TrustedDefinitions {
               .all("source")
               .flatMap(
                   source ->
-                      source.attribute("file").isEmpty()
+                      source.attribute("file").isEmpty() || !source.text().isEmpty()
                           ? Stream.of(HostClaims.canonical(source.withoutAttributes("index")))
                           : Stream.concat(
                               firmwareClaim("nvram", source.attribute("file"), USUAL_VARIABLES),
@@ -342,23 +449,26 @@ public final class TrustedDefinitions {
           .flatMap(it -> it);
     }
 
-    /** The path is no claim if libvirt may have chosen it, because the guest has UEFI. */
+    /**
+     * The path is no claim if libvirt may have chosen it, because root has chosen UEFI but no file.
+     */
     private Stream<String> firmwareClaim(String role, String path, Pattern usual) {
       boolean isLeftToLibvirt =
           trusted.isEmpty()
               || trusted.stream()
                   .flatMap(it -> it.all("os"))
-                  .anyMatch(
-                      os ->
-                          os.has("loader")
-                              ? !role.equals("loader") || os.textOf("loader").isEmpty()
-                              : !os.attribute("firmware").isEmpty());
+                  .filter(TrustedDefinitions::hasUefi)
+                  .anyMatch(os -> role.equals("template") || !namesFile(os, role));
       return path.isEmpty() || (isLeftToLibvirt && usual.matcher(path).matches())
           ? Stream.empty()
           : Stream.of(role + " " + path);
     }
 
-    /** A child could hide further text from this parser, and an attribute could name a file. */
+    private boolean namesFile(XmlElement os, String role) {
+      return !os.textOf(role).isEmpty() || os.has(role, "source");
+    }
+
+    /** libvirt takes the text of a child for a path, and an attribute could name a file. */
     private Stream<String> unlessBare(XmlElement element) {
       return element.children().isEmpty() && HostClaims.isPlain(element)
           ? Stream.empty()

@@ -160,10 +160,7 @@ final class TrustedDisks {
         : part;
   }
 
-  /**
-   * Whether a path lies in the directory of a trusted image whose owner libvirt may change. Whoever
-   * can plant a link in that directory has no need of a further path there.
-   */
+  /** Whether a path lies in the directory of a trusted image whose owner libvirt may change. */
   boolean isInKnownDirectory(String path) {
     return labels.entrySet().stream()
         .anyMatch(it -> it.getValue().isEmpty() && parentOf(it.getKey()).equals(parentOf(path)));
@@ -222,7 +219,7 @@ final class TrustedDisks {
     if (trusted != null) {
       return trusted;
     }
-    Right right = name.startsWith("/") ? rights.to(name, isInKnownDirectory(name)) : Right.NONE;
+    Right right = name.startsWith("/") ? rights.to(name) : Right.NONE;
     if (right == Right.NONE) {
       throw new UntrustedException("has the image " + name + ", which QEMU has not opened");
     }

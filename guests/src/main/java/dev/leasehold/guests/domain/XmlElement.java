@@ -141,6 +141,21 @@ record XmlElement(
     return new XmlElement(name, rest, text, children);
   }
 
+  /**
+   * This element without what libvirt would read differently than this class does. A namespace
+   * hides an element from libvirt, libvirt ignores the prefix of an attribute, and it appends the
+   * text of children to that of their parent.
+   */
+  XmlElement unambiguous() {
+    Map<String, String> plain = new LinkedHashMap<>(attributes);
+    plain.keySet().removeIf(key -> key.equals("xmlns") || key.contains(":"));
+    return new XmlElement(
+        name,
+        plain,
+        text,
+        text.isEmpty() ? children.stream().map(XmlElement::unambiguous).toList() : List.of());
+  }
+
   /** This element with one attribute set. */
   XmlElement with(String key, String value) {
     Map<String, String> all = new LinkedHashMap<>(attributes);

@@ -9,13 +9,19 @@ import dev.leasehold.guests.domain.DomainXml;
 import dev.leasehold.guests.domain.ImageRights;
 import dev.leasehold.guests.domain.TrustedDefinitions;
 import dev.leasehold.guests.domain.TrustedDefinitions.Vetted;
+import dev.leasehold.linux.OpenDirectory;
+import dev.leasehold.linux.Target;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * Decides which backing files a guest gets when Leasehold starts it by its persistent definition.
@@ -25,8 +31,13 @@ import java.util.Set;
  * <p>The methods block for as long as the storage of the images does.
  */
 public final class BackingFiles {
-  /** This directory shows who QEMU's user is, even if libvirt has not run since the last boot. */
-  private static final Path QEMU_HOME = Path.of("/var/lib/libvirt/qemu");
+  /** The offset of the version in a qcow2 header, by QEMU's specification of that format. */
+  private static final int VERSION = 4;
+
+  /** The offset of the incompatible features, which a header has from version 3 on. */
+  private static final int FEATURES = 72;
+
+  private static final long HAS_DATA_FILE = 1 << 2;
 
   private BackingFiles() {}
 
@@ -38,15 +49,18 @@ public final class BackingFiles {
    */
   public static Vetted asInLastRun(DomainXml persistent, Optional<DomainXml> ran)
       throws IOException {
-    return asInLastRun(persistent, ran, QemuUser.owning(QEMU_HOME));
+    return asInLastRun(persistent, ran, QemuUser.ofThisHost());
   }
 
   static Vetted asInLastRun(
       DomainXml persistent, Optional<DomainXml> ran, Optional<QemuUser> user) {
     Path guests = ConfigFiles.RUNNING_GUESTS;
-    ImageRights rights = user.map(QemuUser::rights).orElse((_, _) -> ImageRights.Right.OWNERSHIP);
-    return new TrustedDefinitions(List.of(persistent), guests)
-        .vet(ran.map(it -> persistent.withChainsOf(it, guests)).orElse(persistent), rights);
+    ImageRights rights = user.map(QemuUser::rights).orElse(_ -> ImageRights.Right.OWNERSHIP);
+    Vetted vetted =
+        new TrustedDefinitions(Optional.of(persistent), Optional.empty(), guests)
+            .vet(ran.map(it -> persistent.withChainsOf(it, guests)).orElse(persistent), rights);
+    return new Vetted(
+        vetted.xml(), vetted.leftOut(), vetted.unfit().or(() -> hiddenDataFile(vetted.xml())));
   }
 
   /**
@@ -56,29 +70,71 @@ public final class BackingFiles {
    * gains nothing by a file on shared storage, or by one beside the image.
    *
    * @param starting the definition that libvirt is starting, with the chains that it has found
+   * @param trusted the persistent definition and the definition in the guest's record, if there are
+   *     any
    */
-  public static Optional<String> refusal(
-      Domain starting, Optional<Domain> persistent, Optional<GuestRecord> last) {
-    Set<String> known = new HashSet<>();
-    persistent.ifPresent(it -> it.disks().forEach(disk -> known.addAll(disk.below())));
-    last.map(GuestRecord::guest)
-        .ifPresent(
-            guest -> {
-              known.addAll(guest.former());
-              guest.paths().forEach(it -> known.add(it.path()));
-            });
-    return starting.disks().stream()
+  public static Optional<String> refusal(DomainXml starting, List<DomainXml> trusted) {
+    Set<String> known = new HashSet<>(starting.imagesWithoutRelabel(ConfigFiles.RUNNING_GUESTS));
+    for (DomainXml definition : trusted) {
+      Set<String> neverGiven = definition.imagesWithoutRelabel(ConfigFiles.RUNNING_GUESTS);
+      disksOf(definition)
+          .flatMap(disk -> Stream.concat(Stream.of(disk.path()), disk.below().stream()))
+          .filter(image -> !neverGiven.contains(image))
+          .forEach(known::add);
+    }
+    return disksOf(starting)
         .flatMap(
             disk ->
                 disk.below().stream()
                     .filter(image -> !known.contains(image) && !isWithinReach(image, disk))
                     .map(
                         image ->
-                            ("the image %s now depends on %s, which guest %s has not had before; if"
-                                    + " that is right, start the guest by hand, else find out who"
-                                    + " has changed the image")
-                                .formatted(disk.path(), image, starting.name())))
-        .findFirst();
+                            ("the image %s now depends on %s, which the guest has not had before;"
+                                 + " if that is right, start the guest by hand, else find out who"
+                                 + " has changed the image")
+                                .formatted(disk.path(), image)))
+        .findFirst()
+        .or(
+            () ->
+                hiddenDataFile(starting)
+                    .map(why -> why + "; if that is right, start the guest by hand"));
+  }
+
+  /**
+   * Names an image whose header has an external data file that the definition lacks. QEMU itself
+   * opens that file, which may be the disk or the UEFI variables of another guest.
+   */
+  private static Optional<String> hiddenDataFile(DomainXml definition) {
+    return definition.qcow2WithoutDataFile(ConfigFiles.RUNNING_GUESTS).stream()
+        .filter(BackingFiles::hasDataFile)
+        .findFirst()
+        .map("the image %s keeps its data in another file, which no definition names"::formatted);
+  }
+
+  private static boolean hasDataFile(String image) {
+    try (FileChannel file = open(QemuUser.withoutLinks(image))) {
+      ByteBuffer header =
+          ByteBuffer.wrap(Channels.newInputStream(file).readNBytes(FEATURES + Long.BYTES));
+      return header.limit() == FEATURES + Long.BYTES
+          && header.getInt(VERSION) >= 3
+          && (header.getLong(FEATURES) & HAS_DATA_FILE) != 0;
+    } catch (IOException e) {
+      return false; // QEMU's user may be allowed to read what root is not.
+    }
+  }
+
+  private static FileChannel open(Path image) throws IOException {
+    if (image.startsWith("/dev") && Target.of(image) instanceof Target.Block) {
+      return FileChannel.open(image);
+    }
+    try (OpenDirectory directory = OpenDirectory.open(image.resolveSibling("."))) {
+      return directory.read(String.valueOf(image.getFileName()));
+    }
+  }
+
+  private static Stream<DomainDisk> disksOf(DomainXml definition) {
+    return Domain.parse(definition.text(), ConfigFiles.RUNNING_GUESTS).stream()
+        .flatMap(it -> it.disks().stream());
   }
 
   private static boolean isWithinReach(String image, DomainDisk disk) {
@@ -86,7 +142,11 @@ public final class BackingFiles {
     boolean isBesideDisk =
         Objects.equals(directory, QemuUser.withoutLinks(disk.path()).getParent())
             && !QemuUser.withoutLinks(image).startsWith("/dev");
-    return (isBesideDisk || Sharing.ofFile(image) == Sharing.SHARED)
-        && !QemuUser.leadsThroughProc(image);
+    return (isBesideDisk && !QemuUser.leadsThroughProc(image)) || isShared(image);
+  }
+
+  /** Whether a path leads to shared storage for libvirt, too. */
+  static boolean isShared(String path) {
+    return Sharing.ofFile(path) == Sharing.SHARED && !QemuUser.leadsThroughProc(path);
   }
 }

@@ -296,12 +296,15 @@ public record GuestFiles(String name, DomainStatus status) {
     if (user.isPresent()) {
       TrustedDefinitions trusted =
           new TrustedDefinitions(
-              trusted(recorded).stream().flatMap(it -> DomainXml.parse(it).stream()).toList(),
+              persistent.flatMap(DomainXml::parse),
+              recorded.xml(GuestArchive.RUNNING).flatMap(DomainXml::parse),
               ConfigFiles.RUNNING_GUESTS);
       running = trusted.vet(running.xml(), user.get().of(pid()));
       SnapshotList earlier =
           SnapshotList.parse(recorded.xml(GuestArchive.SNAPSHOTS).orElse(new byte[0]));
-      snapshots = trusted.vet(snapshots, running.xml(), earlier, user.get().rights());
+      snapshots =
+          trusted.vet(
+              snapshots, running.xml(), earlier, user.get().rights(), BackingFiles::isShared);
     }
     String xml = running.xml().indentedText();
     Map<String, byte[]> parts = new HashMap<>();
@@ -331,6 +334,15 @@ public record GuestFiles(String name, DomainStatus status) {
     return clause.substring(0, Math.min(clause.length(), 500)).replaceAll("\\p{Cc}", "?");
   }
 
+  /**
+   * See {@link BackingFiles#refusal}.
+   *
+   * @param recorded the archive in the guest's sealed record; empty if it has none
+   */
+  public Optional<String> unknownBackingFile(GuestArchive recorded) throws IOException {
+    return BackingFiles.refusal(runningXml(), trusted(recorded));
+  }
+
   private DomainXml runningXml() throws IOException {
     return DomainXml.parse(status.domainXml().getBytes(StandardCharsets.UTF_8))
         .filter(
@@ -341,8 +353,9 @@ public record GuestFiles(String name, DomainStatus status) {
         .orElseThrow(this::unreadable);
   }
 
+  /** A forged file can have two definitions, of which the text is one and the object another. */
   private boolean isThisGuest(Domain definition) {
-    return definition.uuid().equals(uuid()) && definition.name().equals(name);
+    return definition.equals(domain()) && definition.name().equals(name);
   }
 
   private IOException unreadable() {
@@ -366,8 +379,9 @@ public record GuestFiles(String name, DomainStatus status) {
   }
 
   /** The definitions of this guest that only root can have written, the persistent one first. */
-  private List<byte[]> trusted(GuestArchive recorded) throws IOException {
+  private List<DomainXml> trusted(GuestArchive recorded) throws IOException {
     return Stream.concat(persistent().stream(), recorded.xml(GuestArchive.RUNNING).stream())
+        .flatMap(it -> DomainXml.parse(it).stream())
         .toList();
   }
 
@@ -383,7 +397,10 @@ public record GuestFiles(String name, DomainStatus status) {
     if (user.isEmpty()) {
       return true;
     }
-    List<Domain> trusted = trusted(recorded).stream().flatMap(it -> parse(it).stream()).toList();
+    List<Domain> trusted =
+        trusted(recorded).stream()
+            .flatMap(it -> Domain.parse(it.text(), ConfigFiles.RUNNING_GUESTS).stream())
+            .toList();
     List<String> images =
         trusted.stream().flatMap(it -> own(it.disks())).map(DomainDisk::path).toList();
     return !trusted.isEmpty()

@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.IntPredicate;
 import java.util.stream.Stream;
 
 /**
@@ -50,6 +51,18 @@ public record PathLinks(String path, List<String> links) {
   }
 
   /**
+   * Like {@link #of}, for a guest that runs. QEMU's user can add any path to its status file, so a
+   * link that he has made is not recorded.
+   */
+  public static List<PathLinks> ofRunning(
+      Domain domain, List<PathLinks> known, Path leases, Optional<QemuUser> user) {
+    IntPredicate isRecorded = owner -> user.filter(it -> it.uid() == owner).isEmpty();
+    return domain.paths().stream()
+        .map(path -> find(path, known).orElseGet(() -> trace(path, leases, isRecorded)))
+        .toList();
+  }
+
+  /**
    * Like {@link #of}, for a guest whose start this host has not seen. Its paths may have been
    * changed since that start, so only the links that are known count.
    */
@@ -81,6 +94,15 @@ public record PathLinks(String path, List<String> links) {
   }
 
   private static PathLinks trace(String path, Path leases) {
+    return trace(path, leases, _ -> true);
+  }
+
+  /**
+   * Follows the links in a path.
+   *
+   * @param isListed says by the user id of its owner whether a link is listed
+   */
+  private static PathLinks trace(String path, Path leases, IntPredicate isListed) {
     List<String> links = new ArrayList<>();
     try {
       List<Path> rest = namesOf(Path.of(path));
@@ -89,7 +111,8 @@ public record PathLinks(String path, List<String> links) {
         Path next = reached.resolve(rest.removeFirst()).normalize();
         if (Files.isSymbolicLink(next)) {
           Path target = Files.readSymbolicLink(next);
-          if (!isHostsOwn(reached, next, leases)) {
+          int owner = (int) Files.getAttribute(next, "unix:uid", LinkOption.NOFOLLOW_LINKS);
+          if (isListed.test(owner) && (owner != 0 || !isHostsOwn(reached, leases))) {
             links.add(next + " -> " + target);
           }
           rest.addAll(0, namesOf(target));
@@ -114,13 +137,10 @@ public record PathLinks(String path, List<String> links) {
   }
 
   /**
-   * Whether only this host's root can have made a link. The file system of the leases counts as
-   * shared whatever its type, because this host may be its file server.
+   * Whether only this host's root can have made a link of root's in a directory. The file system of
+   * the leases counts as shared whatever its type, because this host may be its file server.
    */
-  private static boolean isHostsOwn(Path directory, Path link, Path leases) throws IOException {
-    if ((int) Files.getAttribute(link, "unix:uid", LinkOption.NOFOLLOW_LINKS) != 0) {
-      return false;
-    }
+  private static boolean isHostsOwn(Path directory, Path leases) throws IOException {
     return Stream.of("/dev", "/proc", "/sys").anyMatch(directory::startsWith)
         || (Sharing.ofFile(directory.toString()) == Sharing.LOCAL
             && (isOfTheSystem(directory)

@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.failover;
 
-import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.guests.domain.ImageRights;
 import dev.leasehold.guests.domain.ImageRights.Right;
-import dev.leasehold.linux.Mounts;
+import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.linux.ProcFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
@@ -30,6 +32,15 @@ import java.util.stream.Stream;
 public record QemuUser(int uid) {
   private static final Path SELF = Path.of("/proc/self");
 
+  /** The directory that libvirt gives to QEMU's user for what outlasts a boot. */
+  private static final Path HOME = Path.of("/var/lib/libvirt/qemu");
+
+  /** How far below its directories libvirt creates files, as in channel/target/domain-1-web. */
+  private static final int LINK_DEPTH = 3;
+
+  /** A directory with more entries is not searched for links, and so refuses the start. */
+  private static final int MOST_ENTRIES = 20_000;
+
   /** The most descriptors of a process that are examined. A process can have millions. */
   private static final int MOST_DESCRIPTORS = 20_000;
 
@@ -38,9 +49,9 @@ public record QemuUser(int uid) {
 
   private static final int OWNER_READS = 0400;
   private static final int OWNER_WRITES = 0200;
-  private static final int OTHERS_WRITE = 0022;
   private static final int TYPE = 0170000;
   private static final int REGULAR_FILE = 0100000;
+  private static final int LINK = 0120000;
   private static final int BLOCK_DEVICE = 0060000;
 
   /**
@@ -54,10 +65,54 @@ public record QemuUser(int uid) {
     return isRoot ? Optional.empty() : Optional.of(new QemuUser(owner));
   }
 
+  /** Like {@link #owning}, for a caller that may come before libvirt has run in this boot. */
+  public static Optional<QemuUser> ofThisHost() throws IOException {
+    return Files.exists(HOME) ? owning(HOME) : Optional.empty();
+  }
+
+  /**
+   * Fails if QEMU's user has planted a link in libvirt's directories. At a start libvirt creates
+   * files and directories there under names that he can guess, follows a link of that name, and
+   * gives him what it finds. A process of his that is still alive can plant the link after this
+   * check, so only AppArmor or SELinux rule that out (SECURITY.md).
+   */
+  public static void requireNoPlantedLink() throws IOException {
+    if (ofThisHost().isPresent()) {
+      requireNoPlantedLink(HOME, LINK_DEPTH);
+      requireNoPlantedLink(ConfigFiles.RUNNING_GUESTS, LINK_DEPTH);
+    }
+  }
+
+  static void requireNoPlantedLink(Path directory, int depth) throws IOException {
+    try (OpenDirectory open = OpenDirectory.open(directory)) {
+      requireNoPlantedLink(open, depth);
+    } catch (NoSuchFileException e) {
+      // libvirt has not run since the boot.
+    }
+  }
+
+  private static void requireNoPlantedLink(OpenDirectory directory, int depth) throws IOException {
+    for (String name : directory.names(_ -> true, MOST_ENTRIES)) {
+      Optional<OpenDirectory.DirectoryEntry> entry = directory.find(name);
+      if (entry.filter(it -> (it.mode() & TYPE) == LINK && it.uid() != 0).isPresent()) {
+        throw new IOException(
+            ("%s is a symbolic link that root has not made, and libvirt may follow it at a start;"
+                 + " find out who has made it, and remove it, or give it to root with \"chown -h\"")
+                .formatted(directory.path().resolve(name)));
+      }
+      if (depth > 1 && entry.filter(OpenDirectory.DirectoryEntry::isDirectory).isPresent()) {
+        try (OpenDirectory child = directory.child(name)) {
+          requireNoPlantedLink(child, depth - 1);
+        } catch (NoSuchFileException | AccessDeniedException e) {
+          // A guest has just ended, or this is a file server on which root can follow no link.
+        }
+      }
+    }
+  }
+
   /** The rights to the images of a guest that need not run, and so has no image open. */
   public ImageRights rights() {
-    return (path, isInKnownDirectory) ->
-        owns(Path.of("/"), uid, path, isInKnownDirectory) ? Right.OWNERSHIP : Right.USE;
+    return path -> owns(Path.of("/"), uid, path) ? Right.OWNERSHIP : Right.USE;
   }
 
   /** The rights to the images of a running guest, whose process must have each of them open. */
@@ -77,21 +132,20 @@ public record QemuUser(int uid) {
     }
 
     @Override
-    public Right to(String path, boolean isInKnownDirectory) {
+    public Right to(String path) {
       if (!openFiles().containsKey(withoutLinks(path))) {
         return Right.NONE;
       }
       // libvirt gives QEMU a /dev of its own, and changes the owner of a device only there.
       int user = ProcFile.id(process, "Uid:", ProcFile.EFFECTIVE).orElse(uid);
-      return owns(process.resolve("root"), user, path, isInKnownDirectory) && seesRealFiles()
+      return owns(process.resolve("root"), user, path) && seesRealFiles()
           ? Right.OWNERSHIP
           : Right.USE;
     }
 
     /** Whether the process has an image open that it could also write to. */
     public boolean hasWritable(String path) {
-      return openFiles().getOrDefault(withoutLinks(path), false)
-          || to(path, true) == Right.OWNERSHIP;
+      return openFiles().getOrDefault(withoutLinks(path), false) || to(path) == Right.OWNERSHIP;
     }
 
     private Map<Path, Boolean> openFiles() {
@@ -138,12 +192,12 @@ public record QemuUser(int uid) {
   }
 
   /**
-   * Whether an image belongs to this user or to the guest's own user, and whether its path will
-   * still lead to it when libvirt follows that path as root.
+   * Whether an image belongs to this user or to the guest's own user. {@link PathLinks} sees to it
+   * that its path still leads there at a restart.
    *
    * @param root the root directory of the process whose view counts
    */
-  private boolean owns(Path root, int guestsUser, String path, boolean isInKnownDirectory) {
+  private boolean owns(Path root, int guestsUser, String path) {
     try {
       Path real = withoutLinks(path).toAbsolutePath();
       Map<String, Object> file =
@@ -156,9 +210,7 @@ public record QemuUser(int uid) {
       return owner != 0
           && (owner == uid || owner == guestsUser)
           && (type == REGULAR_FILE || type == BLOCK_DEVICE)
-          && !leadsThroughProc(path)
-          && (isInKnownDirectory
-              || (isOutOfReach(pathOf(path), guestsUser) && isOutOfReach(real, guestsUser)));
+          && !leadsThroughProc(path);
     } catch (IOException e) {
       return false; // The image is missing, or the file server denies root the access.
     }
@@ -166,25 +218,6 @@ public record QemuUser(int uid) {
 
   private static int number(Map<String, Object> attributes, String name) {
     return attributes.get(name) instanceof Integer number ? number : 0;
-  }
-
-  /**
-   * Whether QEMU's user can plant no link on the way to a file. On shared storage that is left to
-   * the mount option nosymfollow (SECURITY.md).
-   */
-  private boolean isOutOfReach(Path file, int guestsUser) throws IOException {
-    Mounts mounts = Mounts.own();
-    for (Path above = file.getParent(); above != null; above = above.getParent()) {
-      Map<String, Object> directory = Files.readAttributes(above, "unix:uid,mode");
-      int owner = number(directory, "uid");
-      boolean isWritable =
-          (owner != 0 && (owner == uid || owner == guestsUser))
-              || (number(directory, "mode") & OTHERS_WRITE) != 0;
-      if (isWritable && Sharing.ofFile(above.toString(), mounts) != Sharing.SHARED) {
-        return false;
-      }
-    }
-    return true;
   }
 
   /** A path through /proc, such as /dev/fd/3, leads somewhere else for each process. */

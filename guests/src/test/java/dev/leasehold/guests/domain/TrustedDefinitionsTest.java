@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -56,12 +57,14 @@ class TrustedDefinitionsTest {
     return DomainXml.parse(xml.getBytes(StandardCharsets.UTF_8)).orElseThrow();
   }
 
+  /** Takes the persistent definition, if there is one, and then that of the record. */
   private static TrustedDefinitions trusting(String... definitions) {
+    List<DomainXml> all = Stream.of(definitions).map(TrustedDefinitionsTest::parse).toList();
     return new TrustedDefinitions(
-        Stream.of(definitions).map(TrustedDefinitionsTest::parse).toList(), GUESTS);
+        all.stream().findFirst(), all.stream().skip(1).findFirst(), GUESTS);
   }
 
-  private Right rightTo(String path, boolean isInKnownDirectory) {
+  private Right rightTo(String path) {
     return rights.getOrDefault(path, Right.NONE);
   }
 
@@ -84,6 +87,12 @@ class TrustedDefinitionsTest {
     rights.put("/share/g.raw", Right.OWNERSHIP);
     Vetted withoutDefinition = vet(forged);
     assertThat(withoutDefinition.xml().text()).doesNotContain("evil");
+    assertThat(
+            new TrustedDefinitions(Optional.empty(), Optional.of(withoutDefinition.xml()), GUESTS)
+                .vet(parse(forged), this::rightTo)
+                .unfit())
+        .as("the verdict once the guest has a record")
+        .isPresent();
     assertThat(withoutDefinition.unfit())
         .hasValueSatisfying(it -> assertThat(it).contains("virsh define"));
   }
@@ -96,7 +105,7 @@ class TrustedDefinitionsTest {
         "<commandline xmlns='http://libvirt.org/schemas/domain/qemu/1.0'><env"
             + " name='evil'/></commandline>",
         "<sysinfo type='fwcfg'><entry name='opt/a' file='evil'/></sysinfo>",
-        "<sysinfo x:type='fwcfg' type='smbios'><entry name='opt/a' file='evil'/></sysinfo>",
+        "<cputune><vcpusched vcpus='0' scheduler='evil'/></cputune>",
         "<resource><partition>/evil</partition></resource>",
         "<futureElement>evil</futureElement>"
       })
@@ -110,10 +119,10 @@ class TrustedDefinitionsTest {
         "<kernel>evil</kernel>",
         "<loader>/etc/evil</loader>",
         "<loader>/usr/share/../../etc/evil.fd</loader>",
-        "<loader>/usr/share/a.fd<b>/../../../etc/evil</b></loader>",
+        "<loader><b>/etc/evil</b></loader>",
+        "<nvram><source file='/var/lib/libvirt/qemu/nvram/g_VARS.fd'>/etc/evil</source></nvram>",
         "<nvram>/var/lib/libvirt/qemu/nvram/../evil_VARS.fd</nvram>",
         "<nvram template='/etc/evil'>/var/lib/libvirt/qemu/nvram/g_VARS.fd</nvram>",
-        "<nvram x:template='/etc/evil'>/var/lib/libvirt/qemu/nvram/g_VARS.fd</nvram>",
         "<nvram type='block'><source dev='/dev/evil'/></nvram>",
         "<acpi><table type='slic'>evil</table></acpi>"
       })
@@ -126,10 +135,11 @@ class TrustedDefinitionsTest {
       strings = {
         "<emulator>/var/lib/libvirt/qemu/dump/evil</emulator>",
         "<serial type='file'><source path='evil'/></serial>",
+        "<channel type='unix'><target type='virtio' name='../../../evil'/></channel>",
         "<serial type='pty'><log file='/etc/evil'/></serial>",
         "<serial type='file'><x:source path='/etc/evil'/></serial>",
         "<interface type='ethernet'><script path='/tmp/evil'/></interface>",
-        "<interface type='network'><source network='n'/><rom x:file='/etc/evil'/></interface>",
+        "<interface type='network'><source network='n'/><rom file='/etc/evil'/></interface>",
         "<interface type='direct'><source dev='evil' mode='passthrough'/></interface>",
         "<filesystem><binary path='/tmp/evil'/><source dir='/'/></filesystem>",
         "<hostdev type='usb'><source><vendor id='evil'/></source></hostdev>",
@@ -150,6 +160,55 @@ class TrustedDefinitionsTest {
     String forged = "<nvram>/var/lib/libvirt/qemu/nvram/evil_VARS.fd</nvram>";
     assertThat(vet(domain("", forged, EMULATOR + DISK), plain("")).xml().text())
         .doesNotContain("evil");
+  }
+
+  @Test
+  void whatLibvirtWouldReadDifferentlyIsRemoved() {
+    String forged =
+        domain(
+            "",
+            "<loader x:evil=''>/usr/share/a.fd<b>/../../../etc/evil</b></loader>",
+            overlay("<backingStore xmlns='urn:evil'/>") + "<rng><rom x:file='/etc/evil'/></rng>");
+    rights.put("/share/g.raw", Right.OWNERSHIP);
+    assertThat(vet(forged).xml().text()).contains("a.fd", "<backingStore>").doesNotContain("evil");
+  }
+
+  @Test
+  void aGuestWithoutUefiDoesNotLeaveItsFirmwareToLibvirt() {
+    assertThat(vet(plain("").replace("<os>", "<os firmware='efi'>"), plain("")).xml().text())
+        .doesNotContain("efi");
+  }
+
+  @Test
+  void aGuestWithUefiKeepsItsOwnVariables() {
+    String uefi =
+        "<loader>/usr/share/a.fd</loader><nvram>/var/lib/libvirt/qemu/nvram/%s_VARS.fd</nvram>";
+    assertThat(
+            vet(domain("", uefi.formatted("evil"), DISK), domain("", uefi.formatted("g"), DISK))
+                .xml()
+                .text())
+        .contains("g_VARS.fd")
+        .doesNotContain("evil");
+  }
+
+  private static String card(String mac, String script, int slot) {
+    return ("<interface type='%s'><mac address='%s'/>%s<address slot='%d'/></interface>")
+        .formatted(
+            script.isEmpty() ? "user" : "ethernet",
+            mac,
+            script.isEmpty() ? "" : "<script path='" + script + "'/>",
+            slot);
+  }
+
+  @Test
+  void onlyTheForgedDeviceIsReplacedAndItKeepsItsAddress() {
+    String running = plain(card("a", "", 5) + card("b", "/evil", 6) + card("c", "/evil", 7));
+
+    Vetted vetted = vet(running, plain(card("b", "/etc/up", 5)));
+
+    assertThat(vetted.xml().root().children())
+        .isEqualTo(parse(plain(card("a", "", 5) + card("b", "/etc/up", 6))).root().children());
+    assertThat(vetted.leftOut()).hasSize(1);
   }
 
   @Test
@@ -283,7 +342,12 @@ class TrustedDefinitionsTest {
   private List<String> vetSnapshots(String recorded, String... parts) {
     String listed = "<domainsnapshot><name>s</name>" + String.join("", parts) + "</domainsnapshot>";
     return trusting(plain(""))
-        .vet(snapshots(listed), parse(plain("")), snapshots(recorded), this::rightTo)
+        .vet(
+            snapshots(listed),
+            parse(plain("")),
+            snapshots(recorded),
+            this::rightTo,
+            it -> it.startsWith("/nfs/"))
         .snapshots()
         .stream()
         .map(Snapshot::xml)
@@ -313,8 +377,6 @@ class TrustedDefinitionsTest {
   @ParameterizedTest
   @ValueSource(
       strings = {
-        "<memory snapshot='external' file='/etc/evil'/>",
-        "<memory snapshot='external' file='/var/lib/libvirt/qemu/save/../../evil'/>",
         "<disks><disk name='vda' snapshot='external'><source file='/etc/evil'/></disk></disks>",
         "<domain><devices><disk><source file='/etc/evil'/></disk></devices></domain>",
         "<x:domain><devices><emulator>/evil</emulator></devices></x:domain>"
@@ -322,6 +384,18 @@ class TrustedDefinitionsTest {
   void aSnapshotThatNamesAFileOfTheHostIsLeftOut(String part) {
     rights.put("/etc/evil", Right.USE);
     assertThat(vetSnapshots("", part)).isEmpty();
+  }
+
+  @Test
+  void aSnapshotKeepsItsDisksButNoMemoryInALocalFileOfRoots() {
+    String memory = "<state>running</state><memory snapshot='external' file='%s'/>";
+    assertThat(vetSnapshots("", memory.formatted("/nfs/m")).getFirst())
+        .contains("/nfs/m", "running");
+    for (String file : List.of("/etc/evil", "/var/lib/libvirt/qemu/save/../../evil")) {
+      assertThat(vetSnapshots("", memory.formatted(file)).getFirst())
+          .contains("disk-snapshot")
+          .doesNotContain("evil");
+    }
   }
 
   @Test

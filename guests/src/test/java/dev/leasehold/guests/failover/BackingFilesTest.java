@@ -3,12 +3,17 @@ package dev.leasehold.guests.failover;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainXml;
 import dev.leasehold.guests.domain.TrustedDefinitions.Vetted;
+import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class BackingFilesTest {
   private static final Optional<QemuUser> NOBODY = Optional.of(new QemuUser(65_534));
@@ -35,8 +40,9 @@ class BackingFilesTest {
   }
 
   private static Optional<String> atBoot(String found, String defined) {
-    Domain starting = GuestFiles.parse(withChain(found)).orElseThrow();
-    return BackingFiles.refusal(starting, GuestFiles.parse(withChain(defined)), Optional.empty());
+    return BackingFiles.refusal(
+        DomainXml.parse(withChain(found)).orElseThrow(),
+        List.of(DomainXml.parse(withChain(defined)).orElseThrow()));
   }
 
   @Test
@@ -65,6 +71,28 @@ class BackingFilesTest {
     assertThat(atBoot(on("/etc/passwd"), "").orElseThrow())
         .contains("/share/g.qcow2", "/etc/passwd");
     assertThat(atBoot(on("/share/../etc/passwd"), "")).isPresent();
+  }
+
+  @Test
+  void aRecordedFileThatLibvirtHasNeverGivenAwayIsNotGivenAwayAtBoot() {
+    String untouched =
+        on("/etc/passwd")
+            .replace("passwd'/>", "passwd'><seclabel model='dac' relabel='no'/></source>");
+    assertThat(atBoot(on("/etc/passwd"), untouched)).isPresent();
+    assertThat(atBoot(untouched, untouched)).isEmpty();
+  }
+
+  @Test
+  void aHeaderMustNotNameADataFileThatTheDefinitionLacks(@TempDir Path share) throws IOException {
+    Path base = share.resolve("base");
+    ByteBuffer header = ByteBuffer.allocate(104).putInt(0, 0x514649fb).putInt(4, 3);
+    Files.write(base, header.array());
+    assertThat(atBoot(on(base + ""), on(base + ""))).isEmpty();
+
+    Files.write(base, header.putLong(72, 4).array());
+
+    assertThat(atBoot(on(base + ""), on(base + "")).orElseThrow()).contains("another file");
+    assertThat(afterOutage(Optional.of(on(base + "")), Optional.empty()).unfit()).isPresent();
   }
 
   @Test

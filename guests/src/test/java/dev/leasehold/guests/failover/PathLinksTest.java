@@ -8,6 +8,7 @@ import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.guests.domain.Domain;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -59,6 +60,22 @@ class PathLinksTest {
       assertThat(refusal(recorded).orElseThrow()).contains(link + " -> /etc");
       Files.delete(link);
     }
+  }
+
+  @Test
+  void aLinkOfQemusUserIsNotLearntFromTheStatusFile() throws IOException {
+    int owner =
+        (int) Files.getAttribute(link("log", "/etc"), "unix:uid", LinkOption.NOFOLLOW_LINKS);
+
+    assertThat(
+            refusal(
+                PathLinks.ofRunning(domain, List.of(), share, Optional.of(new QemuUser(owner)))))
+        .isPresent();
+    assertThat(
+            refusal(
+                PathLinks.ofRunning(
+                    domain, List.of(), share, Optional.of(new QemuUser(owner + 1)))))
+        .isEmpty();
   }
 
   @Test

@@ -2,11 +2,13 @@
 package dev.leasehold.guests.failover;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.guests.domain.ImageRights.Right;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import org.junit.jupiter.api.BeforeEach;
@@ -30,32 +32,42 @@ class QemuUserTest {
     user = new QemuUser((int) Files.getAttribute(image, "unix:uid"));
   }
 
-  private Right whileOpen(Path file, String path, boolean isInKnownDirectory) throws IOException {
+  private Right whileOpen(Path file, String path) throws IOException {
     try (FileChannel _ = FileChannel.open(file)) {
-      return user.of(SELF).to(path, isInKnownDirectory);
+      return user.of(SELF).to(path);
     }
   }
 
   @Test
   void anImageThatQemuHasNotOpenedDoesNotCount() {
-    assertThat(user.of(SELF).to(image.toString(), true)).isEqualTo(Right.NONE);
+    assertThat(user.of(SELF).to(image.toString())).isEqualTo(Right.NONE);
   }
 
   @Test
   void anOpenImageOfHisOwnWasGivenToHim() throws IOException {
-    assertThat(whileOpen(image, image.toString(), true)).isEqualTo(Right.OWNERSHIP);
+    assertThat(whileOpen(image, image.toString())).isEqualTo(Right.OWNERSHIP);
   }
 
   @Test
   void aFileOfRootsWasNotGivenAlthoughHeCanOpenIt() throws IOException {
-    assertThat(whileOpen(Path.of("/etc/passwd"), "/etc/passwd", true)).isEqualTo(Right.USE);
+    assertThat(whileOpen(Path.of("/etc/passwd"), "/etc/passwd")).isEqualTo(Right.USE);
   }
 
   @Test
-  void aPathAtWhichHeCanPlantALinkIsNotForLibvirtToFollow() throws IOException {
-    Files.setAttribute(directory, "unix:uid", user.uid());
-    assertThat(whileOpen(image, image.toString(), false)).isEqualTo(Right.USE);
-    assertThat(whileOpen(image, "/proc/self/root" + image, true)).isEqualTo(Right.USE);
+  void aPathThroughProcIsNotForLibvirtToFollow() throws IOException {
+    assertThat(whileOpen(image, "/proc/self/root" + image)).isEqualTo(Right.USE);
+  }
+
+  @Test
+  void aLinkOfHisInLibvirtsDirectoriesRefusesTheStart() throws IOException {
+    Path nvram = Files.createDirectory(directory.resolve("nvram"));
+    QemuUser.requireNoPlantedLink(directory, 2);
+
+    Path link = Files.createSymbolicLink(nvram.resolve("g_VARS.fd"), Path.of("/etc/shadow"));
+    Files.setAttribute(link, "unix:uid", user.uid(), LinkOption.NOFOLLOW_LINKS);
+
+    assertThatThrownBy(() -> QemuUser.requireNoPlantedLink(directory, 2))
+        .hasMessageContaining(link.toString());
   }
 
   @Test

@@ -17,7 +17,6 @@ import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.Hardware;
-import dev.leasehold.guests.failover.BackingFiles;
 import dev.leasehold.guests.failover.Definition;
 import dev.leasehold.guests.failover.DiskIdentities;
 import dev.leasehold.guests.failover.DiskIdentity;
@@ -33,6 +32,7 @@ import dev.leasehold.guests.failover.GuestStore;
 import dev.leasehold.guests.failover.OfflineEdit;
 import dev.leasehold.guests.failover.PathLinks;
 import dev.leasehold.guests.failover.QemuLog;
+import dev.leasehold.guests.failover.QemuUser;
 import dev.leasehold.guests.failover.Restarter;
 import dev.leasehold.guests.failover.StoreLives;
 import dev.leasehold.guests.failover.ThisMachine;
@@ -221,11 +221,7 @@ final class GuestKeeper implements DiskLeases.Witness {
               .formatted(guest.name(), config.diskLeaseDir(), Reason.of(e)));
     }
     if (begun.containsKey(guest.uuid()) || autostarting.contains(guest.uuid())) {
-      Optional<String> unknown =
-          BackingFiles.refusal(status.domain(), GuestFiles.definitionOf(guest.name()), last);
-      if (unknown.isPresent()) {
-        throw LeaseFailure.unavailable(unknown.get());
-      }
+      requireKnownBackingFiles(new GuestFiles(guest.name(), status), last.isPresent());
     }
     Optional<String> older =
         last.flatMap(
@@ -238,11 +234,28 @@ final class GuestKeeper implements DiskLeases.Witness {
     }
   }
 
+  private void requireKnownBackingFiles(GuestFiles files, boolean hasRecord) throws LeaseFailure {
+    Optional<String> unknown;
+    try {
+      boolean isReadable = hasRecord && !lives.isPrimaryAway();
+      unknown = files.unknownBackingFile(isReadable ? recordedArchive(files) : GuestArchive.EMPTY);
+    } catch (IOException e) {
+      unknown =
+          Optional.of(
+              "the backing files of guest %s cannot be checked: %s; start it by hand"
+                  .formatted(files.name(), Reason.of(e)));
+    }
+    if (unknown.isPresent()) {
+      throw LeaseFailure.unavailable(unknown.get());
+    }
+  }
+
   /**
    * Runs the autostart of a guest, and checks that start for backing files that the guest has not
    * had.
    */
   ConfiguredCommand.Result autostart(UUID guest, VirshStarts virsh) throws IOException {
+    QemuUser.requireNoPlantedLink();
     autostarting.add(guest);
     try {
       return virsh.virsh("start", guest);
@@ -938,7 +951,8 @@ final class GuestKeeper implements DiskLeases.Witness {
    * only if the path is known to be new in this process, because an administrator has then just
    * given it to libvirt.
    */
-  private List<PathLinks> pathsOf(Guest guest, Domain domain, Optional<GuestRecord> before) {
+  private List<PathLinks> pathsOf(Guest guest, Domain domain, Optional<GuestRecord> before)
+      throws IOException {
     Optional<List<PathLinks>> atStart = Optional.ofNullable(startedWith.get(guest));
     Optional<List<PathLinks>> own =
         before.filter(record -> isOf(record, guest.pid())).map(record -> record.guest().paths());
@@ -948,7 +962,8 @@ final class GuestKeeper implements DiskLeases.Witness {
     }
     List<PathLinks> known =
         Stream.concat(atStart.stream(), own.stream()).flatMap(List::stream).toList();
-    return PathLinks.of(domain, known, leaseDirectory());
+    return PathLinks.ofRunning(
+        domain, known, leaseDirectory(), QemuUser.owning(ConfigFiles.RUNNING_GUESTS));
   }
 
   private Traits traits(

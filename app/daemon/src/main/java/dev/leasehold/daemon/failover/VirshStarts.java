@@ -16,6 +16,7 @@ import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestStore;
 import dev.leasehold.guests.failover.HostInventory;
+import dev.leasehold.guests.failover.QemuUser;
 import dev.leasehold.guests.failover.ReplacedFile;
 import dev.leasehold.guests.failover.StartCheck;
 import dev.leasehold.guests.failover.StartPlan;
@@ -189,6 +190,7 @@ record VirshStarts(
       Path files, GuestStore.Kept kept, boolean isHome, Optional<Instant> lostAt)
       throws IOException {
     GuestRecord record = kept.record();
+    QemuUser.requireNoPlantedLink();
     Path leases = Path.of(config.diskLeaseDir());
     Optional<DomainXml> edited = newerDefinition(record, isHome, lostAt);
     StartPlan plan = StartPlan.of(kept, isHome, leases, edited);
@@ -282,6 +284,7 @@ record VirshStarts(
 
   /** Starts a guest by this definition, and leaves its persistent definition as it is. */
   ConfiguredCommand.Result create(UUID guest, String xml) throws IOException {
+    QemuUser.requireNoPlantedLink();
     Path files = Files.createDirectories(directory.resolve(guest.toString()));
     try (ConfiguredCommand process =
         command("leasehold-create-" + guest, RESTART, guest.toString())) {
