@@ -3,6 +3,7 @@ package dev.leasehold.cluster;
 
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.SealedHaSetting;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.fault.Obstacle;
@@ -55,6 +56,7 @@ public final class Cluster implements AutoCloseable {
    *
    * @param tasks the same task runner that the engine uses
    * @param facts what this host publishes; asked every few seconds
+   * @param sealed tells whether root has set the cluster's {@code restart_guests}
    */
   public Cluster(
       LeaseManager manager,
@@ -63,9 +65,10 @@ public final class Cluster implements AutoCloseable {
       LeaseholdConfig config,
       Supplier<HostFacts> facts,
       PromiseNetwork network,
+      SealedHaSetting sealed,
       ClusterLog log) {
     this.services = new ClusterServices(manager, host, tasks, config, network, log);
-    this.settings = new SettingsFollower(services);
+    this.settings = new SettingsFollower(services, sealed);
     this.stores =
         new StoreSet(
             services, store -> new HostRegistry(services, store, facts, settings::fireTimeout));

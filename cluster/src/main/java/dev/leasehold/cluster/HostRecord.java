@@ -118,7 +118,7 @@ public record HostRecord(
 
   /** Whether the host's daemon was started with {@code restart_guests}. */
   public boolean hasFailover() {
-    return !settings.values().getOrDefault(Key.RESTART_GUESTS, "none").equals("none");
+    return settings.switchesHaOn();
   }
 
   static String nameOf(long hostId) {

@@ -3,6 +3,7 @@ package dev.leasehold.cluster;
 
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.config.SealedHaSetting;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.BoundedCalls;
 import dev.leasehold.cluster.state.Records;
@@ -27,18 +28,20 @@ import java.util.stream.IntStream;
  */
 final class SettingsFollower {
   private final ClusterServices services;
+  private final SealedHaSetting sealed;
   private final BoundedCalls calls;
   private volatile Following following;
 
   /**
    * @param wanted the cluster's settings as they were read last
    * @param copy the settings from which the next daemon starts
-   * @param fault why the last round has failed
+   * @param fault why the last round has failed, or has refused a value
    */
   private record Following(ClusterSettings wanted, ClusterSettings copy, Optional<String> fault) {}
 
-  SettingsFollower(ClusterServices services) {
+  SettingsFollower(ClusterServices services, SealedHaSetting sealed) {
     this.services = services;
+    this.sealed = sealed;
     this.calls = services.host().calls(ClusterServices.CALL, 1);
     ClusterSettings copy =
         ClusterSettings.remembered(
@@ -66,18 +69,22 @@ final class SettingsFollower {
     ClusterSettings copy = following.copy();
     ClusterSettings wanted = following.wanted();
     try {
-      restoreIfLost(stores, copy);
+      // A value that this host has refused must not be taken from the hosts that have accepted it.
+      restoreIfLost(stores, copy.withRestartGuestsOf(wanted));
       ClusterSettings read = ClusterSettings.read(primary.records());
       if (!read.equals(wanted)) {
         // An empty mount point would seem to have no settings.
         Geometry _ = stores.primary().requireMounted();
         wanted = read;
       }
-      following = new Following(wanted, copy, Optional.empty());
+      ClusterSettings.Accepted accepted = wanted.acceptedOver(copy, sealed);
+      ClusterSettings next = accepted.settings();
+      Optional<String> refusal = accepted.refusal().filter(_ -> !optsOut());
+      following = new Following(wanted, copy, refusal);
       int fireTimeout = wanted.fireTimeout().orElse(0);
-      if (!wanted.equals(copy) && stores.all().allMatch(it -> hasPublished(it, fireTimeout))) {
-        wanted.remember(services.host().memory(ClusterSettings.MEMORY), primary.path());
-        following = new Following(wanted, wanted, Optional.empty());
+      if (!next.equals(copy) && stores.all().allMatch(it -> hasPublished(it, fireTimeout))) {
+        next.remember(services.host().memory(ClusterSettings.MEMORY), primary.path());
+        following = new Following(wanted, next, refusal);
       }
     } catch (IOException e) {
       String words =
@@ -106,6 +113,10 @@ final class SettingsFollower {
     }
   }
 
+  private boolean optsOut() {
+    return services.config().restarts().optsOut();
+  }
+
   private boolean hasPublished(StoreMembership store, int fireTimeout) {
     return fireTimeout <= services.fireTimeout()
         || (!store.isLost()
@@ -119,6 +130,9 @@ final class SettingsFollower {
     now.fault().ifPresent(words -> faults.add(new ClusterFault.RecordFails(words)));
     Map<Key, String> changed = new HashMap<>(now.copy().values());
     changed.entrySet().removeAll(services.settingsInEffect().values().entrySet());
+    if (optsOut()) {
+      changed.remove(Key.RESTART_GUESTS); // No restart would apply the cluster's value here.
+    }
     if (!changed.isEmpty()) {
       faults.add(new ClusterFault.SettingsPending(new ClusterSettings(changed)));
     }

@@ -8,6 +8,7 @@ import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.SealedHaSetting;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.cluster.fault.Obstacle;
@@ -25,6 +26,7 @@ import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.daemon.witness.WitnessSocket;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.guests.check.LockSocket;
+import dev.leasehold.guests.failover.GuestStore;
 import dev.leasehold.guests.failover.ThisMachine;
 import dev.leasehold.guests.leases.DiskLeases;
 import dev.leasehold.guests.leases.Guest;
@@ -108,8 +110,12 @@ public final class LibvirtService implements Service {
                 ThisMachine.free(List.of(), context.clock().wallTime())
                     - config.restarts().reserve(),
                 witnesses.addresses());
+    SealedHaSetting sealed =
+        GuestStore.of(host, context.environment().stateDirectory(), config.diskLeaseDir())
+            .haSetting();
     this.cluster =
-        new Cluster(context.manager(), host, context.tasks(), config, facts, witnesses, log);
+        new Cluster(
+            context.manager(), host, context.tasks(), config, facts, witnesses, sealed, log);
     this.outages = new OutageReporter(context, config, cluster, witnesses);
     this.leases = new DiskLeases(context.manager(), cluster, world(context), config, witness, log);
   }

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.config;
 
+import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
+import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.util.Collections;
 import java.util.HashMap;
@@ -18,7 +20,8 @@ import java.util.stream.Stream;
 /**
  * The settings that must be the same on all hosts. They are kept once, as a record in the primary
  * store, and override a host's own files (docs/reference/configuration.md). Each host keeps a copy,
- * from which its daemon starts: a daemon must be able to start while the storage hangs.
+ * from which its daemon starts: a daemon must be able to start while the storage hangs. The record
+ * has no seal, so only what {@link #acceptedOver} returns may get into that copy.
  *
  * @param values the values by their keys, as a person writes them, without quotes
  */
@@ -50,6 +53,13 @@ public record ClusterSettings(Map<Key, String> values) {
 
   private static final RecordKind KIND = new RecordKind("settings", 1);
   private static final String PRIMARY = "primary_store";
+
+  /**
+   * What a host takes of the cluster's settings.
+   *
+   * @param refusal why the host keeps its former {@code restart_guests}, and what to do
+   */
+  public record Accepted(ClusterSettings settings, Optional<String> refusal) {}
 
   /** Copies the map. */
   public ClusterSettings {
@@ -108,6 +118,64 @@ public record ClusterSettings(Map<Key, String> values) {
     if (!equals(remembered(memory, primary))) {
       memory.replace(RECORD, KIND.encode(fields().put(PRIMARY, primary)));
     }
+  }
+
+  /**
+   * Decides what a host takes of these settings, which it has read from the shared storage. Only
+   * root may switch HA on, so a new value of {@code restart_guests} must be the sealed one, unless
+   * it is "none" or unset. The value that the host has already needs no seal, because version 0.2.0
+   * sealed none.
+   *
+   * @param copy this host's copy of the settings
+   */
+  public Accepted acceptedOver(ClusterSettings copy, SealedHaSetting sealed) {
+    if (restartGuests().equals(copy.restartGuests())) {
+      return new Accepted(this, Optional.empty());
+    }
+    if (!switchesHaOn()) {
+      // Otherwise the record that once switched HA on could be put back to do so again.
+      sealed.expire();
+      return new Accepted(this, Optional.empty());
+    }
+    Optional<String> refusal = refusalOf(restartGuests().orElseThrow(), sealed);
+    return new Accepted(refusal.isEmpty() ? this : withRestartGuestsOf(copy), refusal);
+  }
+
+  private static Optional<String> refusalOf(String value, SealedHaSetting sealed) {
+    String lead = "this host ignores the cluster's restart_guests = \"%s\"".formatted(value);
+    String cause = "that value is not sealed with the cluster key";
+    try {
+      if (sealed.read().equals(Optional.of(value))) {
+        return Optional.empty();
+      }
+    } catch (ClusterKeyException e) {
+      return Optional.of(lead + ", because " + Reason.of(e));
+    } catch (IOException e) {
+      cause = Reason.of(e);
+    }
+    return Optional.of(
+        ("%s, because %s. If you want that value, check that \"leasehold key\" shows the right key,"
+                + " and run on this host: leasehold settings restart_guests %s. If no administrator"
+                + " has set it, find out who can write to the lease store")
+            .formatted(lead, cause, value));
+  }
+
+  /** The cluster's {@code restart_guests}, if it sets one. */
+  public Optional<String> restartGuests() {
+    return Optional.ofNullable(values.get(Key.RESTART_GUESTS));
+  }
+
+  /** Whether these settings make the hosts take part in failover. */
+  public boolean switchesHaOn() {
+    return !restartGuests().orElse("none").equals("none");
+  }
+
+  /** Returns these settings with the {@code restart_guests} of other settings. */
+  public ClusterSettings withRestartGuestsOf(ClusterSettings other) {
+    Map<Key, String> next = new HashMap<>(values);
+    next.remove(Key.RESTART_GUESTS);
+    other.restartGuests().ifPresent(value -> next.put(Key.RESTART_GUESTS, value));
+    return new ClusterSettings(next);
   }
 
   /**

@@ -52,12 +52,19 @@ public final class ConfigFiles {
    */
   private final Optional<ConfigFiles> alone;
 
-  /** Copies {@code files}, and lets the cluster's settings override their values. */
+  /**
+   * Copies {@code files}, and lets the cluster's settings override their values. The exception is a
+   * host's own {@code restart_guests = "none"}.
+   */
   private ConfigFiles(ConfigFiles files, ClusterSettings cluster) {
     alone = Optional.of(files);
     found.putAll(files.found);
     remarks.addAll(files.remarks);
-    cluster.values().forEach(this::override);
+    ClusterSettings overriding =
+        files.config.restarts().optsOut()
+            ? cluster.withRestartGuestsOf(ClusterSettings.NONE)
+            : cluster;
+    overriding.values().forEach(this::override);
     LeaseholdConfig merged = files.config;
     try {
       merged = new ConfigValues(found).config();

@@ -114,14 +114,22 @@ final class ConfigValues {
         text(Key.NOTIFY_COMMAND).filter(command -> !command.isBlank()),
         served(Key.METRICS_LISTEN, ""),
         words(Key.METRICS_NAMES),
-        new RestartPolicy(
-            RestartPolicy.Which.valueOf(word(Key.RESTART_GUESTS, "none")),
-            words(Key.RESTART_FIRST),
-            number(Key.RESTART_RESERVE).orElse(RestartPolicy.USUAL.reserve())),
+        restarts(),
         stores.subList(1, stores.size()),
         split(text(Key.LOCAL_DIRECTORIES).orElse("")),
         outages(),
         maintenance());
+  }
+
+  private RestartPolicy restarts() {
+    RestartPolicy.Which guests = RestartPolicy.Which.valueOf(word(Key.RESTART_GUESTS, "none"));
+    ConfigFiles.Found line = found.get(Key.RESTART_GUESTS);
+    boolean isOwn = line != null && !line.place().equals(ClusterSettings.SOURCE);
+    return new RestartPolicy(
+        guests,
+        words(Key.RESTART_FIRST),
+        number(Key.RESTART_RESERVE).orElse(RestartPolicy.USUAL.reserve()),
+        isOwn && guests == RestartPolicy.Which.NONE);
   }
 
   private MaintenanceSettings maintenance() {

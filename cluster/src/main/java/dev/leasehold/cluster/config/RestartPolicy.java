@@ -12,10 +12,11 @@ import java.util.stream.IntStream;
  *
  * @param first names of the guests that are started before others; * stands for any text
  * @param reserve the free memory, in MiB, that is not given to guests of other hosts
+ * @param optsOut whether this host's own file says "none", which overrides the cluster's setting
  */
-public record RestartPolicy(Which guests, List<String> first, int reserve) {
+public record RestartPolicy(Which guests, List<String> first, int reserve, boolean optsOut) {
   /** The policy if no key is set. */
-  public static final RestartPolicy USUAL = new RestartPolicy(Which.NONE, List.of(), 1024);
+  public static final RestartPolicy USUAL = new RestartPolicy(Which.NONE, List.of(), 1024, false);
 
   /** The values of {@code restart_guests}. */
   public enum Which {
@@ -46,8 +47,8 @@ public record RestartPolicy(Which guests, List<String> first, int reserve) {
   }
 
   private RestartPolicy following(ClusterSettings settings) {
-    Which set = Which.of(settings.values().getOrDefault(Key.RESTART_GUESTS, "none"));
-    return set == Which.NONE ? this : new RestartPolicy(set, first, reserve);
+    Which set = Which.of(settings.restartGuests().orElse("none"));
+    return set == Which.NONE ? this : new RestartPolicy(set, first, reserve, optsOut);
   }
 
   /** Whether failover is enabled on this host. */

@@ -48,6 +48,16 @@ class ClusterSettingsTest {
   }
 
   @Test
+  void aHostsOwnNoneOverridesTheClustersHighAvailability() throws Exception {
+    remember(Key.RESTART_GUESTS, "all");
+    String store = "disk_lease_dir = '/mnt/a'\n";
+
+    assertThat(files(store + "restart_guests = 'none'").config().restarts().isOn()).isFalse();
+    assertThat(files(store + "restart_guests = 'chosen'").config().restarts().guests())
+        .isEqualTo(RestartPolicy.Which.ALL);
+  }
+
+  @Test
   void aValueThatItsKeyDoesNotTakeIsRefused() {
     assertThatThrownBy(() -> remember(Key.IO_TIMEOUT, "256"))
         .hasMessageContaining("io_timeout = 256");

@@ -14,15 +14,15 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.zip.CRC32C;
-import java.util.zip.Deflater;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 import java.util.zip.ZipOutputStream;
 
 /**
  * What another host needs to start a guest: its definitions and its {@link FirmwareState}, as a zip
- * archive. Only the compressed form is held in memory. The UEFI variables have 64 MiB on ARM, but
- * less than one MiB of that is not padding. Immutable.
+ * archive. Only the archive is held in memory. The UEFI variables have 64 MiB on ARM, but less than
+ * one MiB of that is not padding. Nothing but padding is compressed ({@link PaddingZipStream}).
+ * Immutable.
  */
 public final class GuestArchive {
   /** The name of the zip entry with the domain XML that the guest ran with. */
@@ -37,7 +37,7 @@ public final class GuestArchive {
   /** An archive without parts. */
   public static final GuestArchive EMPTY = new GuestArchive(new byte[0]);
 
-  /** The maximum size of the compressed archive, in bytes. */
+  /** The maximum size of the archive, in bytes. */
   static final int MOST_BYTES = 2 << 20;
 
   /** The maximum size of one zip entry before its compression, in bytes. */
@@ -54,7 +54,7 @@ public final class GuestArchive {
   }
 
   /**
-   * Compresses the parts, in the order of their names.
+   * Packs the parts, in the order of their names.
    *
    * @throws IOException also if a part or the archive would be too long
    */
@@ -66,8 +66,7 @@ public final class GuestArchive {
   private GuestArchive with(Map<String, InputStream> parts) throws IOException {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     try (ZipInputStream in = new ZipInputStream(new ByteArrayInputStream(zip));
-        ZipOutputStream out = new ZipOutputStream(bytes)) {
-      out.setLevel(Deflater.BEST_SPEED);
+        ZipOutputStream out = new PaddingZipStream(bytes)) {
       for (Map.Entry<String, InputStream> part : new TreeMap<>(parts).entrySet()) {
         out.putNextEntry(entry(part.getKey()));
         copy(part.getValue(), out, MOST_PART_BYTES, () -> bytes.size() > MOST_BYTES);
@@ -117,7 +116,7 @@ public final class GuestArchive {
   }
 
   private static IOException tooLong() {
-    return new IOException("it has more than " + (MOST_BYTES >> 20) + " MiB when compressed");
+    return new IOException("it has more than " + (MOST_BYTES >> 20) + " MiB apart from padding");
   }
 
   /** The part {@link #RUNNING}, {@link #DEFINED} or {@link #SNAPSHOTS}; empty if it is missing. */
@@ -160,7 +159,7 @@ public final class GuestArchive {
     return sum.getValue();
   }
 
-  /** The compressed form, which the caller must not change. */
+  /** The bytes of the archive, which the caller must not change. */
   byte[] bytes() {
     return zip;
   }

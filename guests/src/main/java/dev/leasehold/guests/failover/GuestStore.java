@@ -26,7 +26,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -38,6 +37,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeSet;
 import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -49,10 +49,10 @@ import java.util.function.UnaryOperator;
  * with the cluster key ({@link SealedFiles}). The file of a guest has its record as the head and
  * its {@link GuestArchive} as the body.
  *
- * <p>A file is refused if its seal is wrong, or if this host has seen a newer record of the guest.
- * A refused file counts as missing. A host that cannot update the record of a running guest, for
- * example because it lacks the key, {@linkplain #withdraw withdraws} the record and leaves its file
- * as it is.
+ * <p>A file is refused if its seal is wrong, or if this host has seen a newer one of that name. A
+ * refused file counts as missing, except that a policy stays as this host has seen it last. A host
+ * that cannot update the record of a running guest, for example because it lacks the key,
+ * {@linkplain #withdraw withdraws} the record and leaves its file as it is.
  *
  * <p>The methods for all guests, offers or policies read only the records that have changed since
  * their last call. The methods for one guest or one policy always read the storage, and only their
@@ -65,12 +65,6 @@ public final class GuestStore {
   private static final RecordKind GUEST_KIND = new RecordKind("guest", 1);
   private static final RecordKind OFFER_KIND = new RecordKind("offer", 1);
 
-  /**
-   * The record kind of a policy. It is still called "pause", as in the first version, so that hosts
-   * with that version see the pause.
-   */
-  private static final RecordKind POLICY_KIND = new RecordKind("pause", 1);
-
   private static final String GUEST = "guest-";
   private static final String HOST = "host-";
   private static final String POLICY = "pause-";
@@ -82,16 +76,22 @@ public final class GuestStore {
   /** A survey names at most this many foreign keys. */
   private static final int MOST_FOREIGN_KEYS = 3;
 
-  private static final Duration CENTURY = Duration.ofDays(36_500);
-
   private final Records directory;
   private final Path keyFile;
   private final SerialMemory serials;
   private final Supplier<Optional<UUID>> cluster;
   private final RecordListing listing;
   private final RecordCache<GuestRecord> guestCache = new RecordCache<>();
-  private final RecordCache<Offer> offerCache = new RecordCache<>();
+  private final RecordCache<StoredOffer> offerCache = new RecordCache<>();
   private final RecordCache<Policy> policyCache = new RecordCache<>();
+  private final PolicyRecords policyRecords;
+
+  /**
+   * The highest serial number that this process has seen in each offer, by the name of its file.
+   * These numbers are not kept on disk, because each host renews its offer once a minute. An old
+   * offer that a new process accepts still shows its age.
+   */
+  private final Map<String, Long> offerSerials = new ConcurrentHashMap<>();
 
   /**
    * What a host with failover publishes after a change and once a minute, for the {@link
@@ -127,6 +127,13 @@ public final class GuestStore {
   }
 
   /**
+   * An offer as it was read.
+   *
+   * @param hasSerial false if a host with version 0.2.0 has written the offer
+   */
+  private record StoredOffer(Offer offer, boolean hasSerial) {}
+
+  /**
    * The record of a guest together with its archive, which has its definitions and firmware state.
    */
   public record Kept(GuestRecord record, GuestArchive archive) {}
@@ -144,12 +151,15 @@ public final class GuestStore {
    * @param refused the first files of guests that are refused for a cause other than their key
    * @param foreignKeys the ids of a few keys that this host lacks, and with which files claim to be
    *     sealed
+   * @param keptPolicies a message for each of the first policies that this host keeps although
+   *     their files are refused or missing
    */
   public record Survey(
       List<GuestRecord> records,
       List<Offer> offers,
       List<RefusedFile> refused,
-      List<String> foreignKeys) {}
+      List<String> foreignKeys,
+      List<String> keptPolicies) {}
 
   /**
    * Creates the store. Reads nothing yet.
@@ -166,6 +176,7 @@ public final class GuestStore {
     this.serials = new SerialMemory(state.resolve("failover").resolve("serials"));
     this.cluster = cluster;
     this.listing = new RecordListing(directory);
+    this.policyRecords = new PolicyRecords(serials, this::hasHostWithoutSerials);
   }
 
   /**
@@ -190,6 +201,11 @@ public final class GuestStore {
     LeaseStore primary = LeaseStore.at(host, StoreAddress.primary(primaryStore));
     KnownStore known = new KnownStore(host, primary);
     return new GuestStore(primary.guestRecords(claims), ClusterKey.FILE, state, known::clusterId);
+  }
+
+  /** The value of {@code restart_guests} that root has sealed. */
+  public SealedHaRecord haSetting() {
+    return new SealedHaRecord(this::files, serials);
   }
 
   /** The directory or the device that has the records, for messages. */
@@ -257,19 +273,41 @@ public final class GuestStore {
           }
         };
     Contents<GuestRecord> guests = guests();
-    Contents<Offer> offers = hosts();
+    Contents<StoredOffer> offers = hosts();
     guests.refused().forEach(note);
     offers.refused().forEach(note);
     return new Survey(
         guests.values(),
-        offers.values(),
+        offers.values().stream().map(StoredOffer::offer).toList(),
         refused,
-        foreign.stream().limit(MOST_FOREIGN_KEYS).toList());
+        foreign.stream().limit(MOST_FOREIGN_KEYS).toList(),
+        keptPolicies());
+  }
+
+  private List<String> keptPolicies() throws IOException {
+    List<String> messages = new ArrayList<>();
+    for (Map.Entry<String, String> file : storedPolicies().refused().entrySet()) {
+      String name = file.getKey();
+      if (messages.size() < MOST_REFUSED
+          && lastSeen(name).filter(it -> !it.isUsualAt(Instant.now())).isPresent()) {
+        messages.add(
+            ("this host keeps its own copy of the policy %s, because %s. Other hosts may lack that"
+                    + " policy, so repeat on this host the \"leasehold ha\", \"drain\" or \"guests"
+                    + " --pause\" that has set it. To discard the copy instead: %s")
+                .formatted(directory.describe(name), file.getValue(), serials.forgetCommand(name)));
+      }
+    }
+    return messages;
   }
 
   /** Whether a guest has a file, whatever is in it. Needs no key. */
   public boolean hasFile(UUID guest) throws IOException {
     return exists(GUEST + guest);
+  }
+
+  /** Whether a guest has a file that is not {@linkplain #withdraw withdrawn}. Needs no key. */
+  public boolean hasFileInForce(UUID guest) throws IOException {
+    return hasFile(guest) && !exists(WITHDRAWN + guest);
   }
 
   private boolean exists(String name) throws IOException {
@@ -304,9 +342,7 @@ public final class GuestStore {
     SealedFiles files = files();
     String name = GUEST + record.uuid();
     requireReplaceable(name, record.run().machine(), files.key().ids());
-    // The serial number is at least the present time, so that it also exceeds that of a record
-    // which this host has never seen.
-    long serial = Math.max(serials.highest(files.cluster(), name) + 1, serialOf(Instant.now()));
+    long serial = serials.next(files.cluster(), name);
     files.write(name, GUEST_KIND.encode(fields(record).put("serial", serial)), archive.bytes());
     serials.remember(files.cluster(), name, serial);
     directory.remove(WITHDRAWN + record.uuid());
@@ -348,10 +384,6 @@ public final class GuestStore {
       // A link or a directory is in the record's place, so there is no record that any
       // host would accept.
     }
-  }
-
-  private static long serialOf(Instant time) {
-    return ChronoUnit.MICROS.between(Instant.EPOCH, time);
   }
 
   private static Fields fields(GuestRecord record) {
@@ -443,12 +475,9 @@ public final class GuestStore {
       throws DamagedRecordException {
     Fields fields = GUEST_KIND.decode(head);
     GuestRecord record = parse(fields);
-    long serial = fields.get("serial", Long::parseLong);
-    // Refuse an absurd serial number, because no later record could exceed the
-    // highest possible one.
-    if (serial > serialOf(Instant.now().plus(CENTURY))) {
-      throw new DamagedRecordException("its serial number is impossible");
-    }
+    long serial =
+        SerialMemory.serialIn(fields)
+            .orElseThrow(() -> new DamagedRecordException("it has no serial number"));
     if (serial < prior.serial()) {
       throw new DamagedRecordException(
           ("this host has seen a newer record of guest %s, so an old one was put back (to accept"
@@ -554,9 +583,12 @@ public final class GuestStore {
     listing.announceChange();
   }
 
-  /** Removes the offer and the policy of a machine that is retired. Needs no key. */
+  /** Removes the offer of a machine that is retired, and ends its drain and its pause. */
   public void removeHost(String machine) throws IOException {
-    directory.remove(POLICY + machine);
+    // The policy is replaced, because the hosts would keep their copies of a removed one.
+    if (!policy(machine).equals(Policy.USUAL)) {
+      change(machine, _ -> Policy.USUAL);
+    }
     // This comes last, because a repeated command finds the machine by its offer.
     directory.remove(HOST + machine);
     listing.announceChange();
@@ -566,21 +598,38 @@ public final class GuestStore {
 
   /** The offers of all hosts that have ever made one. */
   public List<Offer> offers() throws IOException {
-    return hosts().values();
+    return hosts().values().stream().map(StoredOffer::offer).toList();
   }
 
   /**
    * Reads all offers. They are listed at each call and set no change mark ({@link RecordListing}),
    * because in a large cluster some offer is renewed every few seconds.
    */
-  private Contents<Offer> hosts() throws IOException {
+  private Contents<StoredOffer> hosts() throws IOException {
     Map<String, ?> stamps = directory.stamps(HOST);
-    return all(offerCache, new Object(), () -> stamps, GuestStore::readOffer);
+    return all(offerCache, new Object(), () -> stamps, this::readOffer);
   }
 
-  private static Optional<Offer> readOffer(SealedFiles files, String name) throws IOException {
+  private Optional<StoredOffer> readOffer(SealedFiles files, String name) throws IOException {
     Optional<byte[]> head = files.head(name);
-    return head.isEmpty() ? Optional.empty() : Optional.of(offerOf(OFFER_KIND.decode(head.get())));
+    if (head.isEmpty()) {
+      return Optional.empty();
+    }
+    Fields fields = OFFER_KIND.decode(head.get());
+    Offer offer = offerOf(fields);
+    Optional<Long> serial = SerialMemory.serialIn(fields);
+    // An offer of version 0.2.0 is judged by its time. That time is not remembered, because the
+    // clock of its host may be set back.
+    if (serial.orElse(SerialMemory.serialAt(offer.at())) < offerSerials.getOrDefault(name, 0L)) {
+      throw new DamagedRecordException("it is older than an offer that this host has seen");
+    }
+    serial.ifPresent(it -> offerSerials.put(name, it));
+    return Optional.of(new StoredOffer(offer, serial.isPresent()));
+  }
+
+  private boolean hasHostWithoutSerials() throws IOException {
+    return hosts().values().stream()
+        .anyMatch(it -> !it.hasSerial() && it.offer().isFresh(Instant.now()));
   }
 
   private static Offer offerOf(Fields offer) throws DamagedRecordException {
@@ -608,7 +657,12 @@ public final class GuestStore {
             .put("fences", offer.fences())
             .putAll("keys", offer.keys());
     offer.verdicts().putInto(fields);
-    files().write(HOST + offer.machine(), OFFER_KIND.encode(fields), new byte[0]);
+    SealedFiles files = files();
+    String name = HOST + offer.machine();
+    // A host keeps the number of its own offer on disk, in case its clock is set back.
+    long serial = serials.next(files.cluster(), name);
+    serials.remember(files.cluster(), name, serial);
+    files.write(name, OFFER_KIND.encode(fields.put("serial", serial)), new byte[0]);
   }
 
   /**
@@ -617,7 +671,12 @@ public final class GuestStore {
    * @param what a machine id, or the UUID of a guest
    */
   public Policy policy(String what) throws IOException {
-    return one(POLICY + what, GuestStore::readPolicy).orElse(Policy.USUAL);
+    Optional<Policy> stored = one(POLICY + what, policyRecords::read);
+    return (stored.isPresent() ? stored : lastSeen(POLICY + what)).orElse(Policy.USUAL);
+  }
+
+  private Optional<Policy> lastSeen(String name) throws ClusterKeyException {
+    return policyRecords.lastSeen(files(), name);
   }
 
   /**
@@ -626,23 +685,31 @@ public final class GuestStore {
    * @param what a machine id, or the UUID of a guest
    */
   public void change(String what, UnaryOperator<Policy> change) throws IOException {
-    byte[] head = POLICY_KIND.encode(change.apply(policy(what)).fields());
-    files().write(POLICY + what, head, new byte[0]);
+    policyRecords.write(files(), POLICY + what, change.apply(policy(what)));
     listing.announceChange();
   }
 
   /** The policies that were ever changed, by the machine id or the UUID of the guest. */
   public Map<String, Policy> policies() throws IOException {
-    Listed listed = listing.current();
+    Contents<Policy> stored = storedPolicies();
     Map<String, Policy> policies = new HashMap<>();
-    all(
-            policyCache,
-            listed.number(),
-            () -> withPrefix(listed.stamps(), POLICY),
-            GuestStore::readPolicy)
-        .byName()
-        .forEach((name, policy) -> policies.put(name.substring(POLICY.length()), policy));
+    stored.byName().forEach((name, it) -> policies.put(name.substring(POLICY.length()), it));
+    for (String name : stored.refused().keySet()) {
+      lastSeen(name).ifPresent(it -> policies.put(name.substring(POLICY.length()), it));
+    }
     return policies;
+  }
+
+  private Contents<Policy> storedPolicies() throws IOException {
+    Listed listed = listing.current();
+    return all(policyCache, listed.number(), () -> policyStamps(listed), policyRecords::read);
+  }
+
+  /** Returns the version stamps of the listed policies, and of those that were removed. */
+  private Map<String, ?> policyStamps(Listed listed) {
+    Map<String, Object> stamps = new LinkedHashMap<>(withPrefix(listed.stamps(), POLICY));
+    serials.names(POLICY).forEach(name -> stamps.putIfAbsent(name, "missing"));
+    return stamps;
   }
 
   /** Until when any of these machines or guests is paused; empty if none is paused now. */
@@ -652,13 +719,6 @@ public final class GuestStore {
       policy(what).pauseAt(now).ifPresent(ends::add);
     }
     return ends.stream().max(Instant::compareTo);
-  }
-
-  private static Optional<Policy> readPolicy(SealedFiles files, String name) throws IOException {
-    Optional<byte[]> head = files.head(name);
-    return head.isEmpty()
-        ? Optional.empty()
-        : Optional.of(Policy.of(POLICY_KIND.decode(head.get())));
   }
 
   // ---- keys ----

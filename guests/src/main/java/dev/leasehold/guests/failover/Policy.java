@@ -30,6 +30,11 @@ public record Policy(Instant pausedUntil, Optional<Boolean> ha, boolean drained,
     return ha.equals(Optional.of(false));
   }
 
+  /** Whether this policy has the same effect at this time as no policy at all. */
+  boolean isUsualAt(Instant now) {
+    return pauseAt(now).isEmpty() && withPause(USUAL.pausedUntil).equals(USUAL);
+  }
+
   /** Returns this policy with another end of the pause. */
   public Policy withPause(Instant until) {
     return new Policy(until, ha, drained, apart);

@@ -2,6 +2,7 @@
 package dev.leasehold.guests.failover;
 
 import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Records;
 import java.io.IOException;
@@ -44,6 +45,12 @@ record SealedFiles(Records directory, ClusterKey key, UUID cluster) {
           + Integer.BYTES
           + ClusterKey.sealedLength(MOST_HEAD)
           + ClusterKey.sealedLength(GuestArchive.MOST_BYTES);
+
+  /** Gives access to the files with the key that this host has at the time of the call. */
+  @FunctionalInterface
+  interface Source {
+    SealedFiles open() throws ClusterKeyException;
+  }
 
   /**
    * The checked content of a file.

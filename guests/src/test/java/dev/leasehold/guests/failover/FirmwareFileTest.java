@@ -166,7 +166,7 @@ class FirmwareFileTest {
     byte[] noise = new byte[3 << 20];
     new Random(1).nextBytes(noise);
     assertThatThrownBy(() -> pack(Files.write(file, noise)))
-        .hasMessage("it has more than 2 MiB when compressed");
+        .hasMessage("it has more than 2 MiB apart from padding");
   }
 
   /** The program has a heap of 64 MiB, so it cannot hold the variables in its memory. */

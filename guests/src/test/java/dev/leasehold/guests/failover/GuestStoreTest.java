@@ -10,7 +10,9 @@ import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordDirectory;
+import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.guests.domain.Domain;
@@ -24,6 +26,7 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.Arrays;
@@ -292,6 +295,95 @@ class GuestStoreTest {
 
     host("kvm3", key, CLUSTER).keep(WEB, archive);
     assertThat(store.records()).as("the record of a host that has seen none").containsExactly(WEB);
+  }
+
+  @Test
+  void aPolicyThatIsPutBackOrRemovedStaysAsTheHostHasSeenItLast() throws IOException {
+    Path policy = file.resolveSibling("pause-web");
+    Policy off = Policy.USUAL.withHa(Optional.of(false));
+    store.change("web", it -> it.withHa(Optional.of(true)));
+    byte[] older = Files.readAllBytes(policy);
+    store.change("web", _ -> off);
+    assertThat(host("kvm2", key, CLUSTER).policies()).isEqualTo(Map.of("web", off));
+
+    Files.write(policy, older);
+    GuestStore restarted = host("kvm2", key, CLUSTER);
+    assertThat(restarted.policy("web")).isEqualTo(off);
+    assertThat(restarted.policies()).isEqualTo(Map.of("web", off));
+    Files.delete(policy);
+    assertThat(restarted.policy("web")).isEqualTo(off);
+    assertThat(restarted.policies()).isEqualTo(Map.of("web", off));
+    assertThat(restarted.survey().toString()).contains(policy + ", because it was removed");
+
+    restarted.change("web", it -> it.withApart("db"));
+    assertThat(store.policy("web")).isEqualTo(off.withApart("db"));
+    assertThat(restarted.survey().toString()).doesNotContain("" + policy);
+  }
+
+  @Test
+  void theCopyOfAPolicyOutlivesAChangeOfTheKeyButNoTheftAndNoRetirement() throws IOException {
+    store.change("m1", it -> it.withDrained(true));
+    store.change("m2", it -> it.withDrained(true));
+    host("kvm2", key, CLUSTER).removeHost("m2");
+    assertThat(store.policy("m2")).isEqualTo(Policy.USUAL);
+
+    Files.delete(file.resolveSibling("pause-m1"));
+    ClusterKey both = key.withNewKey();
+    assertThat(host("kvm1", both, CLUSTER).policy("m1").drained()).isTrue();
+    assertThat(host("kvm1", both.withoutOldKey(), CLUSTER).policy("m1").drained()).isTrue();
+    assertThat(host("kvm1", ClusterKey.generate(), CLUSTER).policies()).isEmpty();
+  }
+
+  @Test
+  void aPolicyWithoutASerialNumberIsAChangeOnlyWhileAnOldHostRuns() throws IOException {
+    GuestStore oldHost = host("old", key, CLUSTER);
+    Policy drained = Policy.USUAL.withDrained(true);
+    store.change("m1", _ -> Policy.USUAL);
+    oldHost.offer(SampleOffers.of("m1", SampleRecords.KVM1, Instant.now(), key.ids()));
+    dropSerial("offer", "host-m1");
+    oldHost.change("m1", _ -> drained);
+    dropSerial("pause", "pause-m1");
+    byte[] unnumbered = Files.readAllBytes(file.resolveSibling("pause-m1"));
+    assertThat(store.policy("m1")).isEqualTo(drained);
+
+    offer(oldHost, "m1"); // The host was upgraded.
+    assertThat(store.policy("m1")).isEqualTo(drained);
+    store.change("m1", it -> it.withDrained(false));
+    Files.write(file.resolveSibling("pause-m1"), unnumbered);
+    assertThat(store.policy("m1")).isEqualTo(Policy.USUAL);
+  }
+
+  /** Rewrites a record as version 0.2.0 has written it. */
+  private void dropSerial(String kindName, String name) throws IOException {
+    SealedFiles files =
+        new SealedFiles(
+            RecordDirectory.onStorage(Path.of(store.directory()), SealedFiles.MOST_BYTES),
+            key,
+            CLUSTER);
+    RecordKind kind = new RecordKind(kindName, 1);
+    Fields all = kind.decode(files.head(name).orElseThrow());
+    Fields rest = new Fields();
+    all.keys().stream()
+        .filter(it -> !it.equals("serial"))
+        .forEach(it -> rest.putAll(it, all.all(it)));
+    files.write(name, kind.encode(rest), new byte[0]);
+  }
+
+  @Test
+  void anOlderOfferIsRefusedButNotTheOfferOfAHostWhoseClockWasSetBack() throws IOException {
+    Path offer = file.resolveSibling("host-m2");
+    GuestStore other = host("kvm2", key, CLUSTER);
+    offer(other, "m2");
+    byte[] older = Files.readAllBytes(offer);
+    assertThat(store.offers()).hasSize(1);
+    other.offer(SampleOffers.of("m2", SampleRecords.KVM1, THEN.minusSeconds(60), key.ids()));
+    assertThat(store.offers())
+        .extracting(GuestStore.Offer::at)
+        .containsExactly(THEN.minusSeconds(60));
+
+    Files.move(
+        Files.write(leases.resolve("older"), older), offer, StandardCopyOption.REPLACE_EXISTING);
+    assertThat(store.offers()).isEmpty();
   }
 
   @Test

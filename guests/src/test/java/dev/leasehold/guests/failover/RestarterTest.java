@@ -40,7 +40,7 @@ class RestarterTest implements Restarter.Site {
   private final List<GuestStore.Offer> offers = new ArrayList<>();
   private final List<String> told = new ArrayList<>();
   private final RestartPolicy policy =
-      new RestartPolicy(RestartPolicy.Which.ALL, List.of("dns", "db*"), 0);
+      new RestartPolicy(RestartPolicy.Which.ALL, List.of("dns", "db*"), 0, false);
   private final Restarter restarter = new Restarter(this, "m2", policy::rank);
   private Optional<String> failure = Optional.empty();
   private Member kvm1IsNow = KVM1;

@@ -3,8 +3,17 @@ package dev.leasehold.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.state.RecordDirectory;
+import dev.leasehold.cluster.state.Records;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -40,5 +49,43 @@ class ClusterSettingsCommandTest {
       Files.delete(record);
       box.pollUntil(out -> out.lines().anyMatch(it -> it.matches(".cluster.*canonical.*")), show);
     }
+  }
+
+  @Test
+  void haIsSwitchedOnOnlyByASealedSettingOnAHostThatHasTheKey() throws Exception {
+    try (Sandbox box = Sandbox.create()) {
+      List<String> onHost = withFiles(box, "host", GuestHost.of(box));
+      Sandbox other = box.otherMachine("two");
+      List<String> onOther = withFiles(other, "other", GuestHost.of(other));
+      Cli daemon = box.start(onHost, List.of("daemon")).awaitErr("ready");
+      Path records = box.leases().resolve(".leasehold");
+      Path state = Path.of(box.environment().get("LEASEHOLD_STATE_DIR"));
+      Records memory = RecordDirectory.readableByAll(state.resolve(ClusterSettings.MEMORY));
+      Supplier<ClusterSettings> copy = () -> ClusterSettings.remembered(memory, "" + box.leases());
+      daemon.await("the host's record", () -> Files.isDirectory(records));
+
+      // Somebody who can write to the storage forges the settings.
+      new ClusterSettings(Map.of(Key.RESTART_GUESTS, "all", Key.REBOOT_WAIT, "300"))
+          .write(RecordDirectory.onStorage(records, 4096));
+      daemon.await("the copy", () -> !copy.get().values().isEmpty());
+      assertThat(copy.get().values()).containsOnlyKeys(Key.REBOOT_WAIT);
+      assertThat(box.start(onHost, List.of("ha", "on")).awaitErr("no cluster key").code())
+          .isNotZero();
+
+      ClusterKey key = ClusterKey.generate();
+      key.write(box.directory().resolve("other/cluster.key"));
+      other.start(onOther, List.of("ha", "on")).expect(0);
+      assertThat(box.start(onHost, List.of("key", "import")).input(key.text()).expect(0).out())
+          .contains("This host has the cluster key");
+      daemon.await("HA in the copy", () -> copy.get().values().containsKey(Key.RESTART_GUESTS));
+    }
+  }
+
+  /** The start of a command line for a host whose configuration and key lie in a new directory. */
+  private static List<String> withFiles(Sandbox box, String name, GuestHost host)
+      throws IOException {
+    Path directory = Files.createDirectory(box.directory().resolve(name));
+    Path file = Files.copy(host.configuration(), directory.resolve("leasehold.conf"));
+    return List.of("env", "LEASEHOLD_CONF=" + file);
   }
 }

@@ -42,7 +42,7 @@ public final class KeyCommand implements Command {
                 + " storage, encrypted and authenticated with a key that only the hosts have."
                 + " \"leasehold setup\" creates it on the first host. Disk leases need no key."
                 + " Without an ACTION, the command shows the id of the key of each host. It needs"
-                + " root, and no action stops a guest or needs a restart of the daemon.",
+                + " root, and no action stops a guest.",
             "\"export\" prints the secret key, and \"import\" takes it from standard input. \"new\""
                 + " creates a key. If there is one already, the old key stays in use beside the new"
                 + " one. Bring both to the other hosts, and then run \"retire\" on each host: from"
@@ -81,7 +81,10 @@ public final class KeyCommand implements Command {
       switch (action) {
         case "" -> show(store(arguments), arguments.flag("json"), terminal);
         case "export" -> terminal.print(ClusterKey.read(ClusterKey.FILE).text());
-        case "import" -> importKey(terminal);
+        case "import" -> {
+          importKey(terminal);
+          SettingsCommand.awaitHaAfterImport(arguments, terminal);
+        }
         case "new" -> {
           if (arguments.flag("stolen")) {
             replaceStolen(store(arguments), terminal);

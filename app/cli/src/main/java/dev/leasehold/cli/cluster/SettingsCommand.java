@@ -11,6 +11,7 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.OutageSettings;
 import dev.leasehold.cluster.config.RestartPolicy.Which;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.store.LeaseStore;
@@ -28,6 +29,7 @@ import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.console.report.OutageText;
+import dev.leasehold.guests.failover.SealedHaRecord;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
@@ -38,7 +40,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Function;
-import java.util.stream.Stream;
 
 /** {@code leasehold settings}: shows or changes the settings that all hosts share. */
 public final class SettingsCommand implements Command {
@@ -58,7 +59,10 @@ public final class SettingsCommand implements Command {
                 + " leaves the key to each host's file. A host takes new settings when its daemon"
                 + " is restarted (systemctl restart leasehold), and its guests keep running"
                 + " meanwhile. Until all hosts have done so, each host is judged by the timeouts"
-                + " that it has in effect.")
+                + " that it has in effect.",
+            "Every value of restart_guests but \"none\" and \"unset\" needs the cluster key. A"
+                + " host whose own file says \"none\" takes no part in failover, whatever the"
+                + " cluster sets.")
         .with(Configuration.CONFIG, Option.flag("json", "Print the settings as JSON."))
         .taking("[KEY]", "[VALUE]")
         .example("leasehold settings", "Shows the settings of the cluster and of each host.")
@@ -96,8 +100,8 @@ public final class SettingsCommand implements Command {
     boolean _ =
         inCluster(
             config,
-            (primary, _) -> {
-              change(config, primary, key, value, terminal);
+            (primary, lockspace) -> {
+              change(config, primary, lockspace, key, value, terminal);
               return true;
             });
   }
@@ -112,7 +116,27 @@ public final class SettingsCommand implements Command {
   }
 
   private static Optional<Which> restartGuestsIn(ClusterSettings settings) {
-    return Optional.ofNullable(settings.values().get(Key.RESTART_GUESTS)).map(Which::of);
+    return settings.restartGuests().map(Which::of);
+  }
+
+  /**
+   * Lets the daemon take a setting that has waited for the cluster key, which this host has just
+   * got. A restart that follows at once then switches HA on.
+   */
+  static void awaitHaAfterImport(Arguments arguments, Terminal terminal) {
+    try {
+      LeaseholdConfig config = Configuration.read(arguments).config();
+      if (!config.restarts().isOn()
+          && !config.restarts().optsOut()
+          && restartGuests(config) != Which.NONE) {
+        HostPorts.pause().sleep(Cluster.settingsDelay(config));
+        terminal.print(
+            "The cluster has HA. To apply that on this host, restart its daemon; guests keep"
+                + " running: systemctl restart leasehold\n");
+      }
+    } catch (Failure e) {
+      // A key may be imported before the setup, or while the storage is away.
+    }
   }
 
   @FunctionalInterface
@@ -125,6 +149,12 @@ public final class SettingsCommand implements Command {
     LeaseStore primary = LeaseStore.at(HostPorts.system(), config.primary());
     try {
       return work.in(primary, requireCluster(primary));
+    } catch (ClusterKeyException e) {
+      throw new Failure(
+          ExitCode.BAD_CONFIGURATION,
+          "restart_guests must be sealed with the cluster key, so nothing was changed: "
+              + Reason.of(e),
+          e);
     } catch (DamagedRecordException e) {
       Records records = primary.records();
       throw new Failure(
@@ -177,7 +207,12 @@ public final class SettingsCommand implements Command {
   }
 
   private static void change(
-      LeaseholdConfig config, LeaseStore primary, Key key, String value, Terminal terminal)
+      LeaseholdConfig config,
+      LeaseStore primary,
+      LockspaceSnapshot lockspace,
+      Key key,
+      String value,
+      Terminal terminal)
       throws Failure, IOException {
     ClusterSettings before = ClusterSettings.read(primary.records());
     ClusterSettings after;
@@ -186,13 +221,23 @@ public final class SettingsCommand implements Command {
       if (key == Key.FAST_FAILOVER) {
         after = withFireTimeoutFor(value.equals("1"), after, primary);
       }
+      if (key == Key.RESTART_GUESTS) {
+        // The seal comes first, so that no host finds the new value without it.
+        seal(WritableGuests.haSetting(config, primary, Optional.of(lockspace)), before, value);
+      }
       after.write(primary.records());
     } catch (ConfException e) {
       throw new UsageException(Printable.line(e.words()));
     }
-    if (key == Key.RESTART_GUESTS
-        && Stream.of(before, after)
-            .allMatch(it -> restartGuestsIn(it).orElse(Which.NONE) != Which.NONE)) {
+    if (setsUpHa(key, value) && config.restarts().optsOut()) {
+      terminal.say(
+          "this host takes no part in HA until you remove restart_guests = \"none\" from its"
+              + " leasehold.conf");
+    }
+    if (setsUpHa(key, value)
+        && before.switchesHaOn()
+        && hosts(primary, lockspace).values().stream()
+            .noneMatch(it -> "none".equals(it.get(Key.RESTART_GUESTS)))) {
       terminal.print(announcement(key, value) + "This takes effect on all hosts within seconds.\n");
       return;
     }
@@ -220,6 +265,20 @@ public final class SettingsCommand implements Command {
     }
     if (key == Key.LEASE_IDENTITY) {
       terminal.print("Until all hosts have it, one disk under two paths may go unnoticed.\n");
+    }
+  }
+
+  /** Seals a new value of {@code restart_guests}. HA can be switched off without the key. */
+  private static void seal(SealedHaRecord sealed, ClusterSettings before, String value)
+      throws IOException {
+    if (setsUpHa(Key.RESTART_GUESTS, value)) {
+      sealed.write(value);
+    } else if (before.switchesHaOn()) {
+      try {
+        sealed.write(value);
+      } catch (IOException e) {
+        // Each host that sees the change stops accepting the former seal by itself.
+      }
     }
   }
 

@@ -2,6 +2,7 @@
 package dev.leasehold.cli.libvirt;
 
 import dev.leasehold.cluster.HostRecord;
+import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Finding;
@@ -97,7 +98,22 @@ final class FailoverInquiry {
         return missing;
       }
       String lead = "HA is on for %s, but not for this host: ".formatted(Placement.listed(others));
-      if (!config.restarts().isOn()) {
+      if (config.restarts().optsOut()) {
+        return List.of(
+            Finding.warning(
+                Topic.FAILOVER,
+                lead + "its leasehold.conf says restart_guests = \"none\"",
+                "if this host is to take part, remove that line; then: systemctl restart"
+                    + " leasehold"));
+      }
+      if (!config.restarts().isOn()
+          && ClusterSettings.read(leases.store().records()).switchesHaOn()) {
+        missing.add(
+            Finding.warning(
+                Topic.FAILOVER,
+                lead + "it has not taken the cluster's restart_guests",
+                "see \"leasehold status\"; then: systemctl restart leasehold"));
+      } else if (!config.restarts().isOn()) {
         missing.add(
             Finding.warning(
                 Topic.FAILOVER,

@@ -46,7 +46,8 @@ public final class HaCommand implements Command {
             "Without GUEST the command sets the cluster's default, which is the setting"
                 + " restart_guests: \"on\" for all guests, \"autostart\" for those that have"
                 + " autostart enabled, and \"off\" for no guest. A guest's own choice overrides the"
-                + " default. Without operands it shows the default and the exceptions. Needs root.")
+                + " default. Without operands it shows the default and the exceptions. Needs root"
+                + " and the cluster key.")
         .with(
             Option.value(
                 "apart",

@@ -6,6 +6,7 @@ import dev.leasehold.cli.cluster.ClusterStores;
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.KeyCommand;
 import dev.leasehold.cli.cluster.StoresCommand;
+import dev.leasehold.cli.cluster.WritableGuests;
 import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.PrimaryChange;
@@ -45,6 +46,7 @@ import dev.leasehold.guests.check.LocalDirectoriesCheck;
 import dev.leasehold.guests.check.LockSocket;
 import dev.leasehold.guests.check.Surroundings;
 import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -381,16 +383,22 @@ public final class SetupCommand implements Command {
   /**
    * Copies the cluster's settings, so that a new host has them at the first start of its daemon.
    */
-  private static void takeSettings(LeaseDirectory primary) throws Failure {
+  private static void takeSettings(LeaseholdConfig config, LeaseDirectory primary) throws Failure {
     try {
       Records records = primary.store().records();
       // If the store has no settings, this host keeps its copy, from which the
       // daemon restores them.
       if (records.read(ClusterSettings.RECORD).isPresent()) {
+        Records memory = HostPorts.system().memory(ClusterSettings.MEMORY);
+        // If a value is refused, the daemon refuses it too, and reports the cause.
         ClusterSettings.read(records)
-            .remember(HostPorts.system().memory(ClusterSettings.MEMORY), primary.path());
+            .acceptedOver(
+                ClusterSettings.remembered(memory, primary.path()),
+                WritableGuests.haSetting(config, primary.store(), primary.store().lockspace()))
+            .settings()
+            .remember(memory, primary.path());
       }
-    } catch (IOException e) {
+    } catch (IOException | LeaseException e) {
       throw wrong(
           "the cluster's settings in %s cannot be taken: %s\n\"leasehold settings\" says more."
               .formatted(primary.path(), Reason.of(e)));
@@ -424,7 +432,7 @@ public final class SetupCommand implements Command {
           new Step(
               "the daemon is started",
               () -> {
-                takeSettings(leases);
+                takeSettings(config, leases);
                 must("systemctl", "restart", SERVICE);
               }));
     }

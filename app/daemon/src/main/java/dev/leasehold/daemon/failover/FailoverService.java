@@ -469,6 +469,9 @@ public final class FailoverService implements Service {
         problems.add(
             ProblemKind.FAILOVER_FAILS.problem().because(store.mismatch(survey.foreignKeys())));
       }
+      for (String message : survey.keptPolicies()) {
+        problems.add(ProblemKind.RECORD_FAILS.problem().because(message));
+      }
       for (GuestStore.RefusedFile file : survey.refused()) {
         problems.add(
             ProblemKind.GUEST_RECORD_DAMAGED

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
+import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.store.DaemonsClaim;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.Service;
 import dev.leasehold.guests.domain.LibvirtFiles;
@@ -18,6 +21,9 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentSkipListSet;
 
 /**
  * Replaces the {@link FailoverService} on a host on which high availability has been turned off.
@@ -32,6 +38,9 @@ public final class RecordWithdrawal implements Service {
   private final DaemonContext context;
   private final LeaseholdConfig config;
   private volatile boolean closed;
+
+  /** The guests that have lost their failover because this host's file overrides the cluster. */
+  private final Set<String> deprived = new ConcurrentSkipListSet<>();
 
   /** Creates the service for a configuration without {@code restart_guests}. */
   public RecordWithdrawal(DaemonContext context, LeaseholdConfig config) {
@@ -65,8 +74,12 @@ public final class RecordWithdrawal implements Service {
       }
       try {
         for (GuestFiles guest : runningGuests()) {
+          if (overridesCluster(host) && store.hasFileInForce(guest.uuid())) {
+            deprived.add(guest.name());
+          }
           store.withdraw(guest.uuid());
         }
+        warning().ifPresent(context.log()::warn);
         return;
       } catch (IOException e) {
         context
@@ -78,6 +91,32 @@ public final class RecordWithdrawal implements Service {
         context.tasks().sleep(AFTER_FAULT);
       }
     }
+  }
+
+  private boolean overridesCluster(HostSystem host) {
+    return config.restarts().optsOut()
+        && ClusterSettings.remembered(host.memory(ClusterSettings.MEMORY), config.diskLeaseDir())
+            .switchesHaOn();
+  }
+
+  /**
+   * Version 0.2.0 ignored a host's "none" if the cluster had HA. So an upgrade can take HA from
+   * running guests, which must not happen silently.
+   */
+  private Optional<String> warning() {
+    return deprived.isEmpty()
+        ? Optional.empty()
+        : Optional.of(
+            ("the cluster has HA, but this host's leasehold.conf says restart_guests = \"none\", so"
+                    + " these guests no longer fail over: %s. To give them HA again, remove that"
+                    + " line; to confirm the line, leave it. Then run: systemctl restart leasehold")
+                .formatted(String.join(", ", deprived)));
+  }
+
+  @Override
+  public void report(Report.Builder report) {
+    warning()
+        .ifPresent(words -> report.addProblem(ProblemKind.FAILOVER_FAILS.problem().because(words)));
   }
 
   /**

@@ -9,6 +9,7 @@ import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.SealedHaSetting;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.naming.LeaseName;
@@ -182,6 +183,7 @@ final class SiteHost {
             config,
             () -> new HostFacts("simulated", true, 0),
             PromiseNetwork.NONE,
+            SealedHaSetting.NONE,
             (_, line) -> site.say(number, line));
     Daemon started = new Daemon(system, tasks, watchdog, config, manager, cluster);
     daemon = Optional.of(started);
