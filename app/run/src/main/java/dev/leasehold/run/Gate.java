@@ -51,7 +51,6 @@ final class Gate implements AutoCloseable {
   Gate(String mark, List<String> words, Map<Integer, Integer> descriptors, Processes processes)
       throws Failure {
     List<String> line = new ArrayList<>(List.of("/bin/sh", "-c", Scripts.text("gate.sh"), "sh"));
-    line.addAll(whatShellsDrop(System.getenv()));
     line.addAll(words);
     List<String> keeperLine =
         List.of("/bin/sh", "-c", Scripts.text("keeper.sh"), "leasehold-keeper");
@@ -94,23 +93,6 @@ final class Gate implements AutoCloseable {
             () ->
                 new Failure(
                     ExitCode.CANNOT_EXECUTE, "the command's process ended before it was started"));
-  }
-
-  /**
-   * An env(1) prefix that restores the variables which some shells drop for their invalid names.
-   */
-  private static List<String> whatShellsDrop(Map<String, String> environment) {
-    List<String> through = new ArrayList<>();
-    environment.forEach(
-        (name, value) -> {
-          if (!name.matches("[A-Za-z_][A-Za-z_0-9]*")) {
-            through.add(name + "=" + value);
-          }
-        });
-    if (!through.isEmpty()) {
-      through.addFirst("env");
-    }
-    return through;
   }
 
   /** Reads the next number that gate.sh reports; empty if its shell was killed. */

@@ -8,7 +8,9 @@ import dev.leasehold.linux.HostName;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -50,6 +52,19 @@ class RunTest {
     }
   }
 
+  /** Every user can read a command line, but only the owner can read an environment. */
+  @Test
+  void noValueOfAVariableIsOnACommandLine() throws Exception {
+    try (Sandbox box = Sandbox.create(IO_TIMEOUT)) {
+      String secret = UUID.randomUUID().toString();
+      String[] run = {"run", "--lease-dir", box.leases().toString()};
+      List<String> words = List.of(with(run, disk(box.disk("a.img"), LONG)));
+      box.start(List.of("env", "db.password=" + secret), words).awaitOut("started");
+      assertThat(Processes.withEnvironment(secret)).isNotEmpty();
+      assertThat(Processes.withCommandLine(secret)).isEmpty();
+    }
+  }
+
   @Test
   void aCommandThatIsKilledGivesItsSignalAndItsLeases() throws Exception {
     try (Sandbox box = Sandbox.create(IO_TIMEOUT)) {
@@ -88,7 +103,7 @@ class RunTest {
       Cli here = box.run(disk(disk, "--", "echo", "never")).expect(75);
       Cli there = box.otherMachine("two").run(disk(disk, "--", "echo", "never")).expect(75);
 
-      for (Cli refused : java.util.List.of(here, there)) {
+      for (Cli refused : List.of(here, there)) {
         assertThat(refused.out()).isEmpty();
         assertThat(refused.err())
             .contains("disk " + disk + " is in use by sh -c echo started; exec sleep 300")
@@ -239,7 +254,7 @@ class RunTest {
       Path lease = box.leases().resolve(Disk.leaseName(disk.toString()));
       Files.setAttribute(box.leases(), "unix:mode", 02770);
       box.run(disk(disk, "--", "true")).expect(0);
-      for (Path file : java.util.List.of(lease, box.lockspace())) {
+      for (Path file : List.of(lease, box.lockspace())) {
         assertThat((int) Files.getAttribute(file, "unix:mode") & 0777).isEqualTo(0660);
       }
       Files.delete(lease);
