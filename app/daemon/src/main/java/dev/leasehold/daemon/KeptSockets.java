@@ -4,11 +4,14 @@ package dev.leasehold.daemon;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.linux.ServiceManager;
+import dev.leasehold.linux.ffi.FileSystemCalls;
+import dev.leasehold.linux.ffi.SocketCalls;
 import dev.leasehold.linux.socket.HandedOver;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.linux.watchdog.Wdmd;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.Comparator;
 import java.util.HexFormat;
@@ -27,6 +30,7 @@ public record KeptSockets(
     implements Wdmd.Keeper {
   private static final String TEST = "wdmd-";
   private static final String CLIENT = "client-";
+  private static final String PORT = "port-";
 
   /**
    * Returns the prefix of the name under which systemd keeps the connection of a watchdog test. The
@@ -80,6 +84,34 @@ public record KeptSockets(
         .map(HandedOver.Descriptor::name)
         .filter(name -> name.startsWith(TEST))
         .forEach(this::keepNoMore);
+  }
+
+  /**
+   * Has systemd hold a UDP port for this daemon and the next ones, so that no other user can take
+   * the port during a restart. Does nothing if the port is reserved already, or is in use.
+   *
+   * @param listen the setting that names the address
+   */
+  void reservePort(String listen, InetSocketAddress address) {
+    int socket = service.exists() ? SocketCalls.reserveUdp(address) : -1;
+    if (socket >= 0) {
+      service.keep(portName(listen), socket);
+      FileSystemCalls.close(socket);
+    }
+  }
+
+  /** Has systemd drop the UDP ports that were reserved for another setting than this one. */
+  void dropOtherPorts(Optional<String> listen) {
+    for (HandedOver.Descriptor port : handedOver.takeAll(PORT)) {
+      FileSystemCalls.close(port.number());
+      if (listen.map(KeptSockets::portName).filter(port.name()::equals).isEmpty()) {
+        service.keepNoMore(port.name());
+      }
+    }
+  }
+
+  private static String portName(String listen) {
+    return PORT + HexFormat.of().formatHex(listen.getBytes(StandardCharsets.UTF_8));
   }
 
   /** Keeps the connection of a registered client of the sanlock socket. */

@@ -99,7 +99,11 @@ public final class LibvirtService implements Service {
         new LinuxHost(
             context.ports().storage(), context.clock(), context.environment().stateDirectory());
     this.witnesses =
-        new WitnessSocket(config.outages().listen(), ClusterKey.FILE, context.log()::warn);
+        new WitnessSocket(
+            config.outages().listen(),
+            ClusterKey.FILE,
+            context.kept()::reservePort,
+            context.log()::warn);
     Supplier<HostFacts> facts =
         () ->
             new HostFacts(
@@ -177,6 +181,7 @@ public final class LibvirtService implements Service {
     socket = Optional.of(listener);
     cluster.start();
     outages.start();
+    context.kept().dropOtherPorts(config.outages().listen());
     witnesses.start(cluster::needsWitnesses, cluster::receive);
     leases.start();
     VirtlockdServer started =
@@ -184,7 +189,7 @@ public final class LibvirtService implements Service {
     server = Optional.of(started);
     started.start();
     // This is a platform thread, because the JDK's file calls block the carrier of a virtual
-    // thread, and renewals need the carriers.
+    // thread, and all requests share the carriers.
     Threads.start("leasehold-directory", this::watch);
     if (context.environment().ownsState()) {
       Threads.start("leasehold-unknown-guests", this::adoptGuests);

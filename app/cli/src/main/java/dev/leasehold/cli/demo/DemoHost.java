@@ -111,7 +111,8 @@ final class DemoHost implements AutoCloseable {
                 .withIoTimeout(IO_TIMEOUT)
                 .withWatchdog(WATCHDOG, WATCHDOG));
     this.socket =
-        new WitnessSocket(Optional.of("127.0.0.1:0"), directory.resolve(KEY), terminal::say);
+        new WitnessSocket(
+            Optional.of("127.0.0.1:0"), directory.resolve(KEY), (_, _) -> {}, terminal::say);
     this.network = new DemoNetwork(socket);
     this.lives = new StoreLives(manager, HostPorts.clock(), store, List::of, IO_TIMEOUT);
     Path state = directory.resolve(name);

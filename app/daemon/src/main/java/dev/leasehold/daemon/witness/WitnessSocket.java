@@ -10,6 +10,7 @@ import dev.leasehold.linux.Threads;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
+import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
 import java.nio.channels.DatagramChannel;
 import java.nio.channels.SelectionKey;
@@ -20,6 +21,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
@@ -61,6 +63,7 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
 
   private final Optional<String> listen;
   private final Path keyFile;
+  private final BiConsumer<String, InetSocketAddress> reserve;
   private final Consumer<String> warning;
   private final Pace pace = new Pace(DATAGRAMS_PER_SECOND);
 
@@ -74,8 +77,15 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
    * Creates the socket, which is not opened before {@link #start}.
    *
    * @param listen the value of {@code witness_listen}; empty if this host is not to listen
+   * @param reserve gets that value and its address before the socket is bound, and keeps other
+   *     users from taking the address while no daemon runs
    */
-  public WitnessSocket(Optional<String> listen, Path keyFile, Consumer<String> warning) {
+  public WitnessSocket(
+      Optional<String> listen,
+      Path keyFile,
+      BiConsumer<String, InetSocketAddress> reserve,
+      Consumer<String> warning) {
+    this.reserve = reserve;
     this.listen = listen;
     this.keyFile = keyFile;
     this.warning = warning;
@@ -142,8 +152,15 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
                         setting
                             + " is not a port, or an IP address with a port; correct it in"
                             + " leasehold.conf"));
+    boolean isFixed = address.getPort() != 0; // With port 0 the kernel chooses a free port.
+    if (isFixed) {
+      reserve.accept(listen.get(), address);
+    }
     DatagramChannel opened = DatagramChannel.open();
     try {
+      // The socket shares its address with the reservation. The kernel allows that to no other
+      // user.
+      opened.setOption(StandardSocketOptions.SO_REUSEPORT, isFixed);
       opened.bind(address);
     } catch (IOException | UnsupportedAddressTypeException e) {
       opened.close();

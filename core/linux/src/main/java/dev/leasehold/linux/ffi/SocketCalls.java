@@ -12,14 +12,17 @@ import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
 import java.lang.foreign.Arena;
 import java.lang.foreign.MemorySegment;
+import java.net.Inet6Address;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 
 /**
- * System calls for local sockets that do not wait for the other end. Every result is zero or
- * positive, or the negative errno.
+ * System calls for sockets that do not wait for the other end. Every result is zero or positive, or
+ * the negative errno.
  */
 public final class SocketCalls {
 
@@ -27,6 +30,8 @@ public final class SocketCalls {
   public static final int MAX_PATH = 107;
 
   private static final int AF_UNIX = 1;
+  private static final int AF_INET = 2;
+  private static final int AF_INET6 = 10;
   private static final int SOCK_STREAM = 1;
   private static final int SOCK_DGRAM = 2;
   private static final int MSG_PEEK = 0x2;
@@ -37,14 +42,19 @@ public final class SocketCalls {
 
   private static final int SOL_SOCKET = 1;
   private static final int SO_TYPE = 3;
+  private static final int SO_REUSEPORT = 15;
   private static final int SO_PEERCRED = 17;
   private static final int SO_PEERSEC = 31;
   private static final int SO_ACCEPTCONN = 30;
   private static final int SO_DOMAIN = 39;
+  private static final int SO_ATTACH_REUSEPORT_CBPF = 51;
   private static final int SO_PEERGROUPS = 59;
   private static final int SO_PEERPIDFD = 77;
   private static final int SO_PASSRIGHTS = 83;
   private static final int SCM_RIGHTS = 1;
+  private static final int SOL_IPV6 = 41;
+  private static final int IPV6_V6ONLY = 26;
+  private static final short BPF_RETURN = 6;
   private static final int USUAL_GROUPS = 64;
   private static final int ERANGE = 34;
 
@@ -121,6 +131,73 @@ public final class SocketCalls {
   /** Whether descriptors can be sent to a socket although this kernel could refuse them. */
   public static boolean couldRefuseDescriptors(int socket) {
     return option(socket, SO_PASSRIGHTS) == 1;
+  }
+
+  /**
+   * Binds a UDP socket that only reserves its address. No other user can bind that address while
+   * the socket is open. The same user can bind one more socket to it with SO_REUSEPORT, and that
+   * socket then gets all datagrams (SO_ATTACH_REUSEPORT_CBPF, socket(7)).
+   *
+   * @return a descriptor, closed on exec; EADDRINUSE if any socket has the address already
+   */
+  public static int reserveUdp(InetSocketAddress address) {
+    // The family must be that of the JDK's sockets, which is IPv6 wherever the kernel has it.
+    int fd = callInt("socket", AF_INET6, SOCK_DGRAM | CLOSE_ON_EXEC, 0);
+    boolean hasIpv6 = fd >= 0;
+    if (!hasIpv6) {
+      fd = callInt("socket", AF_INET, SOCK_DGRAM | CLOSE_ON_EXEC, 0);
+    }
+    if (fd < 0) {
+      return fd;
+    }
+    if (hasIpv6) {
+      int _ = callInt("setsockopt", fd, SOL_IPV6, IPV6_V6ONLY, new int[] {0}, Integer.BYTES);
+    }
+    // A socket that has a program before it is bound joins no other sockets, so it is the first.
+    int result = preferSecondSocket(fd);
+    if (result == 0) {
+      ByteBuffer name = hasIpv6 ? ipv6Address(address) : ipv4Address(address);
+      result = callInt("bind", fd, name, name.capacity());
+    }
+    if (result < 0) {
+      FileSystemCalls.close(fd);
+    }
+    return result < 0 ? result : fd;
+  }
+
+  /** Lets a socket share its address, and sends all datagrams to the second socket there. */
+  private static int preferSecondSocket(int socket) {
+    int _ = callInt("setsockopt", socket, SOL_SOCKET, SO_REUSEPORT, new int[] {1}, Integer.BYTES);
+    try (Arena arena = Arena.ofConfined()) {
+      // One struct sock_filter, which means "return 1", and the struct sock_fprog that lists it.
+      byte[] filter = struct(8).putShort(0, BPF_RETURN).putInt(4, 1).array();
+      long filters = arena.allocateFrom(JAVA_BYTE, filter).address();
+      ByteBuffer program = struct(16).putShort(0, (short) 1).putLong(8, filters);
+      return callInt(
+          "setsockopt", socket, SOL_SOCKET, SO_ATTACH_REUSEPORT_CBPF, program, program.capacity());
+    }
+  }
+
+  /** struct sockaddr_in. */
+  private static ByteBuffer ipv4Address(InetSocketAddress address) {
+    return withPort(struct(16).putShort(0, (short) AF_INET), address)
+        .put(4, address.getAddress().getAddress(), 0, Integer.BYTES);
+  }
+
+  /** struct sockaddr_in6. An IPv4 address is mapped, and 0.0.0.0 becomes all addresses. */
+  private static ByteBuffer ipv6Address(InetSocketAddress address) {
+    ByteBuffer name = withPort(struct(28).putShort(0, (short) AF_INET6), address);
+    InetAddress host = address.getAddress();
+    if (host instanceof Inet6Address ipv6) {
+      return name.put(8, host.getAddress()).putInt(24, ipv6.getScopeId());
+    }
+    return host.isAnyLocalAddress()
+        ? name
+        : name.putShort(18, (short) -1).put(20, host.getAddress());
+  }
+
+  private static ByteBuffer withPort(ByteBuffer name, InetSocketAddress address) {
+    return name.put(2, (byte) (address.getPort() >> 8)).put(3, (byte) address.getPort());
   }
 
   /** listen(2). */
