@@ -95,6 +95,7 @@ class FreshDebianTest {
       host.ok(SETUP);
       host.ok(START);
       assertProtected(host);
+      libvirtsDirectoriesHaveTheOwnersThatWeExpect(host, release);
       assertThat(host.ok("leasehold check --accept shared --accept watchdog"))
           .contains("Nothing unsafe was found");
       if (hasJava) {
@@ -113,6 +114,28 @@ class FreshDebianTest {
         thePluginRemembersWhoseLeaseItIs(host);
       }
     }
+  }
+
+  /**
+   * The daemon trusts libvirt's configuration, and the parents of the directories that it opens by
+   * path. It reads the directories of QEMU's user only through {@code OpenDirectory}.
+   */
+  private static void libvirtsDirectoriesHaveTheOwnersThatWeExpect(DebianHost host, String release)
+      throws Exception {
+    String foreign = " ! -type l '(' ! -user root -o -perm /022 ')'";
+    assertThat(host.ok("find /etc/libvirt" + foreign)).isEmpty();
+    String trusted =
+        "/run/libvirt /run/libvirt/storage /run/sanlock /var/lib/libvirt /var/log/libvirt";
+    assertThat(host.ok("find " + trusted + " /var/log/libvirt/qemu -maxdepth 0" + foreign))
+        .isEmpty();
+    String ofQemu =
+        "/var/lib/libvirt/qemu /var/lib/libvirt/qemu/{nvram,save,snapshot}";
+    assertThat(host.ok("bash -c 'stat -c %U " + ofQemu + "'").lines()).containsOnly("libvirt-qemu");
+    assertThat(host.ok("stat -c %U /run/libvirt/qemu").strip())
+        .isEqualTo(release.equals("bookworm") ? "root" : "libvirt-qemu");
+    // The daemon ignores the files there unless they are root's and have a single name.
+    assertThat(host.ok("cd /run/libvirt/qemu && stat -c '%U %h' web1.xml web1.pid").lines())
+        .containsOnly("root 1");
   }
 
   private static void setUpAndBack(DebianHost host) throws Exception {

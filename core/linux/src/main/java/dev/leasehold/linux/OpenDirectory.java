@@ -48,9 +48,9 @@ import java.util.function.Supplier;
  *   <li>{@link #asOwner} gives up root's rights in a directory that belongs to another user.
  * </ul>
  *
- * <p>Except in {@link #onStorage}, the path with which a directory is opened is trusted, and its
- * links are followed: it comes from the configuration or from the command line. Every method blocks
- * for as long as the storage does. Not thread-safe.
+ * <p>Except in {@link #onStorage} and {@link #byRootsLinks}, the path with which a directory is
+ * opened is trusted, and its links are followed: it comes from the configuration or from the
+ * command line. Every method blocks for as long as the storage does. Not thread-safe.
  */
 public final class OpenDirectory implements Closeable {
   private static final String ATTRIBUTES = "unix:mode,uid,gid,nlink,size,ino,lastModifiedTime";
@@ -85,6 +85,15 @@ public final class OpenDirectory implements Closeable {
     /** Whether the entry is a directory. */
     public boolean isDirectory() {
       return (mode & 0170000) == 0040000;
+    }
+
+    /**
+     * Whether the entry belongs to root or to the user of this process, and is no hard link.
+     * Another user can rename or remove such a file, but cannot have written it.
+     */
+    public boolean isRoots() {
+      // A file that was replaced since it was opened has no name at all.
+      return PathWalk.isRootOrSelf(uid) && links <= 1;
     }
 
     /** The mode without the type. */
@@ -132,6 +141,15 @@ public final class OpenDirectory implements Closeable {
       return open(path, rights);
     }
     return new OpenDirectory(path, checked(PathWalk.open(path.toString()), path), rights);
+  }
+
+  /**
+   * Opens a directory of this host that lies below a directory of another user. Only those links
+   * are followed that root has made and that {@link PathWalk} allows.
+   */
+  public static OpenDirectory byRootsLinks(Path path) throws IOException {
+    int fd = checked(PathWalk.openByRootsLinks(path.toString()), path);
+    return new OpenDirectory(path, fd, Optional.empty());
   }
 
   /** Like {@link #open}, but first creates the directory and its parents if they are missing. */
@@ -368,6 +386,26 @@ public final class OpenDirectory implements Closeable {
   }
 
   /**
+   * Like {@link #read}, for a file whose attributes must pass a test. The test is made on the very
+   * file that is opened, and before it is opened.
+   */
+  public FileChannel readIf(String name, Predicate<DirectoryEntry> test) throws IOException {
+    int opened = openName(name, OpenFlags.PATH | OpenFlags.NO_FOLLOW, 0);
+    try {
+      DirectoryEntry file = describe(handleOf(opened));
+      if (!file.isRegularFile()) {
+        throw new NotRegularFileException(path.resolve(name));
+      }
+      if (!test.test(file)) {
+        throw new FileSystemException(path.resolve(name) + "", null, "somebody has replaced it");
+      }
+      return channelOf(opened, StandardOpenOption.READ);
+    } finally {
+      FileSystemCalls.close(opened);
+    }
+  }
+
+  /**
    * Like {@link #read}, but a file that belongs to a given user is opened with the rights of that
    * user. The name is still looked up with the rights of this directory.
    *
@@ -403,6 +441,20 @@ public final class OpenDirectory implements Closeable {
         throw new FileSystemException(path.resolve(name) + "", null, "somebody has replaced it");
       }
       checked(FileSystemCalls.fchown(opened, uid, -1), path.resolve(name));
+    } finally {
+      FileSystemCalls.close(opened);
+    }
+  }
+
+  /**
+   * Holds on to whatever has a name, without opening it or following a link, and examines it.
+   *
+   * @param examination gets a path below {@code /proc/self/fd}, which is good until it returns
+   */
+  public <T> T examine(String name, Function<Path, T> examination) throws IOException {
+    int opened = openName(name, OpenFlags.PATH | OpenFlags.NO_FOLLOW, 0);
+    try {
+      return examination.apply(handleOf(opened));
     } finally {
       FileSystemCalls.close(opened);
     }

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.linux;
 
+import dev.leasehold.linux.ffi.AccountCalls;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileSystemCalls;
 import dev.leasehold.linux.ffi.OpenFlags;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -27,6 +29,7 @@ import java.util.stream.Stream;
  */
 public final class PathWalk {
   private static final int MOST_LINKS = 40;
+  private static final int LONGEST_PATH = 4096;
   private static final int OTHERS_WRITE = 0022;
   private static final int STICKY = 01000;
 
@@ -67,7 +70,12 @@ public final class PathWalk {
   /** The users other than root who could have replaced a link that was followed. */
   private final Set<Integer> leaders = new HashSet<>();
 
-  private PathWalk() {}
+  /** Whether a link must also belong to root, or to the user of this process. */
+  private final boolean wantsRootsLinks;
+
+  private PathWalk(boolean wantsRootsLinks) {
+    this.wantsRootsLinks = wantsRootsLinks;
+  }
 
   /**
    * Opens a directory with {@code O_PATH}. Blocks for as long as its storage does.
@@ -76,7 +84,15 @@ public final class PathWalk {
    * @throws IOException if another user may have redirected root to that directory
    */
   public static int open(String directory) throws IOException {
-    PathWalk walk = new PathWalk();
+    return open(directory, new PathWalk(false));
+  }
+
+  /** Like {@link #open}, but also refuses every link that another user has made. */
+  static int openByRootsLinks(String directory) throws IOException {
+    return open(directory, new PathWalk(true));
+  }
+
+  private static int open(String directory, PathWalk walk) throws IOException {
     try {
       int result = walk.follow(directory);
       if (result < 0) {
@@ -109,13 +125,34 @@ public final class PathWalk {
       result = enter(name, next.toString());
       if (result == -Errno.ENOTDIR && Files.isSymbolicLink(next)) {
         noteWhoCanReplace(name);
-        Path target = Files.readSymbolicLink(next);
+        Path target = wantsRootsLinks ? targetOfRootsLink(next) : Files.readSymbolicLink(next);
         backTo(target.isAbsolute() ? 1 : steps.size());
         rest.addAll(0, namesOf(target));
         result = ++links > MOST_LINKS ? -Errno.ELOOP : 0;
       }
     }
     return result;
+  }
+
+  /** Takes the owner and the target from one descriptor, because the link may be swapped. */
+  private static Path targetOfRootsLink(Path link) throws IOException {
+    int flags = OpenFlags.PATH | OpenFlags.NO_FOLLOW | OpenFlags.CLOSE_ON_EXEC;
+    int fd = Errno.check(FileSystemCalls.open(link.toString(), flags, 0), "a link is gone");
+    try {
+      if (!isRootOrSelf((int) Files.getAttribute(Path.of("/proc/self/fd/" + fd), "unix:uid"))) {
+        throw new IOException(link.getFileName() + " is a link that root has not made");
+      }
+      byte[] target = new byte[LONGEST_PATH];
+      int length = Errno.check(FileSystemCalls.readLink(fd, target), "a link was replaced");
+      return Path.of(new String(target, 0, length, StandardCharsets.UTF_8));
+    } finally {
+      FileSystemCalls.close(fd);
+    }
+  }
+
+  /** Whether a user is root or the user of this process, and so can do all that the process can. */
+  static boolean isRootOrSelf(int uid) {
+    return uid == 0 || uid == AccountCalls.effectiveUser();
   }
 
   private static List<String> namesOf(Path path) {

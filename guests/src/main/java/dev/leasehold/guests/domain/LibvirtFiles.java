@@ -1,22 +1,61 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.domain;
 
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.linux.OpenDirectory;
+import dev.leasehold.linux.OpenDirectory.DirectoryEntry;
 import java.io.IOException;
-import java.nio.file.DirectoryStream;
-import java.nio.file.Files;
+import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.function.LongPredicate;
+import java.util.function.Predicate;
 
-/** libvirt's directories that have a file {@code NAME.xml} for each guest, network or pool. */
+/**
+ * libvirt's directories that have a file {@code NAME.xml} for each guest, network, pool or
+ * snapshot. This class is the one reader of those files.
+ *
+ * <p>Only libvirt's configuration is root's alone. The directories of status files and of snapshots
+ * belong to QEMU's user, who can put anything in the place of a file or of a subdirectory. So
+ * outside the configuration a file counts as missing unless it is a regular file of root's with a
+ * single name, and no link of another user is followed on the way to it.
+ *
+ * <p>That does not make the text trustworthy: when libvirtd restarts, it accepts a forged file and
+ * writes it again as root. So the sizes are limited too, for each file and for each directory.
+ */
 public final class LibvirtFiles {
+  /** The size of the largest file that is read. A backing chain of 200 images needs about 1 MiB. */
+  static final int MOST_BYTES = 4 << 20;
+
+  /**
+   * How many bytes the files of one directory may have together, since the daemon keeps what it has
+   * parsed. The largest files are left out first.
+   */
+  static final int MOST_BYTES_TOGETHER = 16 << 20;
+
+  /** A file of at most this size is read without adding up the sizes of its directory. */
+  private static final int ORDINARY_BYTES = 64 << 10;
+
+  private static final int MOST_PID_BYTES = 32;
+  private static final int MOST_ENTRIES = 20_000;
   private static final String SUFFIX = ".xml";
   private static final String PID_SUFFIX = ".pid";
 
   private LibvirtFiles() {}
+
+  /** Whether a directory is part of libvirt's configuration, which only root can write. */
+  private static boolean isConfiguration(Path directory) {
+    return directory.startsWith(ConfigFiles.LIBVIRT)
+        && !directory.startsWith(ConfigFiles.RUNNING_GUESTS);
+  }
 
   /** The names in a directory, sorted; none if the directory is missing or cannot be read. */
   public static List<String> names(Path directory) {
@@ -24,31 +63,106 @@ public final class LibvirtFiles {
   }
 
   private static List<String> names(Path directory, String suffix) {
-    List<String> names = new ArrayList<>();
-    try (DirectoryStream<Path> files = Files.newDirectoryStream(directory)) {
-      files.forEach(file -> nameOf(file, suffix).ifPresent(names::add));
+    boolean isTrusted = isConfiguration(directory);
+    try (OpenDirectory open =
+        isTrusted ? OpenDirectory.open(directory) : OpenDirectory.byRootsLinks(directory)) {
+      List<String> files =
+          open.names(
+              file -> nameOf(file, suffix).isPresent(),
+              isTrusted ? Integer.MAX_VALUE : MOST_ENTRIES);
+      return (isTrusted ? files : admitted(open, files))
+          .stream().flatMap(file -> nameOf(file, suffix).stream()).sorted().toList();
     } catch (IOException e) {
-      // libvirt has not run yet, or only root may read the directory.
+      return List.of(); // libvirt has not run yet, or only root may read the directory.
     }
-    return names.stream().sorted().toList();
+  }
+
+  /** Selects root's files, as far as they fit into {@link #MOST_BYTES_TOGETHER}. */
+  private static List<String> admitted(OpenDirectory directory, List<String> files)
+      throws IOException {
+    List<Map.Entry<String, Long>> sizes = new ArrayList<>();
+    for (String file : files) {
+      directory
+          .find(file)
+          .filter(entry -> entry.isRoots() && entry.size() <= MOST_BYTES)
+          .ifPresent(entry -> sizes.add(Map.entry(file, entry.size())));
+    }
+    sizes.sort(Map.Entry.comparingByValue());
+    List<String> admitted = new ArrayList<>();
+    long sum = 0;
+    for (Map.Entry<String, Long> file : sizes) {
+      sum += file.getValue();
+      if (sum <= MOST_BYTES_TOGETHER) {
+        admitted.add(file.getKey());
+      }
+    }
+    return admitted;
   }
 
   /** The name of the guest, network or pool that an XML file describes; empty for other files. */
   public static Optional<String> nameOf(Path file) {
-    return nameOf(file, SUFFIX);
+    return nameOf(String.valueOf(file.getFileName()), SUFFIX);
   }
 
-  private static Optional<String> nameOf(Path file, String suffix) {
-    return Optional.of(String.valueOf(file.getFileName()))
+  private static Optional<String> nameOf(String file, String suffix) {
+    return Optional.of(file)
         .filter(name -> name.endsWith(suffix))
         .filter(name -> name.indexOf('\uFFFD') < 0) // this locale cannot make a path of the name
         .map(name -> name.substring(0, name.length() - suffix.length()));
   }
 
-  /** The text of the file for a name; empty if it is missing or cannot be read. */
+  /** The text of the file for a name; empty if it is missing, refused, or cannot be read. */
   public static Optional<String> read(Path directory, String name) {
+    return text(
+        directory,
+        name + SUFFIX,
+        size ->
+            size <= ORDINARY_BYTES
+                || (size <= MOST_BYTES
+                    && (isConfiguration(directory) || names(directory).contains(name))));
+  }
+
+  /** Like {@link #read}, for a file with any name, such as libvirt's marker of autostart. */
+  public static Optional<String> readFile(Path directory, String file) {
+    return text(directory, file, size -> size <= MOST_BYTES);
+  }
+
+  private static Optional<String> text(Path directory, String file, LongPredicate fits) {
+    boolean isTrusted = isConfiguration(directory);
+    Predicate<DirectoryEntry> isWanted = it -> (isTrusted || it.isRoots()) && fits.test(it.size());
+    return inDirectoryOf(
+        directory,
+        file,
+        (open, name) -> {
+          try (FileChannel channel = open.readIf(name, isWanted)) {
+            byte[] bytes = Channels.newInputStream(channel).readNBytes(MOST_BYTES);
+            return Optional.of(
+                StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString());
+          }
+        });
+  }
+
+  @FunctionalInterface
+  private interface FileAccess<T> {
+    Optional<T> to(OpenDirectory directory, String file) throws IOException;
+  }
+
+  /** Accesses a file in its open directory. The result is empty after any failure. */
+  private static <T> Optional<T> inDirectoryOf(Path directory, String file, FileAccess<T> access) {
     try {
-      return Optional.of(Files.readString(directory.resolve(name + SUFFIX)));
+      if (!isConfiguration(directory)) {
+        try (OpenDirectory open = OpenDirectory.byRootsLinks(directory)) {
+          return access.to(open, file);
+        }
+      }
+      if (file.contains("/")) {
+        return Optional.empty(); // The name may come from a forged file.
+      }
+      // An administrator may have replaced a definition by a link.
+      Path real = directory.resolve(file).toRealPath();
+      try (OpenDirectory open = OpenDirectory.open(real.resolveSibling("."))) {
+        return access.to(open, String.valueOf(real.getFileName()));
+      }
     } catch (IOException | InvalidPathException e) {
       return Optional.empty();
     }
@@ -76,22 +190,19 @@ public final class LibvirtFiles {
 
   /** Whether the pid file of a guest names this process. The file may be stale. */
   public static boolean hasPid(Path guests, String name, int pid) {
-    try {
-      return Files.readString(guests.resolve(name + PID_SUFFIX))
-          .strip()
-          .equals(Integer.toString(pid));
-    } catch (IOException | InvalidPathException e) {
-      return false;
-    }
+    return text(guests, name + PID_SUFFIX, size -> size <= MOST_PID_BYTES)
+        .filter(text -> text.strip().equals(Integer.toString(pid)))
+        .isPresent();
   }
 
   /** When the file for a name was written; empty if it is missing. */
   public static Optional<Instant> written(Path directory, String name) {
-    try {
-      return Optional.of(Files.getLastModifiedTime(directory.resolve(name + SUFFIX)).toInstant());
-    } catch (IOException | InvalidPathException e) {
-      return Optional.empty();
-    }
+    return changed(directory, name + SUFFIX);
+  }
+
+  /** When a file or a subdirectory with any name was changed; empty if it is missing. */
+  public static Optional<Instant> changed(Path directory, String file) {
+    return inDirectoryOf(directory, file, OpenDirectory::find).map(DirectoryEntry::modified);
   }
 
   /** The directory of storage pools that belongs to a directory of guests. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.domain;
 
+import java.lang.ref.SoftReference;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Optional;
@@ -13,7 +14,9 @@ import java.util.Optional;
 public final class StatusFile {
   private final Path directory;
   private final String name;
-  private volatile Parsed last = new Parsed("", Optional.empty());
+
+  /** The result of the last read. It gives way when the heap runs short. */
+  private volatile SoftReference<Parsed> last = new SoftReference<>(null);
 
   /** The modification time of the last text, unless the file could change again in that tick. */
   private volatile Optional<Instant> settled = Optional.empty();
@@ -34,10 +37,10 @@ public final class StatusFile {
   /** What the file says now; empty if it is missing, cannot be read, or has an unknown shape. */
   public Optional<DomainStatus> read() {
     String text = LibvirtFiles.read(directory, name).orElse("");
-    Parsed known = last;
-    if (!known.text().equals(text)) {
+    Parsed known = last.get();
+    if (known == null || !known.text().equals(text)) {
       known = new Parsed(text, DomainStatus.parse(text, directory));
-      last = known;
+      last = new SoftReference<>(known);
     }
     return known.status();
   }
@@ -49,8 +52,9 @@ public final class StatusFile {
    */
   public Optional<DomainStatus> readIfWritten() {
     Optional<Instant> written = written();
-    if (written.isPresent() && written.equals(settled)) {
-      return last.status();
+    Parsed known = last.get();
+    if (known != null && written.isPresent() && written.equals(settled)) {
+      return known.status();
     }
     Instant recently = Instant.now().minus(DirectoryChanges.SETTLING);
     Optional<DomainStatus> status = read();

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
@@ -33,11 +34,18 @@ record XmlElement(
   private static final int DEEPEST = 300;
 
   /**
-   * Parses a document. A document type is refused, so no entity is expanded and no file is fetched.
-   *
-   * @return the root element; empty if the text is not well-formed XML
+   * The most elements and attributes of a document, which limits the memory of its tree. A disk or
+   * an image of a backing chain has about 50.
    */
-  static Optional<XmlElement> parse(String xml) {
+  static final int MOST_NODES = 100_000;
+
+  /**
+   * Parses a document. A document type is refused, so no entity is expanded and no file is fetched.
+   * Documents are parsed one at a time, because the parser needs many times their size.
+   *
+   * @return the root element; empty if the text is not well-formed XML, or exceeds a limit
+   */
+  static synchronized Optional<XmlElement> parse(String xml) {
     XMLInputFactory factory = XMLInputFactory.newDefaultFactory();
     factory.setProperty(XMLInputFactory.SUPPORT_DTD, false);
     factory.setProperty(XMLInputFactory.IS_SUPPORTING_EXTERNAL_ENTITIES, false);
@@ -46,13 +54,17 @@ record XmlElement(
     try {
       XMLStreamReader reader = factory.createXMLStreamReader(new StringReader(xml));
       reader.nextTag();
-      return Optional.of(read(reader));
+      return Optional.of(read(reader, new AtomicInteger(MOST_NODES)));
     } catch (XMLStreamException e) {
       return Optional.empty();
     }
   }
 
-  private static XmlElement read(XMLStreamReader reader) throws XMLStreamException {
+  private static XmlElement read(XMLStreamReader reader, AtomicInteger nodesLeft)
+      throws XMLStreamException {
+    if (nodesLeft.addAndGet(-1 - reader.getAttributeCount()) < 0) {
+      throw new XMLStreamException("the document has too many elements and attributes");
+    }
     String name = reader.getLocalName();
     Map<String, String> attributes = new LinkedHashMap<>();
     for (int i = 0; i < reader.getAttributeCount(); i++) {
@@ -64,13 +76,17 @@ record XmlElement(
     List<XmlElement> children = new ArrayList<>();
     while (reader.next() != XMLStreamConstants.END_ELEMENT) {
       if (reader.isStartElement()) {
-        children.add(read(reader));
+        children.add(read(reader, nodesLeft));
       } else if (reader.isCharacters()) {
         text.append(reader.getText());
       }
     }
     boolean isIndentation = !children.isEmpty() && text.toString().isBlank();
-    return new XmlElement(name, attributes, isIndentation ? "" : text.toString(), children);
+    return new XmlElement(
+        name,
+        attributes.isEmpty() ? Map.of() : attributes,
+        isIndentation ? "" : text.toString(),
+        List.copyOf(children));
   }
 
   /** The value of an attribute; the empty string if the element does not have it. */

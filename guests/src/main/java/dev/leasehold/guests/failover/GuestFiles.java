@@ -110,11 +110,8 @@ public record GuestFiles(String name, DomainStatus status) {
 
   /** When a file was changed last, if it is there. */
   public static Optional<Instant> changed(Path file) {
-    try {
-      return Optional.of(Files.getLastModifiedTime(file).toInstant());
-    } catch (IOException e) {
-      return Optional.empty();
-    }
+    return Optional.ofNullable(file.getParent())
+        .flatMap(directory -> LibvirtFiles.changed(directory, String.valueOf(file.getFileName())));
   }
 
   /** Whether the guest's process still exists. */

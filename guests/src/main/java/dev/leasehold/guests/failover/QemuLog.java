@@ -2,12 +2,12 @@
 package dev.leasehold.guests.failover;
 
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.linux.OpenDirectory;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.channels.Channels;
 import java.nio.channels.SeekableByteChannel;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.regex.Pattern;
 
@@ -45,7 +45,8 @@ public final class QemuLog {
   }
 
   static boolean hasCrashed(Path log) {
-    try (SeekableByteChannel file = Files.newByteChannel(log);
+    try (OpenDirectory directory = OpenDirectory.open(log.resolveSibling("."));
+        SeekableByteChannel file = directory.read(String.valueOf(log.getFileName()));
         InputStream tail =
             Channels.newInputStream(file.position(Math.max(0, file.size() - TAIL_BYTES)))) {
       return MARK.matcher(new String(tail.readNBytes(TAIL_BYTES), StandardCharsets.ISO_8859_1))

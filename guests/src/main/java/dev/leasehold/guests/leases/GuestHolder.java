@@ -341,7 +341,8 @@ final class GuestHolder {
       GuestNeeds needs = needs(status());
       // Only a QEMU of libvirt is reported as limited. Other clients never have a status file, and
       // know by themselves when they use their disks.
-      limitation = needs.limitation().filter(_ -> DomainStatus.isQemuOf(guest.uuid(), guest.pid()));
+      limitation =
+          needs.limitation().isPresent() && isQemu() ? needs.limitation() : Optional.empty();
       Optional<Wanted> listed =
           Optional.ofNullable(needs.listed().get(asked.key()))
               .filter(it -> asked.shared() || !it.shared() || isTransient(it, needs));
@@ -356,6 +357,16 @@ final class GuestHolder {
     } finally {
       turn.unlock();
     }
+  }
+
+  /**
+   * Whether the process is a QEMU of libvirt. A process can make the read of its arguments hang.
+   */
+  private boolean isQemu() throws LeaseFailure {
+    return services
+        .files()
+        .get(
+            "the command line of " + guest, () -> DomainStatus.isQemuOf(guest.uuid(), guest.pid()));
   }
 
   /**

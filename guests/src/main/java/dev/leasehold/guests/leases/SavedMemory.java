@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.leases;
 
+import dev.leasehold.linux.OpenDirectory;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -9,7 +10,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Instant;
-import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -45,7 +45,9 @@ record SavedMemory(Path file, Instant written) {
    */
   static Optional<SavedMemory> ofStart(Guest guest) {
     try (Stream<Path> open = Files.list(Path.of("/proc", Integer.toString(guest.pid()), "fd"))) {
-      return first(guest, open.limit(MOST_DESCRIPTORS).toList());
+      return open.limit(MOST_DESCRIPTORS).toList().stream()
+          .flatMap(it -> of(guest, it).stream())
+          .findFirst();
     } catch (IOException | UncheckedIOException e) {
       return Optional.empty(); // the process has ended
     }
@@ -55,20 +57,26 @@ record SavedMemory(Path file, Instant written) {
    * The guest's file of {@code managedsave}, for when a helper process reads it with direct I/O.
    */
   static Optional<SavedMemory> managed(Guest guest) {
-    return first(guest, List.of(MANAGED.resolve(guest.name() + ".save")));
+    return managed(guest, MANAGED);
   }
 
-  private static Optional<SavedMemory> first(Guest guest, List<Path> files) {
-    return files.stream().flatMap(file -> of(guest, file).stream()).findFirst();
+  /** Like {@link #managed(Guest)}, in a given directory, which QEMU's user may be able to write. */
+  static Optional<SavedMemory> managed(Guest guest, Path directory) {
+    try (OpenDirectory open = OpenDirectory.byRootsLinks(directory)) {
+      return open.examine(guest.name() + ".save", descriptor -> of(guest, descriptor));
+    } catch (IOException e) {
+      return Optional.empty();
+    }
   }
 
-  private static Optional<SavedMemory> of(Guest guest, Path file) {
+  /** Examines the file behind a descriptor in {@code /proc}, which nobody can replace. */
+  private static Optional<SavedMemory> of(Guest guest, Path descriptor) {
     try {
-      BasicFileAttributes is = Files.readAttributes(file, BasicFileAttributes.class);
-      if (!is.isRegularFile() || !isOf(guest, file)) {
+      BasicFileAttributes is = Files.readAttributes(descriptor, BasicFileAttributes.class);
+      if (!is.isRegularFile() || !isOf(guest, descriptor)) {
         return Optional.empty();
       }
-      Path name = Files.isSymbolicLink(file) ? Files.readSymbolicLink(file) : file;
+      Path name = Files.readSymbolicLink(descriptor);
       Instant begun = is.creationTime().toInstant();
       Instant written = is.lastModifiedTime().toInstant();
       return Optional.of(new SavedMemory(name, written.isAfter(begun) ? written : begun));

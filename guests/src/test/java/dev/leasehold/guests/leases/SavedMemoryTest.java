@@ -24,6 +24,15 @@ class SavedMemoryTest {
         head + "<domain type='qemu'>\n  <name>x</name>\n  <uuid>" + guest + "</uuid>");
   }
 
+  @Test
+  void aManagedSaveIsNeverALink() throws IOException {
+    Path file = Files.move(saved(WEB1), directory.resolve("web1.save"));
+    assertThat(SavedMemory.managed(new Guest(WEB1, "web1", 1), directory).map(SavedMemory::file))
+        .contains(file.toRealPath());
+    Files.createSymbolicLink(directory.resolve("web2.save"), file);
+    assertThat(SavedMemory.managed(new Guest(WEB1, "web2", 1), directory)).isEmpty();
+  }
+
   /** libvirt may restore several guests at a time: each of its forks has all the files. */
   @Test
   void itIsTheOneOfThisGuest() throws Exception {

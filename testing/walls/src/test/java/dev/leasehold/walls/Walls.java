@@ -197,7 +197,18 @@ final class Walls {
 
   /** The classes outside the packages below that work in directories of other users. */
   private static final Set<String> IN_FOREIGN_DIRECTORIES =
-      Set.of("GuestStore", "SealedFiles", "FirmwareFile", "OpensByPath");
+      Set.of(
+          "GuestStore",
+          "SealedFiles",
+          "FirmwareFile",
+          "FirmwareState",
+          "LibvirtFiles",
+          "StatusFile",
+          "SnapshotList",
+          "QemuLog",
+          "FirstStatus",
+          "RebootStart",
+          "OpensByPath");
 
   /** A path can lead somewhere else at any moment, if another user can write a part of it. */
   static final ArchRule FOREIGN_DIRECTORIES_ARE_HELD_OPEN =

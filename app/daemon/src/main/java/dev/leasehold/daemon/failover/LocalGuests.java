@@ -122,7 +122,10 @@ final class LocalGuests {
     for (String name : LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS)) {
       Optional<Instant> noted = GuestFiles.noted(name);
       if (!guests.containsKey(name) || !guests.get(name).noted().equals(noted)) {
-        GuestFiles.of(name).ifPresent(guest -> guests.put(name, new Seen(guest, noted)));
+        // QEMU's user can rename a status file again and again, and each name would be kept.
+        GuestFiles.of(name)
+            .filter(guest -> guest.domain().name().equals(name))
+            .ifPresent(guest -> guests.put(name, new Seen(guest, noted)));
       }
     }
   }

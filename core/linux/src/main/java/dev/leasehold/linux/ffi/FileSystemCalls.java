@@ -177,4 +177,9 @@ public final class FileSystemCalls {
   public static int tryLockShared(int fd) {
     return callInt("flock", fd, LOCK_SH | LOCK_NB);
   }
+
+  /** readlinkat(2) of a link that was opened with {@code O_PATH}: the length of its target. */
+  public static int readLink(int link, byte[] target) {
+    return callInt("readlinkat", link, "", target, target.length);
+  }
 }
