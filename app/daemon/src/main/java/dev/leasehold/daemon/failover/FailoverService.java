@@ -3,6 +3,7 @@ package dev.leasehold.daemon.failover;
 
 import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.StoreList;
+import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.LinuxHost;
@@ -26,6 +27,7 @@ import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.guests.GuestDisks;
+import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.guests.failover.GuestArchive;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
@@ -67,7 +69,7 @@ import java.util.concurrent.ConcurrentHashMap;
 /**
  * Restarts lost guests, and starts the guests that have autostart enabled at boot. This service has
  * no socket, but lives as long as the other services do. It uses platform threads, because the
- * JDK's file calls block the carrier of a virtual thread, and renewals need those carriers.
+ * JDK's file calls block the carrier of a virtual thread, and all requests share those carriers.
  * Thread-safe.
  */
 public final class FailoverService implements Service {
@@ -272,6 +274,10 @@ public final class FailoverService implements Service {
     private final HaChoice ha;
     private final GuestKeeper keeper;
     private final VirshStarts virsh;
+    private final AutostartList autostartList =
+        new AutostartList(
+            context.environment().runDirectory().resolve("leasehold.autostart"),
+            ConfigFiles.RUNNING_GUESTS);
     private final Restarter restarter;
     private final FailoverOutlook outlook;
     private final ClusterOverview overview;
@@ -323,7 +329,8 @@ public final class FailoverService implements Service {
       repeat("guests", this::endLeftOvers);
       repeat("records", this::keepRecords);
       repeat("restarts", this::restart, attemptEnded);
-      List<String> marked = new ArrayList<>(virsh.takeAutostart());
+      List<String> marked =
+          new ArrayList<>(autostartList.take(LibvirtFiles.names(GuestFiles.AUTOSTART)));
       marked.sort(Comparator.comparingInt(config.restarts()::rank));
       Set<String> ran = ConcurrentHashMap.newKeySet();
       repeat("autostart", () -> autostart(marked, ran));
@@ -545,7 +552,7 @@ public final class FailoverService implements Service {
           }
         }
         marked.remove(name);
-        virsh.autostartLeaves(marked);
+        autostartList.save(marked);
       }
       if (fault.isPresent()) {
         throw fault.get();

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
-import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.state.AtomicFile;
 import dev.leasehold.daemon.DaemonContext;
@@ -19,16 +18,12 @@ import dev.leasehold.guests.failover.HostInventory;
 import dev.leasehold.guests.failover.ReplacedFile;
 import dev.leasehold.guests.failover.StartCheck;
 import dev.leasehold.guests.failover.StartPlan;
-import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
@@ -87,12 +82,6 @@ record VirshStarts(
         v vol-path --pool "$pool" --vol "$volume" || v pool-refresh --pool "$pool"
       done <"$LEASEHOLD_FILES/volumes"
       """;
-
-  /**
-   * While this file exists, libvirt autostarts no guest. If the daemon creates it, it lists the
-   * guests that are still to be started.
-   */
-  private static final Path AUTOSTARTED = ConfigFiles.RUNNING_GUESTS.resolve("autostarted");
 
   // ---- lost guests ----
 
@@ -290,36 +279,5 @@ record VirshStarts(
         command(unit, "v " + verb + " \"$LEASEHOLD_GUEST\"", guest.toString())) {
       return process.run(MOST_SECONDS, calledOff);
     }
-  }
-
-  // ---- autostart ----
-
-  /**
-   * Takes autostart over from libvirt, if libvirt has not run since the boot. libvirt would start
-   * old copies of guests, and would answer no request while one of them waits for a lease.
-   *
-   * @return the names of the guests that are still to be started in this boot
-   */
-  List<String> takeAutostart() throws IOException {
-    for (Path made :
-        List.of(ConfigFiles.RUNNING_GUESTS.resolve("..").normalize(), ConfigFiles.RUNNING_GUESTS)) {
-      if (!Files.isDirectory(made)) {
-        Files.createDirectory(made);
-        Files.setPosixFilePermissions(made, PosixFilePermissions.fromString("rwxr-xr-x"));
-        var _ = SystemProgram.REAL.run("restorecon", made.toString()); // for hosts with SELinux
-      }
-    }
-    try {
-      Files.write(
-          AUTOSTARTED, LibvirtFiles.names(GuestFiles.AUTOSTART), StandardOpenOption.CREATE_NEW);
-    } catch (FileAlreadyExistsException e) {
-      // The file is either libvirt's own, which is empty, or the list of an earlier daemon.
-    }
-    return Files.readAllLines(AUTOSTARTED);
-  }
-
-  /** Notes for the next daemon which guests are still to be started. */
-  void autostartLeaves(List<String> names) throws IOException {
-    Files.write(AUTOSTARTED, names);
   }
 }
