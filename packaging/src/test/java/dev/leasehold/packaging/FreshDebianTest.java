@@ -128,8 +128,7 @@ class FreshDebianTest {
         "/run/libvirt /run/libvirt/storage /run/sanlock /var/lib/libvirt /var/log/libvirt";
     assertThat(host.ok("find " + trusted + " /var/log/libvirt/qemu -maxdepth 0" + foreign))
         .isEmpty();
-    String ofQemu =
-        "/var/lib/libvirt/qemu /var/lib/libvirt/qemu/{nvram,save,snapshot}";
+    String ofQemu = "/var/lib/libvirt/qemu /var/lib/libvirt/qemu/{nvram,save,snapshot}";
     assertThat(host.ok("bash -c 'stat -c %U " + ofQemu + "'").lines()).containsOnly("libvirt-qemu");
     assertThat(host.ok("stat -c %U /run/libvirt/qemu").strip())
         .isEqualTo(release.equals("bookworm") ? "root" : "libvirt-qemu");

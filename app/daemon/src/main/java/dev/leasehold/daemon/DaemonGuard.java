@@ -295,7 +295,7 @@ final class DaemonGuard implements LeaseListener {
     }
     manager.addListener(this);
     outageFiles.ifPresent(manager::addListener);
-    tasks.start(
+    tasks.startVital(
         "guard",
         () -> {
           while (true) {

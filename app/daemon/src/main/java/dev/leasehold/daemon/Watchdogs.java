@@ -130,7 +130,7 @@ final class Watchdogs implements Restart.FormerTests {
     if (!facts.running() || facts.stoppable()) {
       return;
     }
-    tasks.start(
+    tasks.startVital(
         "watchdog",
         () -> {
           try {

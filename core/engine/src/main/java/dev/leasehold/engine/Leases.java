@@ -77,7 +77,8 @@ public interface Leases {
    * #releaseOrphans}). Unlike persistent leases they are released if this program is restarted.
    *
    * @param hasSuccessor is asked once, when the holder has ended, with the leases that it had; it
-   *     must not block. If it says no, the leases are released as usual
+   *     must not block. If it says no, the leases are released as usual. It is not asked if one of
+   *     the leases is lost
    */
   void keepForSuccessor(HolderId holder, Predicate<List<GrantedLease>> hasSuccessor);
 

@@ -58,7 +58,7 @@ final class ListenerHub implements EngineEvents {
         }
         running = true;
       }
-      tasks.start("listener", this::drain);
+      tasks.startVital("listener", this::drain);
     }
 
     // A listener that throws must still get the next events, above all "lost".

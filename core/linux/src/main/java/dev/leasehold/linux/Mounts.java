@@ -112,7 +112,7 @@ public record Mounts(Map<Integer, Mount> byId) {
       return read(table, most);
     }
     // The kernel may need minutes to produce such a table. That must not block the carrier of this
-    // virtual thread, because renewals need the carriers.
+    // virtual thread, because all requests share the carriers.
     FutureTask<List<String>> reading = new FutureTask<>(() -> read(table, most));
     CompletableFuture.runAsync(reading, task -> Threads.start("leasehold-mounts", task)).join();
     if (reading.state() == Future.State.SUCCESS) {

@@ -6,6 +6,8 @@ import dev.leasehold.lease.Clock;
 import java.time.Duration;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
@@ -14,7 +16,9 @@ import java.util.function.LongSupplier;
 import java.util.function.UnaryOperator;
 
 /**
- * Tasks as virtual threads. Thread-safe.
+ * Tasks as virtual threads. A virtual thread that hangs in a system call keeps its carrier, and
+ * there is only one carrier for each processor. So a vital task gets a platform thread instead
+ * (docs/decisions/0090-renewals-have-their-own-threads.md). Thread-safe.
  *
  * <p>Waits are measured by {@link Clock#bootNanos}, so time in which the host is suspended counts
  * ({@link Alarms}).
@@ -27,6 +31,10 @@ import java.util.function.UnaryOperator;
 public record VirtualTasks(
     Clock clock, BiConsumer<String, Throwable> failures, UnaryOperator<Runnable> prepared)
     implements Tasks {
+
+  /** The threads of vital tasks. No task waits for a thread, and idle threads are used again. */
+  private static final Executor VITAL =
+      Executors.newCachedThreadPool(Thread.ofPlatform().daemon().name("leasehold-vital").factory());
 
   /** Creates tasks whose bodies run unwrapped. */
   public VirtualTasks(Clock clock, BiConsumer<String, Throwable> failures) {
@@ -44,20 +52,37 @@ public record VirtualTasks(
 
   @Override
   public Task start(String name, Runnable body) {
+    return start(name, body, Thread.ofVirtual().name(name)::start);
+  }
+
+  @Override
+  public Task startVital(String name, Runnable body) {
+    try {
+      return start(name, body, work -> VITAL.execute(() -> runAs(name, work)));
+    } catch (OutOfMemoryError e) { // The system gives no further thread.
+      return start(name, body);
+    }
+  }
+
+  private static void runAs(String name, Runnable work) {
+    Thread.currentThread().setName(name);
+    work.run();
+    Thread.currentThread().setName("leasehold-vital");
+  }
+
+  private Task start(String name, Runnable body, Executor thread) {
     Counter end = new Counter();
     Runnable work = prepared.apply(body);
-    Thread.ofVirtual()
-        .name(name)
-        .start(
-            () -> {
-              try {
-                work.run();
-              } catch (Throwable t) {
-                report(name, t);
-              } finally {
-                end.raise();
-              }
-            });
+    thread.execute(
+        () -> {
+          try {
+            work.run();
+          } catch (Throwable t) {
+            report(name, t);
+          } finally {
+            end.raise();
+          }
+        });
     return end;
   }
 

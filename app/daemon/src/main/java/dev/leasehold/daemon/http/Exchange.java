@@ -168,7 +168,7 @@ final class Exchange implements AutoCloseable {
     within(limit);
     channel.shutdownOutput();
     // The loop is bounded, because a read that finds data keeps the carrier thread, which the
-    // renewals need.
+    // other requests need.
     ByteBuffer sink = ByteBuffer.allocate(PIECE);
     for (int reads = 0; reads < MOST_HEAD_BYTES / PIECE; reads++) {
       if (channel.read(sink.clear()) < 0) {

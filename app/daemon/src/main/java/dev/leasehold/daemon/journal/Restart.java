@@ -183,7 +183,7 @@ public final class Restart {
       return;
     }
     notes.resume();
-    Tasks.Task started = ports.tasks().start("resume", () -> resume(manager, notes));
+    Tasks.Task started = ports.tasks().startVital("resume", () -> resume(manager, notes));
     // During an outage only a service (the witness socket) can prolong a lease, so the start of the
     // services must not wait for the storage.
     boolean hasTerms = joined().stream().anyMatch(space -> space.goodUntil().isPresent());

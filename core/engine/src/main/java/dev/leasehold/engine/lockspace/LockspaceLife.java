@@ -216,7 +216,7 @@ final class LockspaceLife {
       Membership membership = join(delta, area, seen, watchdog);
       services
           .tasks()
-          .start("name of " + spec.name(), () -> membership.file().watch(lockspace.stop()));
+          .startVital("name of " + spec.name(), () -> membership.file().watch(lockspace.stop()));
       new RenewalLoop(lockspace, membership, delta, watchdog, services).run();
       leave(membership, delta, store);
     } finally {
@@ -305,7 +305,7 @@ final class LockspaceLife {
       throw ErrorCode.EPERM.fault("the join of " + spec + " was cancelled");
     }
     LockspaceMonitor check = new LockspaceMonitor(lockspace, membership, table, watchdog);
-    services.tasks().start("check " + spec.name(), check::run);
+    services.tasks().startVital("check " + spec.name(), check::run);
     if (former.isPresent()) {
       Duration away = Duration.ofNanos(services.clock().bootNanos() - hold.bootNanos());
       services.tell(listener -> listener.resumed(lockspace.view(), away));

@@ -115,7 +115,7 @@ public final class LockspaceManager implements Lockspaces {
     Lockspace lockspace = new Lockspace(spec, table.knowing(spec, options), services);
     table.add(lockspace);
     LockspaceLife life = new LockspaceLife(lockspace, table);
-    services.tasks().start("lockspace " + spec.name(), life::run);
+    services.tasks().startVital("lockspace " + spec.name(), life::run);
     return lockspace;
   }
 

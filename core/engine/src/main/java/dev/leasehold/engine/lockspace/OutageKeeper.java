@@ -163,8 +163,8 @@ final class OutageKeeper {
   /** Starts the two tasks, unless they are running. */
   void start() {
     if (isRunning.compareAndSet(false, true)) {
-      services.tasks().start("promises in " + lockspace.spec().name(), this::keepAsking);
-      services.tasks().start("notes of " + lockspace.spec().name(), this::keepNotes);
+      services.tasks().startVital("promises in " + lockspace.spec().name(), this::keepAsking);
+      services.tasks().startVital("notes of " + lockspace.spec().name(), this::keepNotes);
     }
   }
 

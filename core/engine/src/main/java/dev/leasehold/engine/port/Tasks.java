@@ -17,6 +17,16 @@ public interface Tasks {
   /** Starts {@code body} on a task of its own; it may run at once or later. */
   Task start(String name, Runnable body);
 
+  /**
+   * Like {@link #start}, for a task that keeps leases or stops their holders. Such a task runs even
+   * while all other tasks hang in system calls. It costs a thread of the kernel, so use this for a
+   * lockspace or a holder, and never for each lease. The default suits a scheduler whose tasks make
+   * no system calls.
+   */
+  default Task startVital(String name, Runnable body) {
+    return start(name, body);
+  }
+
   /** Waits for {@code duration} of boot-time (see {@code Clock.bootNanos}). */
   void sleep(Duration duration);
 

@@ -142,7 +142,13 @@ public final class HolderCommands implements Leases {
   private void giveUpLeasesOf(HolderId holder) {
     Optional<PendingWrites> pendingWrites = context.holders().pendingWritesOf(holder);
     Predicate<List<GrantedLease>> hasSuccessor = successors.remove(holder);
-    boolean keep = hasSuccessor != null && hasSuccessor.test(context.table().leasesOf(holder));
+    // The question for a successor reads files of libvirt. After a loss nothing may wait for those,
+    // because the watchdog stays armed until the holder has given up its leases.
+    boolean keep =
+        hasSuccessor != null
+            && context.table().tokensOf(holder).stream()
+                .noneMatch(it -> it.resource.member().dead())
+            && hasSuccessor.test(context.table().leasesOf(holder));
     for (Token token : context.table().tokensOf(holder)) {
       if (keep) {
         token.resource.keepForSuccessor(token);

@@ -117,7 +117,7 @@ final class PidfdHandle implements Handle {
       throw new IllegalStateException("the handle of process " + id.pid() + " is closed");
     }
     Runnable kept = FileRights.kept(action);
-    var _ = end.thenRun(() -> tasks.start("exit of process " + id.pid(), kept));
+    var _ = end.thenRun(() -> tasks.startVital("exit of process " + id.pid(), kept));
   }
 
   @Override

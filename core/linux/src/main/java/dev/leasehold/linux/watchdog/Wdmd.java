@@ -2,6 +2,7 @@
 package dev.leasehold.linux.watchdog;
 
 import dev.leasehold.engine.port.Watchdog;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.UnixSockets;
 import java.io.IOException;
@@ -274,7 +275,7 @@ public final class Wdmd implements Watchdog {
           connection.close();
         } else {
           // Closing now would drop the last messages, perhaps the one that clears the test.
-          Thread.ofVirtual().name("wdmd " + name).start(this::closeOnceHeard);
+          Threads.start("wdmd " + name, this::closeOnceHeard);
         }
       }
     }
