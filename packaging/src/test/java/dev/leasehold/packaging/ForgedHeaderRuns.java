@@ -29,12 +29,16 @@ class ForgedHeaderRuns {
           cd /mnt/share/images; qemu-img create -q -f qcow2 base.qcow2 1M
           qemu-img create -q -f qcow2 -b base.qcow2 -F qcow2 stopped.qcow2
           cp /root/forged.qcow2 booted.qcow2
+          # XML does not allow this character, so libvirt writes a status file that cannot be parsed.
+          spoiler=$(printf '\\357\\277\\277'); mkdir $spoiler
+          qemu-img create -q -f qcow2 -b $PWD/$spoiler/../../../../etc/secret -F raw spoilt.qcow2
           """);
       host.until(
           "leasehold setup --yes --accept shared --accept watchdog --survive-outages"
               + " /mnt/share/leases");
       new PatternGuest("stopped", IMAGES + "stopped.qcow2").define(host, "");
       new PatternGuest("booted", IMAGES + "booted.qcow2").define(host, "");
+      new PatternGuest("spoilt", IMAGES + "spoilt.qcow2").define(host, "");
       host.until("virsh start stopped");
 
       host.ok("dd if=/root/forged.qcow2 of=" + IMAGES + "stopped.qcow2 conv=notrunc");
@@ -46,11 +50,11 @@ class ForgedHeaderRuns {
       assertThat(host.ok("stat -c %U /etc/secret").strip()).isEqualTo("root");
       assertThat(host.ok("virsh dumpxml stopped")).contains("base.qcow2").doesNotContain("secret");
 
-      host.ok("virsh destroy stopped && virsh autostart booted");
+      host.ok("virsh destroy stopped && virsh autostart booted && virsh autostart spoilt");
       host.reboot();
 
-      assertThat(host.until("leasehold events --json | grep -z autostart_skipped"))
-          .contains("/etc/secret");
+      assertThat(host.until("leasehold events --json | grep -z 'autostart_skipped.*spoilt'"))
+          .contains("/etc/secret", "cannot be read");
       assertThat(host.ok("stat -c %U /etc/secret").strip()).isEqualTo("root");
     }
   }

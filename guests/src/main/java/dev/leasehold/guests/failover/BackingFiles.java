@@ -137,16 +137,21 @@ public final class BackingFiles {
         .flatMap(it -> it.disks().stream());
   }
 
+  /**
+   * Goes by the text of the paths. libvirt drops control characters from a path when it writes a
+   * status file, so with ".." the path that Leasehold sees may lead elsewhere than libvirt's.
+   */
   private static boolean isWithinReach(String image, DomainDisk disk) {
-    Path directory = QemuUser.withoutLinks(image).getParent();
+    Path path = QemuUser.pathOf(image);
     boolean isBesideDisk =
-        Objects.equals(directory, QemuUser.withoutLinks(disk.path()).getParent())
-            && !QemuUser.withoutLinks(image).startsWith("/dev");
-    return (isBesideDisk && !QemuUser.leadsThroughProc(image)) || isShared(image);
+        Objects.equals(path.getParent(), QemuUser.pathOf(disk.path()).getParent())
+            && !path.startsWith("/dev");
+    return isBesideDisk || isShared(image);
   }
 
-  /** Whether a path leads to shared storage for libvirt, too. */
-  static boolean isShared(String path) {
-    return Sharing.ofFile(path) == Sharing.SHARED && !QemuUser.leadsThroughProc(path);
+  /** Whether a path leads to a file on shared storage, without a link and without "..". */
+  static boolean isShared(String file) {
+    Path path = QemuUser.pathOf(file);
+    return Sharing.ofFile(file) == Sharing.SHARED && QemuUser.withoutLinks(file).equals(path);
   }
 }

@@ -199,7 +199,8 @@ public record QemuUser(int uid) {
    */
   private boolean owns(Path root, int guestsUser, String path) {
     try {
-      Path real = withoutLinks(path).toAbsolutePath();
+      // This fails in the host's /tmp, where the daemon would not see a link at the restart either.
+      Path real = pathOf(path).toRealPath();
       Map<String, Object> file =
           Files.readAttributes(
               root.resolve(Path.of("/").relativize(real)),
@@ -221,7 +222,7 @@ public record QemuUser(int uid) {
   }
 
   /** A path through /proc, such as /dev/fd/3, leads somewhere else for each process. */
-  static boolean leadsThroughProc(String path) {
+  private static boolean leadsThroughProc(String path) {
     return Stream.iterate(pathOf(path), it -> it.getParent() != null, Path::getParent)
         .anyMatch(it -> withoutLinks(it.toString()).startsWith("/proc"));
   }
@@ -238,7 +239,7 @@ public record QemuUser(int uid) {
   }
 
   /** A text that this locale cannot encode stands for a path that leads to no image. */
-  private static Path pathOf(String text) {
+  static Path pathOf(String text) {
     try {
       return Path.of(text);
     } catch (InvalidPathException e) {

@@ -71,6 +71,12 @@ public final class DiskLeases implements AutoCloseable {
     default void starts(Guest guest, DomainStatus status) throws LeaseFailure {}
 
     /**
+     * A guest is about to run, although its status file is missing or cannot be read. A failure
+     * refuses the start. This method must not block.
+     */
+    default void startsUnchecked(Guest guest) throws LeaseFailure {}
+
+    /**
      * The guest of {@link #starts} has its leases, and QEMU has not been executed yet. A failure
      * refuses the start.
      */
@@ -176,6 +182,7 @@ public final class DiskLeases implements AutoCloseable {
     GuestHolder holder = holders.of(guest);
     Optional<DomainStatus> status = holder.firstStatus();
     if (status.isEmpty()) {
+      witness.startsUnchecked(guest);
       return;
     }
     List<GrantedLease> inherited = holders.claimInheritance(guest);

@@ -71,6 +71,7 @@ class BackingFilesTest {
     assertThat(atBoot(on("/etc/passwd"), "").orElseThrow())
         .contains("/share/g.qcow2", "/etc/passwd");
     assertThat(atBoot(on("/share/../etc/passwd"), "")).isPresent();
+    assertThat(atBoot(on("/var/tmp/link/../../../share/beside"), "")).isPresent();
   }
 
   @Test

@@ -220,7 +220,7 @@ final class GuestKeeper implements DiskLeases.Witness {
           "the last definition of guest %s cannot be read in %s: %s; check the storage"
               .formatted(guest.name(), config.diskLeaseDir(), Reason.of(e)));
     }
-    if (begun.containsKey(guest.uuid()) || autostarting.contains(guest.uuid())) {
+    if (isStartedByDaemon(guest)) {
       requireKnownBackingFiles(new GuestFiles(guest.name(), status), last.isPresent());
     }
     Optional<String> older =
@@ -231,6 +231,21 @@ final class GuestKeeper implements DiskLeases.Witness {
                     .or(() -> olderHardware(it, guest, status)));
     if (older.isPresent()) {
       throw LeaseFailure.unavailable(older.get());
+    }
+  }
+
+  private boolean isStartedByDaemon(Guest guest) {
+    return begun.containsKey(guest.uuid()) || autostarting.contains(guest.uuid());
+  }
+
+  /** The writer of an image can spoil the status file, by the name of a backing file. */
+  @Override
+  public void startsUnchecked(Guest guest) throws LeaseFailure {
+    if (isStartedByDaemon(guest)) {
+      throw LeaseFailure.unavailable(
+          ("libvirt's status file of guest %s cannot be read, so its images cannot be checked; look"
+                  + " at their backing files with \"qemu-img info\", and start the guest by hand")
+              .formatted(guest.name()));
     }
   }
 
