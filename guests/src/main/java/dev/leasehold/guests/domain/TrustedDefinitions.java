@@ -168,7 +168,7 @@ public final class TrustedDefinitions {
         new TrustedDefinitions(
             guests,
             persistent,
-            Stream.of(trusted.stream(), Stream.of(running.root()), earlier)
+            Stream.of(trusted.stream(), Stream.of(comparable(running.root())), earlier)
                 .flatMap(it -> it)
                 .toList(),
             known.stream().flatMap(TrustedDefinitions::overlaysOf).toList());

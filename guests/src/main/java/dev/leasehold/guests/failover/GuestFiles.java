@@ -289,19 +289,27 @@ public record GuestFiles(String name, DomainStatus status) {
         SnapshotList.parse(
             SnapshotList.bytes(SnapshotList.directoryOf(name), GuestArchive.MOST_XML_BYTES)
                 .orElse(new byte[0]));
-    Optional<QemuUser> user = QemuUser.owning(ConfigFiles.RUNNING_GUESTS);
-    if (user.isPresent()) {
-      TrustedDefinitions trusted =
-          new TrustedDefinitions(
-              persistent.flatMap(DomainXml::parse),
-              recorded.xml(GuestArchive.RUNNING).flatMap(DomainXml::parse),
-              ConfigFiles.RUNNING_GUESTS);
-      running = trusted.vet(running.xml(), user.get().of(pid()));
+    TrustedDefinitions trusted =
+        new TrustedDefinitions(
+            persistent.flatMap(DomainXml::parse),
+            recorded.xml(GuestArchive.RUNNING).flatMap(DomainXml::parse),
+            ConfigFiles.RUNNING_GUESTS);
+    // libvirt 9.0 keeps the directory of status files for root, but not that of the snapshots.
+    Optional<QemuUser> ofStatus = QemuUser.owning(ConfigFiles.RUNNING_GUESTS);
+    if (ofStatus.isPresent()) {
+      running = trusted.vet(running.xml(), ofStatus.get().of(pid()));
+    }
+    Optional<QemuUser> ofSnapshots = QemuUser.ofThisHost();
+    if (ofSnapshots.isPresent() && !snapshots.snapshots().isEmpty()) {
       SnapshotList earlier =
           SnapshotList.parse(recorded.xml(GuestArchive.SNAPSHOTS).orElse(new byte[0]));
       snapshots =
           trusted.vet(
-              snapshots, running.xml(), earlier, user.get().rights(), BackingFiles::isShared);
+              snapshots,
+              running.xml(),
+              earlier,
+              ofSnapshots.get().rights(),
+              BackingFiles::isShared);
     }
     String xml = running.xml().indentedText();
     Map<String, byte[]> parts = new HashMap<>();

@@ -57,7 +57,7 @@ public record QemuUser(int uid) {
   /**
    * Returns the owner of one of the directories that libvirt gives to QEMU's user. The result is
    * empty if that is root or the daemon's own user, as where QEMU runs as root. Nobody else can
-   * forge a status file then.
+   * forge a file there then.
    */
   public static Optional<QemuUser> owning(Path directory) throws IOException {
     int owner = (int) Files.getAttribute(directory, "unix:uid");
@@ -65,7 +65,10 @@ public record QemuUser(int uid) {
     return isRoot ? Optional.empty() : Optional.of(new QemuUser(owner));
   }
 
-  /** Like {@link #owning}, for a caller that may come before libvirt has run in this boot. */
+  /**
+   * Like {@link #owning}, for the directory with snapshots and UEFI variables, which outlasts a
+   * boot.
+   */
   public static Optional<QemuUser> ofThisHost() throws IOException {
     return Files.exists(HOME) ? owning(HOME) : Optional.empty();
   }
