@@ -108,11 +108,11 @@ class LibvirtToolRuns {
 
     String read = GUESTFISH + "--ro -d inspected run : blockdev-getsize64 /dev/sda";
     assertThat(kvm1.ok(read)).contains("42949672960");
-    assertThat(guest.fingerprint(kvm1)).isEqualTo(before);
     assertThat(kvm2.ok(read)).contains("42949672960");
 
-    // The libvirt of kvm2 removes the extended attributes in which that of kvm1 counts the users of
-    // the image, with or without a lock manager. Bytes, owner and mode must stay.
+    // When the appliance ends, libvirt 11.3 removes the extended attributes in which it counts the
+    // users of the image. It does so on either host, and also without a lock manager. Bytes, owner
+    // and mode must stay.
     assertThat(guest.fingerprint(kvm1).lines().limit(2))
         .containsExactlyElementsOf(before.lines().limit(2).toList());
     guest.write(kvm1);
