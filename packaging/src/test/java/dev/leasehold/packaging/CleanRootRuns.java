@@ -5,11 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.NeedsRoot;
-import dev.leasehold.testkit.Polling;
+import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -180,13 +181,8 @@ class CleanRootRuns {
         .start();
   }
 
-  private static void until(String what, Path out, Condition condition) throws Exception {
-    long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(300);
-    Polling polling = new Polling(100);
-    while (!condition.holds()) {
-      assertThat(System.nanoTime()).as("%s\n%s", what, Files.readString(out)).isLessThan(deadline);
-      polling.pause();
-    }
+  private static void until(String what, Path out, Waiting.Condition condition) {
+    Waiting.until(what, Duration.ofMinutes(5), condition, () -> Files.readString(out));
   }
 
   private static String get(Path socket, String path) throws IOException {
@@ -197,10 +193,6 @@ class CleanRootRuns {
       var in = java.nio.channels.Channels.newInputStream(channel);
       return new String(in.readAllBytes(), StandardCharsets.UTF_8);
     }
-  }
-
-  private interface Condition {
-    boolean holds() throws Exception;
   }
 
   private static long renewedAt() throws Exception {

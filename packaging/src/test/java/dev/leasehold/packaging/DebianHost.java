@@ -4,14 +4,15 @@ package dev.leasehold.packaging;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.Needs;
-import dev.leasehold.testkit.Polling;
+import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Assumptions;
@@ -23,6 +24,7 @@ import org.junit.jupiter.api.Assumptions;
 final class DebianHost implements AutoCloseable {
   private static final String LAB = Tool.SOURCES.resolve("testing/lab/debian.sh").toString();
   private static final int UNAVAILABLE = 69;
+  private static final Duration PATIENCE = Duration.ofMinutes(5);
   private static final Pattern MIGRATION =
       Pattern.compile("virsh migrate .*[?]socket=/mnt/share/sockets/(\\w+)");
 
@@ -133,20 +135,22 @@ final class DebianHost implements AutoCloseable {
    * Repeats a command until it succeeds, and returns its output. Fails at once if the host is down.
    */
   String until(String command) throws Exception {
-    long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(300);
-    Polling polling = new Polling(500);
-    Tool.Result result = type(command);
-    while (result.code() != 0) {
-      assertThat(System.nanoTime())
-          .as("%s# %s\n%s", name, command, result.out())
-          .isLessThan(deadline);
-      assertThat(lab(test, "up", name).code())
-          .as("%s is down, so it cannot run: %s", name, command)
-          .isZero();
-      polling.pause();
-      result = type(command);
-    }
-    return result.out();
+    AtomicReference<Tool.Result> last = new AtomicReference<>();
+    Waiting.until(
+        "the success of: %s# %s".formatted(name, command),
+        PATIENCE,
+        () -> {
+          last.set(type(command));
+          if (last.get().code() == 0) {
+            return true;
+          }
+          assertThat(lab(test, "up", name).code())
+              .as("%s is down, so it cannot run: %s", name, command)
+              .isZero();
+          return false;
+        },
+        () -> last.get().out());
+    return last.get().out();
   }
 
   /** Boots the host again; if it is up, its power is cut first. */

@@ -153,7 +153,7 @@ final class Cli implements AutoCloseable {
     try {
       Waiting.whileRunning(process, err, what, PATIENCE, condition);
     } catch (AssertionError e) {
-      throw new AssertionError(e.getMessage() + "\nAll that it has said:\n" + out() + err(), e);
+      throw new AssertionError(e.getMessage() + "\nIts standard output:\n" + out(), e);
     }
   }
 

@@ -13,7 +13,6 @@ import dev.leasehold.sanlock.wire.WireCommand;
 import dev.leasehold.sanlock.wire.WireDisk;
 import dev.leasehold.sanlock.wire.WireLockspace;
 import dev.leasehold.testkit.OurJvm;
-import dev.leasehold.testkit.Polling;
 import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -24,6 +23,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
 
 /**
@@ -224,31 +224,32 @@ final class Sandbox implements AutoCloseable {
   }
 
   /**
-   * What a command prints that looks, once that is what is waited for. On a busy machine a daemon
-   * may not be heard at the first look.
+   * Repeats a command until its output fulfils the condition, and returns that output. On a busy
+   * machine a daemon may not answer the first poll in time.
    */
   String pollUntil(Predicate<String> condition, String... args)
       throws IOException, InterruptedException {
     return pollUntilResult(condition, args).out();
   }
 
-  /** The same; the command that printed it. */
+  /** Like {@link #pollUntil}, but returns the last run of the command. */
   Cli pollUntilResult(Predicate<String> condition, String... args)
       throws IOException, InterruptedException {
-    long end = System.nanoTime() + Cli.PATIENCE.toNanos();
-    Polling polling = new Polling(20);
-    while (true) {
-      Cli command = start(args);
-      command.code();
-      if (condition.test(command.out())) {
-        return command;
-      }
-      requireNoFailedDaemon();
-      if (System.nanoTime() > end) {
-        throw new AssertionError("waited in vain, last it said\n" + command.out() + command.err());
-      }
-      polling.pause();
-    }
+    AtomicReference<Cli> last = new AtomicReference<>();
+    Waiting.until(
+        "the expected output of: leasehold " + String.join(" ", args),
+        Cli.PATIENCE,
+        () -> {
+          last.set(start(args));
+          last.get().code();
+          if (condition.test(last.get().out())) {
+            return true;
+          }
+          requireNoFailedDaemon();
+          return false;
+        },
+        () -> "Its last output:\n" + last.get().out() + last.get().err());
+    return last.get();
   }
 
   /**

@@ -12,7 +12,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.opentest4j.TestAbortedException;
@@ -41,11 +40,8 @@ public final class Programs {
    * Returns the Debian packages that are missing to build and mount the file system with faults.
    */
   public static List<String> missingFuse() {
-    List<String> missing =
-        new ArrayList<>(Needs.missingPackages("gcc", "pkg-config", "fusermount3"));
-    if (!Files.exists(Path.of("/usr/include/stdio.h"))) {
-      missing.add("libc6-dev");
-    }
+    List<String> missing = new ArrayList<>(Needs.missingCompiler());
+    missing.addAll(Needs.missingPackages("pkg-config", "fusermount3"));
     if (!succeeds("pkg-config", "--exists", "fuse3")) {
       missing.add("libfuse3-dev");
     }
@@ -73,17 +69,6 @@ public final class Programs {
   private static boolean succeeds(String... command) {
     List<String> line = resolve(List.of(command));
     return Files.isExecutable(Path.of(line.getFirst())) && run(Map.of(), line).status() == 0;
-  }
-
-  /** Looks a program up on PATH and in the system directories. */
-  public static Optional<Path> find(String name) {
-    String path = Optional.ofNullable(System.getenv("PATH")).orElse("");
-    return Stream.concat(
-            Stream.of(path.split(":", -1)), Stream.of("/usr/sbin", "/sbin", "/usr/bin", "/bin"))
-        .filter(d -> !d.isEmpty())
-        .map(d -> Path.of(d, name))
-        .filter(Files::isExecutable)
-        .findFirst();
   }
 
   /**
@@ -135,7 +120,7 @@ public final class Programs {
   static List<String> resolve(List<String> command) {
     String program = command.getFirst();
     String found =
-        program.contains("/") ? program : find(program).map(Path::toString).orElse(program);
+        program.contains("/") ? program : Needs.find(program).map(Path::toString).orElse(program);
     return Stream.concat(Stream.of(found), command.stream().skip(1)).toList();
   }
 

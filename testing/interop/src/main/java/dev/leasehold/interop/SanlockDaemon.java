@@ -4,10 +4,12 @@ package dev.leasehold.interop;
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.OurJvm;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFileAttributes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -103,10 +105,20 @@ public final class SanlockDaemon implements AutoCloseable {
     command.addAll(List.of("daemon", "-D", "-w", "0", "-e", hostName));
     if (!Needs.isRoot()) {
       // The C daemon would give its files to the user sanlock, which only root can do.
-      String group = Programs.run(Map.of(), List.of("id", "-gn")).output().strip();
-      command.addAll(List.of("-U", System.getProperty("user.name"), "-G", group));
+      command.addAll(List.of("-U", System.getProperty("user.name"), "-G", ownGroup()));
     }
     return command;
+  }
+
+  /** Returns the name of this process's group, to which its directory in /proc belongs. */
+  private static String ownGroup() {
+    try {
+      return Files.readAttributes(Path.of("/proc/self"), PosixFileAttributes.class)
+          .group()
+          .getName();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   /**

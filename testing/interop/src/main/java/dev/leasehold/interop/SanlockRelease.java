@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.interop;
 
+import dev.leasehold.testkit.Needs;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -35,7 +36,7 @@ public enum SanlockRelease {
     if (this == INSTALLED) {
       return;
     }
-    if (Programs.find("apt-get").isEmpty() || !"amd64".equals(System.getProperty("os.arch"))) {
+    if (Needs.find("apt-get").isEmpty() || !"amd64".equals(System.getProperty("os.arch"))) {
       throw new TestAbortedException("needs apt-get and an amd64 machine");
     }
     Programs.Result unpacked = unpacked();

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.interop;
 
-import dev.leasehold.testkit.Polling;
+import dev.leasehold.testkit.Waiting;
 import java.time.Duration;
-import java.util.concurrent.Callable;
 
 /**
- * Waits until something is so.
+ * Waits for conditions that are worded as statements, such as "the lease is free".
  *
- * @param limit after which it is a failure
+ * @param limit the time after which a wait fails
  */
 record Eventually(Duration limit) {
 
@@ -16,20 +15,8 @@ record Eventually(Duration limit) {
     return new Eventually(limit);
   }
 
-  /**
-   * Returns as soon as it is so.
-   *
-   * @return how long that took
-   */
-  Duration holds(String what, Callable<Boolean> condition) throws Exception {
-    long start = System.nanoTime();
-    Polling polling = new Polling(5);
-    while (!condition.call()) {
-      if (System.nanoTime() - start > limit.toNanos()) {
-        throw new AssertionError("after " + limit + " it is still not so that " + what);
-      }
-      polling.pause();
-    }
-    return Duration.ofNanos(System.nanoTime() - start);
+  /** Returns as soon as the condition holds. */
+  void holds(String what, Waiting.Condition condition) {
+    Waiting.until("this: " + what, limit, condition);
   }
 }

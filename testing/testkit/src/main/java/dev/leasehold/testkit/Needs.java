@@ -18,7 +18,10 @@ import org.opentest4j.TestAbortedException;
  * {@code build/test-summary} reads. A test that needs root has {@link NeedsRoot} instead.
  */
 public final class Needs {
-  /** An ordinary user's PATH lacks some of these, and a program elsewhere may be of any origin. */
+  /**
+   * Programs are looked up here and not on PATH. An ordinary user's PATH lacks the sbin
+   * directories, and a program in another directory may not be the distribution's.
+   */
   private static final List<String> DIRECTORIES = List.of("/usr/bin", "/usr/sbin", "/bin", "/sbin");
 
   /** The Debian package of each program that is not in a package of its own name. */
@@ -85,13 +88,24 @@ public final class Needs {
 
   /** Skips the test unless C programs can be compiled. */
   public static void compiler() {
-    programs("gcc");
-    file("/usr/include/stdio.h", "libc6-dev");
+    packages(missingCompiler());
+  }
+
+  /** Returns the Debian packages that are missing to compile C programs. */
+  public static List<String> missingCompiler() {
+    return Stream.concat(
+            missingPackages("gcc").stream(),
+            missingFile("/usr/include/stdio.h", "libc6-dev").stream())
+        .toList();
   }
 
   /** Skips the test unless a file exists that comes with the given Debian package. */
   public static void file(String file, String debianPackage) {
-    packages(Files.exists(Path.of(file)) ? List.of() : List.of(debianPackage));
+    packages(missingFile(file, debianPackage));
+  }
+
+  private static List<String> missingFile(String file, String debianPackage) {
+    return Files.exists(Path.of(file)) ? List.of() : List.of(debianPackage);
   }
 
   /** Skips the test unless this collection of missing Debian packages is empty. */

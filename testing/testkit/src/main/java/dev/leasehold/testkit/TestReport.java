@@ -29,8 +29,10 @@ import org.junit.platform.launcher.TestPlan;
  * serve, because they count a class that is skipped as a whole as one test.
  *
  * <p>The file's first line identifies the build. Each further line has these fields, separated by
- * tabs: outcome, class, method, seconds, and the reason of a skip or failure. A line without a
- * method has the time of a whole class. JUnit finds this listener by its service file. Thread-safe.
+ * tabs: outcome, class, method, seconds, and the reason of a skip or failure. A line with the
+ * outcome {@code class} has the time of a whole class. The method is empty there, and also where a
+ * class has failed outside its tests, as in a {@code @BeforeAll}. JUnit finds this listener by its
+ * service file. Thread-safe.
  */
 public final class TestReport implements TestExecutionListener {
   private enum Outcome {

@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 
 /** Waits for a condition, and never for a time. Each wait fails with an {@link AssertionError}. */
@@ -19,19 +20,32 @@ public final class Waiting {
 
   /** What a test waits for. A file that does not exist yet counts as "does not hold". */
   public interface Condition {
-    boolean holds() throws IOException;
+    boolean holds() throws Exception;
   }
 
   private Waiting() {}
 
   /** Returns when the condition holds, and fails if it does not within the given time. */
   public static void until(String what, Duration patience, Condition condition) {
+    until(what, patience, condition, () -> "");
+  }
+
+  /**
+   * Returns when the condition holds, and fails if it does not within the given time.
+   *
+   * @param evidence gives the text that is quoted if the time runs out, such as the last output of
+   *     a command
+   */
+  public static void until(
+      String what, Duration patience, Condition condition, Callable<String> evidence) {
     long end = System.nanoTime() + patience.toNanos();
     Polling polling = new Polling(POLL_MILLIS);
     while (!holds(condition)) {
       if (System.nanoTime() - end > 0) {
         throw new AssertionError(
-            "waited %d s in vain for %s".formatted(patience.toSeconds(), what));
+            "waited %d s in vain for %s\n%s"
+                .formatted(patience.toSeconds(), what, call(evidence))
+                .strip());
       }
       polling.pause();
     }
@@ -50,8 +64,9 @@ public final class Waiting {
   }
 
   /**
-   * The same for a program that this JVM has started. Its process is asked first, because /proc
-   * shows no descriptors of a JVM in the moment in which it executes another program.
+   * Waits for something that a child process of this JVM is to do, and fails at once when neither
+   * that process lives nor another process writes to its log. The log alone would not do, because
+   * /proc shows no descriptors of a JVM in the moment in which it executes another program.
    */
   public static void whileRunning(
       Process process, Path log, String what, Duration patience, Condition condition) {
@@ -65,40 +80,60 @@ public final class Waiting {
         what,
         patience,
         () -> {
-          // This is asked first, because a program may fulfil the condition and then exit.
+          // A program may fulfil the condition and then exit, so its life is checked first.
           boolean runs = isRunning.holds();
           if (holds(condition)) {
             return true;
           }
           if (!runs) {
             throw new AssertionError(
-                "the program has ended while the test waited for %s; %s ends with:\n%s"
-                    .formatted(what, log, lastLines(log)));
+                "the program has ended while the test waited for %s; %s"
+                    .formatted(what, endOf(log)));
           }
           return false;
-        });
+        },
+        () -> endOf(log));
   }
 
   private static boolean holds(Condition condition) {
+    return call(
+        () -> {
+          try {
+            return condition.holds();
+          } catch (NoSuchFileException e) {
+            return false;
+          }
+        });
+  }
+
+  private static <T> T call(Callable<T> task) {
     try {
-      return condition.holds();
-    } catch (NoSuchFileException e) {
-      return false;
+      return task.call();
+    } catch (RuntimeException e) {
+      throw e;
     } catch (IOException e) {
       throw new UncheckedIOException(e);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      throw new IllegalStateException("the test was interrupted while it waited", e);
+    } catch (Exception e) {
+      throw new IllegalStateException(e);
     }
   }
 
-  private static String lastLines(Path log) throws IOException {
+  private static String endOf(Path log) throws IOException {
     List<String> lines = Files.readAllLines(log, StandardCharsets.ISO_8859_1);
-    return String.join("\n", lines.subList(Math.max(0, lines.size() - QUOTED_LINES), lines.size()));
+    List<String> last = lines.subList(Math.max(0, lines.size() - QUOTED_LINES), lines.size());
+    return log + " ends with:\n" + String.join("\n", last);
   }
 
   /** The processes whose standard output or standard error is a certain file. */
   private static final class Writers {
     private final Path log;
 
-    /** The directory in /proc of the writer that was found last, which saves most searches. */
+    /**
+     * The directory in /proc of the writer that was found last, which saves most scans of /proc.
+     */
     private Optional<Path> known = Optional.empty();
 
     Writers(Path log) {
@@ -106,8 +141,9 @@ public final class Waiting {
     }
 
     boolean exist() throws IOException {
-      // One search misses a child that is born after /proc was listed, if its parent then exits.
-      for (int search = 0; search < 3 && known.filter(this::writes).isEmpty(); search++) {
+      // A scan of /proc finds no writer if a writer forks and exits after /proc was listed. The
+      // next scan finds its child.
+      for (int scan = 0; scan < 3 && known.filter(this::writes).isEmpty(); scan++) {
         try (Stream<Path> processes = Files.list(Path.of("/proc"))) {
           known = processes.filter(this::writes).findFirst();
         }
@@ -121,7 +157,8 @@ public final class Waiting {
     }
 
     /**
-     * The link is read before it is followed, because another test's file may be on hung storage.
+     * Whether a descriptor in /proc leads to the log. The name in its link is compared before the
+     * link is followed, because another test's file may be on hung storage.
      */
     private boolean isLog(Path descriptor) {
       try {

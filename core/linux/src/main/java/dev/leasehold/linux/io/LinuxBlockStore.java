@@ -455,7 +455,8 @@ final class LinuxBlockStore implements BlockStore {
         // A transfer that begins after this check has its deadline after the next check.
         nextCheck = Deadline.in(timeout);
         if (state.get() instanceof Transferring under) {
-          // A later deadline must not put the check off: the next transfer may have an earlier one.
+          // The next check of the deadlines is never postponed to this transfer's deadline, because
+          // the following transfer may have a shorter timeout.
           if (under.deadline().left() < nextCheck.left()) {
             nextCheck = under.deadline();
           }
