@@ -78,10 +78,7 @@ final class Cli implements AutoCloseable {
    * Whether the program has exited with an error, not by a signal, and no test has asked for it.
    */
   boolean hasFailedUnnoticed() {
-    return !isExitNoticed
-        && !process.isAlive()
-        && process.exitValue() > 0
-        && process.exitValue() < 128;
+    return !isExitNoticed && Waiting.hasFailed(process);
   }
 
   /** Gives the command something to read, then the end of input. */

@@ -8,7 +8,6 @@ import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -42,8 +41,6 @@ class CrashRuns {
   /** 8 N + W with W = 60: not earlier after the last renewal (algorithms.md 1.3). */
   private static final double HOST_DEAD = 8 * IO_TIMEOUT + 60;
 
-  private static final Eventually SOON = Eventually.within(Duration.ofMinutes(5));
-
   private Lab lab;
   private Path lockspace;
   private SocketHost ours;
@@ -71,7 +68,7 @@ class CrashRuns {
   }
 
   /** A client for whom a command was stopped in the middle. */
-  private static final class Stopped {
+  private final class Stopped {
     final FaultFs storage;
     final LeaseFile lease;
     final CWorker client;
@@ -100,7 +97,7 @@ class CrashRuns {
     /** What is to be released is acquired, by all at once: on a busy machine not the first time. */
     void go() throws Exception {
       if (release) {
-        SOON.holds("acquired: " + lease.name(), this::acquired);
+        lab.await("acquired: " + lease.name(), this::acquired);
       }
     }
 
@@ -201,7 +198,7 @@ class CrashRuns {
     registerAll();
     Both.run(starts);
     for (Stopped step : steps) {
-      SOON.holds("it hangs or is over", () -> step.storage.hanging() > 0 || step.asker.answered());
+      lab.await("it hangs or is over", () -> step.storage.hanging() > 0 || step.asker.answered());
     }
     Set<Point> hanging = new LinkedHashSet<>();
     int count = 0;
@@ -225,7 +222,7 @@ class CrashRuns {
     for (Stopped step : steps) {
       step.client.register();
     }
-    SOON.holds(
+    lab.await(
         "all clients are registered",
         () -> {
           String status = ours.daemon().client("status").output();
@@ -264,9 +261,9 @@ class CrashRuns {
     for (Stopped step : steps) {
       step.settle();
     }
-    SOON.holds("the daemon holds nothing", () -> held().isEmpty());
+    lab.await("the daemon holds nothing", () -> held().isEmpty());
     for (Stopped step : steps) {
-      SOON.holds("free: " + step.lease.name(), () -> takenBy(theirs, step.withoutFaults()) == 0);
+      lab.await("free: " + step.lease.name(), () -> takenBy(theirs, step.withoutFaults()) == 0);
       assertThat(step.leader().ownerId()).isEqualTo(2);
     }
     // A refusal waits for a renewal of the owner. In a loop of its own, one renewal serves for all.
@@ -334,19 +331,19 @@ class CrashRuns {
 
     long before = lastRenewal(sameSpace);
     storage.command("write hang");
-    SOON.holds("a renewal hangs", () -> storage.hanging() > 0);
+    lab.await("a renewal hangs", () -> storage.hanging() > 0);
     storage.heal();
-    SOON.holds("it is renewed again", () -> lastRenewal(sameSpace) > before);
+    lab.await("it is renewed again", () -> lastRenewal(sameSpace) > before);
     assertThat(ours.holderAlive()).isTrue();
     assertThat(takenBy(theirs, lease)).isEqualTo(HELD_BY_LIVE_HOST);
     assertThat(held()).contains("kept");
 
     storage.command("write hang");
     storage.command("read hang");
-    SOON.holds("the holder is killed", () -> !ours.holderAlive());
+    lab.await("the holder is killed", () -> !ours.holderAlive());
     storage.drop();
-    SOON.holds("it is given up here", () -> held().isEmpty());
-    SOON.holds(
+    lab.await("it is given up here", () -> held().isEmpty());
+    lab.await(
         "the lockspace is gone", () -> !ours.daemon().client("status").output().contains("LS1"));
   }
 

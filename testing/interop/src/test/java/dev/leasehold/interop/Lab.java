@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.OurJvm;
+import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -15,6 +16,7 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
 
 /**
@@ -23,7 +25,11 @@ import java.util.stream.Stream;
  */
 final class Lab implements AutoCloseable {
 
+  /** How long a wait may take on a very busy machine. */
+  static final Duration PATIENCE = Duration.ofMinutes(5);
+
   private final Path dir;
+  private final List<SanlockDaemon> daemons = new CopyOnWriteArrayList<>();
   private final Deque<AutoCloseable> open = new ArrayDeque<>();
   private int count;
 
@@ -130,7 +136,7 @@ final class Lab implements AutoCloseable {
     // The signal that is ignored stays ignored in what is executed.
     Process process = process("sh", "-c", "trap '' TERM; touch \"$0\"; exec sleep 600", marker());
     Path marker = path("marker" + count);
-    Eventually.within(Duration.ofMinutes(5)).holds("it runs", () -> Files.exists(marker));
+    await("it runs", () -> Files.exists(marker));
     return process;
   }
 
@@ -215,7 +221,35 @@ final class Lab implements AutoCloseable {
   /** Closes {@code resource} with the lab. */
   <T extends AutoCloseable> T keep(T resource) {
     open.push(resource);
+    if (resource instanceof SanlockDaemon daemon) {
+      daemons.add(daemon);
+    }
     return resource;
+  }
+
+  /**
+   * Waits for a condition, and fails at once if a daemon of this lab has exited with an error. A
+   * daemon that a test has killed or shut down does not end the wait.
+   *
+   * @param what the condition as a statement, such as "the lease is free"
+   */
+  void await(String what, Waiting.Condition condition) {
+    Waiting.until(
+        "this: " + what,
+        PATIENCE,
+        () -> {
+          if (condition.holds()) {
+            return true;
+          }
+          for (SanlockDaemon daemon : daemons) {
+            if (Waiting.hasFailed(daemon.process())) {
+              throw new AssertionError(
+                  "a daemon has failed while the test waited for this: %s\n%s"
+                      .formatted(what, daemon.log()));
+            }
+          }
+          return false;
+        });
   }
 
   @Override

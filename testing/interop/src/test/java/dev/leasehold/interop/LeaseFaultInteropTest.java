@@ -31,7 +31,6 @@ class LeaseFaultInteropTest {
   private static final String SPACE = "LS0";
   private static final int AIO_TIMEOUT = -202;
   private static final int DBLOCK_WRITE = -211;
-  private static final Eventually SOON = Eventually.within(Duration.ofMinutes(5));
 
   /** Long enough that storage without a fault meets it on a busy machine, too. */
   private static final int IO_TIMEOUT = 3;
@@ -87,7 +86,7 @@ class LeaseFaultInteropTest {
 
   /** Other storage is not held up: on a busy machine perhaps not at the first attempt. */
   private static void workElsewhere() throws Exception {
-    SOON.holds("work elsewhere takes less than an io timeout", () -> roundElsewhere() < 1);
+    lab.await("work elsewhere takes less than an io timeout", () -> roundElsewhere() < 1);
   }
 
   /** How many seconds a lease elsewhere took. */
@@ -112,7 +111,7 @@ class LeaseFaultInteropTest {
 
   /** Both kinds of host can have it, one after the other, and both see the other's hold. */
   private static void isSound(LeaseFile lease) throws Exception {
-    SOON.holds("we can have it again", () -> acquire(lease) == 0);
+    lab.await("we can have it again", () -> acquire(lease) == 0);
     assertThat(Refused.codeOf(() -> theirs.acquire(atTheirs(lease), false))).isEqualTo(-243);
     ours.release(lease);
     theirs.acquire(atTheirs(lease), false);
@@ -153,7 +152,7 @@ class LeaseFaultInteropTest {
     theirs.acquire(atTheirs(lease), false); // our value is not on the disk yet
     storage.heal();
     LeaderRecord leader = onDisk(lease);
-    SOON.holds("our retract has landed", () -> ownSector(lease).isReleased());
+    lab.await("our retract has landed", () -> ownSector(lease).isReleased());
     assertThat(onDisk(lease)).isEqualTo(leader);
     theirs.release(atTheirs(lease));
     isSound(lease);
@@ -174,7 +173,7 @@ class LeaseFaultInteropTest {
     int code = Refused.codeOf(() -> theirs.acquire(atTheirs(lease), false));
     assertThat(code).isIn(-243, -244, -245);
     storage.heal();
-    SOON.holds(
+    lab.await(
         "it is free", () -> Refused.codeOf(() -> theirs.acquire(atTheirs(lease), false)) == 0);
     LeaderRecord leader = onDisk(lease);
     assertThat(leader.ownerId()).isEqualTo(2);
@@ -193,7 +192,7 @@ class LeaseFaultInteropTest {
     assertThat(acquire(lease)).isEqualTo(-11);
     assertThat(Refused.codeOf(() -> theirs.acquire(atTheirs(lease), false))).isNotZero();
     storage.heal();
-    SOON.holds("it is free on disk", () -> onDisk(lease).isFree());
+    lab.await("it is free on disk", () -> onDisk(lease).isFree());
     isSound(lease);
   }
 
@@ -217,7 +216,7 @@ class LeaseFaultInteropTest {
     storage.command("write eio");
     assertThat(Refused.codeOf(() -> ours.release(lease))).isNotZero();
     storage.heal();
-    SOON.holds("it is free on disk", () -> onDisk(lease).isFree());
+    lab.await("it is free on disk", () -> onDisk(lease).isFree());
     isSound(lease);
   }
 
@@ -278,10 +277,10 @@ class LeaseFaultInteropTest {
     assertThat(Files.exists(storage.backing().resolve("late/late"))).isFalse();
     workElsewhere();
     storage.heal();
-    SOON.holds(
+    lab.await(
         "nothing half-made is left",
         () -> content(storage.backing().resolve("late")).stream().allMatch("late"::equals));
-    SOON.holds("we can have it", () -> create(lease) instanceof AcquireResult.Granted);
+    lab.await("we can have it", () -> create(lease) instanceof AcquireResult.Granted);
     ours.release(lease);
     isSound(lease);
     assertThat(content(dir)).containsExactly("late");

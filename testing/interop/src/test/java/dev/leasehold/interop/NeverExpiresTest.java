@@ -10,7 +10,6 @@ import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -30,7 +29,6 @@ class NeverExpiresTest {
   private static final int IO_TIMEOUT = 3;
   private static final int HELD_BY_LIVE_HOST = -243;
   private static final int HELD_BY_UNRESPONSIVE_HOST = -249;
-  private static final Eventually SOON = Eventually.within(Duration.ofMinutes(5));
 
   private Lab lab;
   private Path lockspace;
@@ -101,8 +99,7 @@ class NeverExpiresTest {
     assertThat(Refused.codeOf(() -> heir.acquire(lease, false)))
         .isIn(HELD_BY_LIVE_HOST, HELD_BY_UNRESPONSIVE_HOST);
     assertThat(declareDead(heir, heirId, victimId)).contains("set_host done 0");
-    SOON.holds(
-        heir.name() + " has it", () -> Refused.codeOf(() -> heir.acquire(lease, false)) == 0);
+    lab.await(heir.name() + " has it", () -> Refused.codeOf(() -> heir.acquire(lease, false)) == 0);
     assertThat(AreaFile.read(lockspace).delta(victimId).leader().flags()).isEqualTo(0x16);
   }
 
@@ -110,7 +107,7 @@ class NeverExpiresTest {
   void whoLivesAfterAllEndsItsHolders() throws Exception {
     heldBy(theirs);
     heldBy(ours);
-    SOON.holds(
+    lab.await(
         "our holder is gone",
         () -> {
           // Again, now and then: a renewal that was under way may have put the record back.
@@ -120,10 +117,10 @@ class NeverExpiresTest {
         });
     assertThat(theirs.holderAlive()).isTrue();
     // The lockspace that was lost can be joined again, as the next generation.
-    SOON.holds(
+    lab.await(
         "ours is back",
         () -> Refused.codeOf(() -> ours.join(SPACE, 3, lockspace, IO_TIMEOUT)) == 0);
     assertThat(declareDead(ours, 3, 1)).contains("set_host done 0"); // and keeps it so
-    SOON.holds("their holder is gone", () -> !theirs.holderAlive());
+    lab.await("their holder is gone", () -> !theirs.holderAlive());
   }
 }

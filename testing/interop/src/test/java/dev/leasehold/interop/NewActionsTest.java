@@ -68,8 +68,7 @@ class NewActionsTest {
     LeaseFile lease = lease("held");
     five.acquire(lease, false);
     String[] words = {"command", "-r", lease.argument(), "-h", "1", "-c", "/bin/true"};
-    Eventually.within(java.time.Duration.ofMinutes(5))
-        .holds("seen alive", () -> ours(ours, words).output().contains("state LIVE"));
+    lab.await("seen alive", () -> ours(ours, words).output().contains("state LIVE"));
     Programs.Result expected = theirs(ours, words);
     assertThat(expected.output())
         .contains("acquire done -243", "owner: host_id 1 generation 1 ", " state LIVE name c-host");
@@ -120,9 +119,8 @@ class NewActionsTest {
     }
   }
 
-  private static void isGivenBack(LeaseFile lease) throws Exception {
-    Eventually.within(java.time.Duration.ofMinutes(5))
-        .holds("it is given back", () -> AreaFile.read(lease.path()).leader().isFree());
+  private void isGivenBack(LeaseFile lease) throws Exception {
+    lab.await("it is given back", () -> AreaFile.read(lease.path()).leader().isFree());
   }
 
   private String[] setHost(int own) {

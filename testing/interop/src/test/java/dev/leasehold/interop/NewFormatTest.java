@@ -7,7 +7,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.linux.ffi.ProcessCalls;
 import dev.leasehold.testkit.NeedsRoot;
 import java.nio.file.Path;
-import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -74,8 +73,7 @@ class NewFormatTest {
     one.acquire(lease, false);
     assertThat(acquire(two, lease, false)).isEqualTo(HELD_BY_LIVE_HOST);
     one.convert(lease, true);
-    Eventually.within(Duration.ofMinutes(5))
-        .holds("the other shares", () -> acquire(two, lease, true) == 0);
+    lab.await("the other shares", () -> acquire(two, lease, true) == 0);
     assertThat(Refused.codeOf(() -> one.convert(lease, false))).isEqualTo(IN_THE_WAY);
     one.release(lease);
     two.convert(lease, false);

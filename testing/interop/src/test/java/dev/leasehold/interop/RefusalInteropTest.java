@@ -27,7 +27,6 @@ class RefusalInteropTest {
   private static final int IO_TIMEOUT = 3;
   private static final int C_ID = 1;
   private static final int OUR_ID = 2;
-  private static final Eventually SOON = Eventually.within(Duration.ofMinutes(5));
 
   private static Lab lab;
   private static SocketHost theirs;
@@ -156,19 +155,18 @@ class RefusalInteropTest {
       String what, ClusterHost asker, LeaseFile lease, Callable<Boolean> condition)
       throws Exception {
     long[] next = {System.nanoTime()};
-    Eventually.within(Duration.ofMinutes(5))
-        .holds(
-            what,
-            () -> {
-              if (condition.call()) {
-                return true;
-              }
-              if (System.nanoTime() >= next[0]) {
-                next[0] += Duration.ofSeconds(8).toNanos();
-                asker.ask(lease, false);
-              }
-              return false;
-            });
+    lab.await(
+        what,
+        () -> {
+          if (condition.call()) {
+            return true;
+          }
+          if (System.nanoTime() >= next[0]) {
+            next[0] += Duration.ofSeconds(8).toNanos();
+            asker.ask(lease, false);
+          }
+          return false;
+        });
   }
 
   @Test
@@ -182,8 +180,8 @@ class RefusalInteropTest {
     ourHolder.acquire(back, false);
     askUntil("the C host has stopped its holder", ours, lease, () -> !cHolder.holderAlive());
     askUntil("we have stopped our holder", theirs, back, () -> !ourHolder.holderAlive());
-    SOON.holds("we get it", () -> Refused.codeOf(() -> ours.acquire(lease, false)) == 0);
-    SOON.holds("they get it", () -> Refused.codeOf(() -> theirs.acquire(back, false)) == 0);
+    lab.await("we get it", () -> Refused.codeOf(() -> ours.acquire(lease, false)) == 0);
+    lab.await("they get it", () -> Refused.codeOf(() -> theirs.acquire(back, false)) == 0);
     ours.release(lease);
     theirs.release(back);
   }
@@ -194,7 +192,7 @@ class RefusalInteropTest {
     OurHost ourHolder = ours.with(lab.stubbornProcess().toHandle());
     ourHolder.acquire(lease, false);
     // The other test's request may have been accepted less than 6 io timeouts ago: ask again.
-    SOON.holds(
+    lab.await(
         "we have killed our holder",
         () -> {
           if (ourHolder.holderAlive()) {
@@ -202,7 +200,7 @@ class RefusalInteropTest {
           }
           return !ourHolder.holderAlive();
         });
-    SOON.holds("they get it", () -> Refused.codeOf(() -> theirs.acquire(lease, false)) == 0);
+    lab.await("they get it", () -> Refused.codeOf(() -> theirs.acquire(lease, false)) == 0);
     theirs.release(lease);
   }
 

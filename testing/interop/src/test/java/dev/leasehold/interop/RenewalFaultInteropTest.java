@@ -38,8 +38,6 @@ class RenewalFaultInteropTest {
   /** Whatever happens too late on a busy machine must still happen before this. */
   private static final double HOST_DEAD = FAIL + 60;
 
-  private static final Eventually SOON = Eventually.within(Duration.ofMinutes(5));
-
   private Lab lab;
   private FaultFs storage;
   private OurHost host;
@@ -98,7 +96,7 @@ class RenewalFaultInteropTest {
   }
 
   private Told told(String what, double after) throws Exception {
-    SOON.holds("it was told: " + what, () -> watcher.first(what, after).isPresent());
+    lab.await("it was told: " + what, () -> watcher.first(what, after).isPresent());
     return watcher.first(what, after).orElseThrow();
   }
 
@@ -125,9 +123,9 @@ class RenewalFaultInteropTest {
       assertThat(lost.at() - last).isBetween(FAIL, HOST_DEAD);
       assertThat(risk.at()).isLessThanOrEqualTo(lost.at());
 
-      SOON.holds("the polite holder is gone", () -> !polite.holderAlive());
+      lab.await("the polite holder is gone", () -> !polite.holderAlive());
       assertThat(now() - last).isBetween(FAIL, HOST_DEAD);
-      SOON.holds("the stubborn holder is gone", () -> !stubborn.holderAlive());
+      lab.await("the stubborn holder is gone", () -> !stubborn.holderAlive());
       assertThat(now() - last).isBetween(FAIL + OurHost.GRACE, HOST_DEAD);
       assertThat(Refused.codeOf(() -> host.acquire(new LeaseFile(BAD, "x", badSpace), false)))
           .isEqualTo(-28);
@@ -162,7 +160,7 @@ class RenewalFaultInteropTest {
     join();
     granted(host, onBadStorage("lease"));
     double begin = now();
-    SOON.holds(
+    lab.await(
         "it was told that the lockspace is lost",
         () -> {
           // Again: a renewal that was under way may have put the record back.
@@ -171,7 +169,7 @@ class RenewalFaultInteropTest {
         });
     // Seen by the next renewal, and nobody waits for the end of the lease (lost EXPIRED).
     assertThat(watcher.told()).extracting(Told::what).doesNotContain("lost EXPIRED");
-    SOON.holds("the holder is gone", () -> !host.holderAlive());
+    lab.await("the holder is gone", () -> !host.holderAlive());
     assertThat(now() - begin).isLessThan(HOST_DEAD);
   }
 
@@ -209,7 +207,7 @@ class RenewalFaultInteropTest {
 
     void goesOn() throws Exception {
       int before = rounds.get();
-      SOON.holds(
+      lab.await(
           "the neighbour goes on", () -> rounds.get() >= before + 10 || failure.get() != null);
     }
 

@@ -4,11 +4,11 @@ package dev.leasehold.interop;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.OurJvm;
+import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -28,7 +28,6 @@ abstract class RunByDaemon {
   private static final String LOCKSPACE = "__LIBVIRT__DISKS__";
   private static final long HOST_ID = 5;
   private static final int IO_TIMEOUT = 3;
-  private static final Eventually SOON = Eventually.within(Duration.ofMinutes(5));
 
   private Lab lab;
   private SanlockDaemon daemon;
@@ -62,17 +61,16 @@ abstract class RunByDaemon {
   /** One start of the command, and what it says. */
   private record Run(Process process, Path said) {
     Run says(String text) throws Exception {
-      SOON.holds("it says " + text, () -> text().contains(text) || !process.isAlive());
+      Waiting.until(
+          "the words \"" + text + "\"",
+          Lab.PATIENCE,
+          () -> !process.isAlive() || text().contains(text));
       assertThat(text()).contains(text);
       return this;
     }
 
     Run endsWith(int code) throws Exception {
-      try {
-        SOON.holds("it has ended", () -> !process.isAlive());
-      } catch (AssertionError e) {
-        throw new AssertionError(e.getMessage() + ", and it said\n" + text(), e);
-      }
+      Waiting.until("the end of the command", Lab.PATIENCE, () -> !process.isAlive(), this::text);
       assertThat(process.exitValue()).as(text()).isEqualTo(code);
       return this;
     }
@@ -123,7 +121,7 @@ abstract class RunByDaemon {
       }
       // This machine is so busy that the daemon was not heard in time.
       processes(run).forEach(ProcessHandle::destroyForcibly); // it waits for all of them
-      SOON.holds("it has ended", () -> !run.process().isAlive());
+      lab.await("it has ended", () -> !run.process().isAlive());
     }
   }
 
@@ -173,7 +171,7 @@ abstract class RunByDaemon {
     // It has no host id of its own.
     assertThat(AreaFile.read(leases.resolve(LOCKSPACE)).delta(1).leader().ownerId()).isZero();
 
-    SOON.holds("the note names the command", () -> refused(first));
+    lab.await("the note names the command", () -> refused(first));
     processes(first).forEach(ProcessHandle::destroy);
     first.endsWith(128 + 15);
     assertThat(held()).isEmpty();
@@ -202,7 +200,7 @@ abstract class RunByDaemon {
     Run first = longRun();
     List<ProcessHandle> command = processes(first);
     first.process().destroyForcibly();
-    SOON.holds("the lease is given back", () -> held().isEmpty());
+    lab.await("the lease is given back", () -> held().isEmpty());
     assertThat(live(command)).isFalse();
   }
 
@@ -213,16 +211,16 @@ abstract class RunByDaemon {
     List<ProcessHandle> command = processes(first);
     signal(first.process().pid(), "STOP"); // so that it starts no other guard
     // One that is just becoming its shell has no command line.
-    SOON.holds("its guard", () -> guard(first).isPresent());
+    lab.await("its guard", () -> guard(first).isPresent());
     ProcessHandle guard = guard(first).orElseThrow();
     guard.destroyForcibly();
     first.process().destroyForcibly();
-    SOON.holds("both are gone", () -> !first.process().isAlive() && !guard.isAlive());
+    lab.await("both are gone", () -> !first.process().isAlive() && !guard.isAlive());
     assertThat(run("two", "--", "true").endsWith(75).text()).contains("is in use by");
     assertThat(held()).isNotEmpty();
     assertThat(live(command)).isTrue();
     command.forEach(ProcessHandle::destroyForcibly);
-    SOON.holds("the lease is given back", () -> held().isEmpty());
+    lab.await("the lease is given back", () -> held().isEmpty());
   }
 
   private static Optional<ProcessHandle> guard(Run run) {
@@ -269,13 +267,13 @@ abstract class RunByDaemon {
     words.addAll(List.of("--disk", "" + other, "--", "sh", "-c", "echo begun; exec sleep 300"));
     Run own = leasehold("one", words).says("begun");
     assertThat(own.text()).doesNotContain("this host's daemon");
-    SOON.holds(
+    lab.await(
         "both are shown",
         () -> {
           List<String> statusLine =
               List.of("status", "--no-wait", "--lease-dir", leases.toString());
           Run shown = leasehold("one", statusLine);
-          SOON.holds("it has ended", () -> !shown.process().isAlive());
+          lab.await("it has ended", () -> !shown.process().isAlive());
           String status = shown.text();
           Optional<String> byDaemon = row(status, disk);
           Optional<String> byItself = row(status, other);
@@ -288,7 +286,7 @@ abstract class RunByDaemon {
     String held = "disk " + other + " is in use by sh -c echo begun; exec sleep 300 (pid ";
     Pattern there =
         Pattern.compile(Pattern.quote(held) + "\\d+\\) on host \\S+ \\(host id 1\\) since ");
-    SOON.holds(
+    lab.await(
         "the note names that run",
         () -> there.matcher(leasehold("two", Arrays.asList(again)).endsWith(75).text()).find());
     signal(own.process().pid(), "TERM");

@@ -28,7 +28,6 @@ class SoakTest {
   private static final int LEASES = 6;
   private static final int IO_TIMEOUT = 4;
   private static final long RESIDENT_KIB = 160 * 1024;
-  private static final Eventually SOON = Eventually.within(Duration.ofMinutes(5));
 
   private Lab lab;
 
@@ -77,9 +76,9 @@ class SoakTest {
     }
     clients.forEach(CWorker::kill);
 
-    SOON.holds("nothing is held", () -> lines(daemon, "r ").isEmpty());
-    SOON.holds("nobody is registered", () -> clientsOf(daemon) == 0);
-    SOON.holds("descriptors", () -> descriptors(daemon) <= descriptors + 4);
+    lab.await("nothing is held", () -> lines(daemon, "r ").isEmpty());
+    lab.await("nobody is registered", () -> clientsOf(daemon) == 0);
+    lab.await("descriptors", () -> descriptors(daemon) <= descriptors + 4);
     long resident = resident(daemon);
     System.out.printf(
         "soak, seed %d: %d clients killed; resident %d KiB, descriptors %d then %d%n",
@@ -89,7 +88,7 @@ class SoakTest {
     for (String name : names) {
       LeaseFile lease = new LeaseFile(SPACE, name, lab.path(name));
       assertThat(AreaFile.read(lease.path()).leader().lver()).as("used: " + name).isPositive();
-      SOON.holds("free: " + name, () -> Refused.codeOf(() -> theirs.acquire(lease, false)) == 0);
+      lab.await("free: " + name, () -> Refused.codeOf(() -> theirs.acquire(lease, false)) == 0);
     }
     assertThat(daemon.log()).doesNotContain("fault in the daemon", "Exception", "OutOfMemory");
   }

@@ -23,7 +23,6 @@ class SocketClusterTest {
   private static final String SPACE = "LS0";
   private static final int HELD_BY_LIVE_HOST = -243;
   private static final int IN_THE_WAY = -11;
-  private static final Eventually SOON = Eventually.within(Duration.ofMinutes(5));
 
   private static final int IO_TIMEOUT = 3;
 
@@ -90,7 +89,7 @@ class SocketClusterTest {
           assertThat(acquire(two, lease, false)).isEqualTo(HELD_BY_LIVE_HOST);
           assertThat(acquire(two, lease, true)).isEqualTo(HELD_BY_LIVE_HOST);
           one.convert(lease, true);
-          SOON.holds("the other shares", () -> acquire(two, lease, true) == 0);
+          lab.await("the other shares", () -> acquire(two, lease, true) == 0);
           assertThat(Refused.codeOf(() -> one.convert(lease, false))).isEqualTo(IN_THE_WAY);
           one.release(lease);
           assertThat(acquire(one.withOtherHolder(), lease, false)).isEqualTo(IN_THE_WAY);
@@ -121,9 +120,9 @@ class SocketClusterTest {
     theirs.listen(SPACE);
     ours.listen(SPACE);
     // A host may be told something once it has been seen alive.
-    SOON.holds("ours knows theirs", () -> told(ours, 1, 5, 6) == 0);
+    lab.await("ours knows theirs", () -> told(ours, 1, 5, 6) == 0);
     assertThat(theirs.heard()).isEqualTo("2 1 5 6");
-    SOON.holds("theirs knows ours", () -> told(theirs, 2, 7, 8) == 0);
+    lab.await("theirs knows ours", () -> told(theirs, 2, 7, 8) == 0);
     assertThat(ours.heard()).isEqualTo("1 1 7 8");
   }
 
@@ -140,7 +139,7 @@ class SocketClusterTest {
             SocketHost holder = one.withOtherHolder();
             holder.acquire(lease, false);
             askUntilGone(two, lease, force, holder);
-            SOON.holds("the lease is free", () -> leader(lease).isFree());
+            lab.await("the lease is free", () -> leader(lease).isFree());
             two.acquire(lease, false);
             two.release(lease);
           });
@@ -151,22 +150,21 @@ class SocketClusterTest {
    * A host may pass over a request that comes in the moment of its own renewal, and follows none
    * for 6 io timeouts after another, so ask again, as clients do.
    */
-  private static void askUntilGone(
-      SocketHost asker, LeaseFile lease, boolean force, SocketHost holder) throws Exception {
+  private void askUntilGone(SocketHost asker, LeaseFile lease, boolean force, SocketHost holder)
+      throws Exception {
     long[] next = {System.nanoTime()};
-    Eventually.within(Duration.ofMinutes(5))
-        .holds(
-            "the holder of %s is gone, force %s".formatted(lease.name(), force),
-            () -> {
-              if (!holder.holderAlive()) {
-                return true;
-              }
-              if (System.nanoTime() - next[0] >= 0) {
-                next[0] = System.nanoTime() + ASK_AGAIN_NANOS;
-                asker.ask(lease, force);
-              }
-              return false;
-            });
+    lab.await(
+        "the holder of %s is gone, force %s".formatted(lease.name(), force),
+        () -> {
+          if (!holder.holderAlive()) {
+            return true;
+          }
+          if (System.nanoTime() - next[0] >= 0) {
+            next[0] = System.nanoTime() + ASK_AGAIN_NANOS;
+            asker.ask(lease, force);
+          }
+          return false;
+        });
   }
 
   @Test
@@ -183,8 +181,8 @@ class SocketClusterTest {
     assertThat(acquire(ourHeir, their, false)).isEqualTo(HELD_BY_LIVE_HOST);
     assertThat(acquire(cHeir, our, false)).isEqualTo(HELD_BY_LIVE_HOST);
     Both.run(() -> theirs.leave(SPACE, 1, lockspace), () -> ours.leave(SPACE, 2, lockspace));
-    SOON.holds("their holder is gone", () -> !theirs.holderAlive());
-    SOON.holds("our holder is gone", () -> !ours.holderAlive());
+    lab.await("their holder is gone", () -> !theirs.holderAlive());
+    lab.await("our holder is gone", () -> !ours.holderAlive());
     ourHeir.acquire(their, false);
     cHeir.acquire(our, false);
   }

@@ -8,7 +8,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
@@ -121,12 +120,10 @@ final class Story {
     one.acquire(lease, false);
     two.ask(lease, false);
     capture("asked for while held", lease);
-    Eventually eventually = Eventually.within(Duration.ofMinutes(5));
-    eventually.holds(
-        "host 1 is told", () -> AreaFile.read(lockspace).delta(2).bitmap().contains(1));
+    lab.await("host 1 is told", () -> AreaFile.read(lockspace).delta(2).bitmap().contains(1));
     capture("told");
-    eventually.holds("the holder is stopped", () -> !one.holderAlive());
-    eventually.holds("the lease is free", () -> AreaFile.read(lease.path()).leader().isFree());
+    lab.await("the holder is stopped", () -> !one.holderAlive());
+    lab.await("the lease is free", () -> AreaFile.read(lease.path()).leader().isFree());
     capture("given up", lease);
   }
 

@@ -43,7 +43,6 @@ class TakeoverInteropTest {
   private static final double AT_LAST = 2 * HOST_DEAD;
 
   private static final Duration PATIENCE = Duration.ofMinutes(5);
-  private static final Eventually SOON = Eventually.within(Duration.ofMinutes(5));
 
   private Lab lab;
   private Path lockspace;
@@ -151,9 +150,9 @@ class TakeoverInteropTest {
   }
 
   /** Waits until a C daemon has seen that a host has joined. */
-  private static void sees(SocketHost host, int hostId) throws Exception {
+  private void sees(SocketHost host, int hostId) throws Exception {
     Pattern joined = Pattern.compile("(?m)^" + hostId + " timestamp [1-9]");
-    SOON.holds(
+    lab.await(
         host.name() + " sees host " + hostId,
         () -> joined.matcher(host.daemon().client("host_status", "-s", SPACE).output()).find());
   }
@@ -248,8 +247,8 @@ class TakeoverInteropTest {
 
     // A lockspace that is removed kills its holders and leaves their leases to the host lease.
     Both.run(() -> cHost.leave(SPACE, 1, lockspace), () -> ourHost.leave(SPACE, 2, lockspace));
-    SOON.holds("their holder is gone", () -> !cHost.holderAlive());
-    SOON.holds("our holder is gone", () -> !ourHost.holderAlive());
+    lab.await("their holder is gone", () -> !cHost.holderAlive());
+    lab.await("our holder is gone", () -> !ourHost.holderAlive());
     for (Both.Step step :
         List.<Both.Step>of(
             () -> ourHeir.acquire(theirs, false), () -> cHeir.acquire(ours, false))) {

@@ -95,6 +95,11 @@ public final class Waiting {
         () -> endOf(log));
   }
 
+  /** Whether a process has exited with an error, and not with success or by a signal. */
+  public static boolean hasFailed(Process process) {
+    return !process.isAlive() && process.exitValue() > 0 && process.exitValue() < 128;
+  }
+
   private static boolean holds(Condition condition) {
     return call(
         () -> {

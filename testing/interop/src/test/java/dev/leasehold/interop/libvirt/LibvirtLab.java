@@ -368,10 +368,7 @@ final class LibvirtLab implements AutoCloseable {
 
   /** Starts a guest whose disk another one has just left: its lease is given back meanwhile. */
   void startSoon(String host, String guest) {
-    eventually(
-        guest + " runs on host " + host,
-        Duration.ofMinutes(5),
-        () -> start(host, guest).code() == 0);
+    eventually(guest + " runs on host " + host, PATIENCE, () -> start(host, guest).code() == 0);
   }
 
   void destroy(String host, String guest) {
@@ -425,11 +422,15 @@ final class LibvirtLab implements AutoCloseable {
     return directory.resolve("lab/shared/leases");
   }
 
+  /**
+   * Waits for a condition that may come true while no daemon runs, as after a kill or a power cut.
+   * Prefer {@link #await}, which fails at once when the daemon has ended.
+   */
   static void eventually(String what, Duration limit, BooleanSupplier condition) {
     Waiting.until("this: " + what, limit, condition::getAsBoolean);
   }
 
-  /** Between two looks. */
+  /** Sleeps between two polls. */
   static void pause(long millis) {
     try {
       Thread.sleep(millis);

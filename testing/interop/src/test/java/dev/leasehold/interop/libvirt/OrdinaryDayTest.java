@@ -97,8 +97,7 @@ class OrdinaryDayTest {
       Files.delete(lock);
       Files.createDirectory(lock);
       day.killDaemon("a");
-      LibvirtLab.eventually(
-          "b has it", OrdinaryDay.LONG, () -> day.lab().start("b", "web").code() == 0);
+      day.lab().await("b", "the start of the guest", () -> day.lab().start("b", "web").code() == 0);
       day.awaitWrites("b", "web");
       assertThat(day.lab().state("a", "web")).isEqualTo("shut off");
     }
@@ -106,10 +105,11 @@ class OrdinaryDayTest {
 
   /** Where the machine is busy, the daemon may not answer the first time. */
   private static void awaitStatus(OrdinaryDay day, String host, String begin) {
-    LibvirtLab.eventually(
-        "status of host " + host + ": " + begin,
-        OrdinaryDay.LONG,
-        () -> day.lab().leasehold(host, "status").output().startsWith(begin));
+    day.lab()
+        .await(
+            host,
+            "the status \"" + begin + "\"",
+            () -> day.lab().leasehold(host, "status").output().startsWith(begin));
   }
 
   /** Host b comes up without its share: an empty directory is where the leases should be. */
@@ -118,10 +118,12 @@ class OrdinaryDayTest {
     try (OrdinaryDay day = OrdinaryDay.begin()) {
       day.guest("web");
       day.start("a", "web");
-      LibvirtLab.eventually(
-          "host b remembers whose directory it is",
-          OrdinaryDay.LONG,
-          () -> day.lab().on("b", "grep", "-r", "cluster of", "/var/lib/leasehold").code() == 0);
+      day.lab()
+          .await(
+              "b",
+              "the note of the cluster's identity",
+              () ->
+                  day.lab().on("b", "grep", "-r", "cluster of", "/var/lib/leasehold").code() == 0);
       day.lab().run("stop-svc", "b", "virtlockd").succeeded();
       day.lab().on("b", "umount", LEASES).succeeded();
       day.startDaemon("b");
@@ -134,10 +136,11 @@ class OrdinaryDayTest {
       assertThat(day.lab().on("b", "ls", "-A", LEASES).succeeded().output()).isEmpty();
       nothingIsJoinedBelowTheMissingMount(day);
       day.lab().on("b", "mount", "--bind", day.lab().leases().toString(), LEASES).succeeded();
-      LibvirtLab.eventually(
-          "host b has joined again",
-          OrdinaryDay.LONG,
-          () -> day.lab().start("b", "web").failed().output().contains("is in use"));
+      day.lab()
+          .await(
+              "b",
+              "the next join",
+              () -> day.lab().start("b", "web").failed().output().contains("is in use"));
       day.awaitWrites("a", "web");
     }
   }
@@ -152,11 +155,7 @@ class OrdinaryDayTest {
     day.lab()
         .leasehold("b", "sanlock", "client", "add_lockspace", "-s", "LS:1:" + made + ":0")
         .failed();
-    LibvirtLab.eventually(
-        "the daemon of host b says why",
-        OrdinaryDay.LONG,
-        () ->
-            day.lab().log("b").contains(made + " is not joined: nothing is mounted at " + LEASES));
+    day.lab().awaitLog("b", made + " is not joined: nothing is mounted at " + LEASES);
     day.lab().on("b", "rm", "-r", unit, made).succeeded();
   }
 
@@ -167,18 +166,12 @@ class OrdinaryDayTest {
       day.guest("old");
       libvirtAsks(day, false);
       day.start("a", "old");
-      LibvirtLab.eventually(
-          "it is an event",
-          OrdinaryDay.LONG,
-          () -> day.lab().log("a").contains("event=guest_unprotected"));
+      day.lab().awaitEvent("a", "guest_unprotected");
       awaitStatus(day, "a", "NOT PROTECTED: ");
       assertThat(day.lab().leasehold("a", "status", "--monitor").failed().output())
           .contains("CRITICAL");
       libvirtAsks(day, true);
-      LibvirtLab.eventually(
-          "the guest gets its lease while it runs",
-          OrdinaryDay.LONG,
-          () -> day.lab().log("a").contains("ran without the lease of disk"));
+      day.lab().awaitLog("a", "ran without the lease of disk");
       awaitStatus(day, "a", "protected");
       assertThat(day.lab().start("b", "old").failed().output()).contains("is in use by guest old");
       day.awaitWrites("a", "old");
