@@ -14,7 +14,6 @@ import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
@@ -50,7 +49,8 @@ class ForgedStoresRuns {
           GuestHost.of(
               box,
               "watchdog = \"none\"",
-              "io_timeout = 5",
+              // The default. With 5 s, the scans of all stores delay the renewals on two cores.
+              "io_timeout = 10",
               "metrics_listen = \"unix:" + page + "\"");
       List<String> withHeap = List.of("env", "_JAVA_OPTIONS=" + heapOfThePackages());
       Cli daemon = host.daemonOf(withHeap);
@@ -66,7 +66,6 @@ class ForgedStoresRuns {
         forgeDeltaLeases(store, true);
       }
       awaitHosts(daemon, outlets, "silent|dead");
-      assertThat(daemon.err()).doesNotContain("OutOfMemoryError", "event=lease_lost");
       for (Store store : stores) {
         forgeDeltaLeases(store, false);
       }
@@ -75,10 +74,16 @@ class ForgedStoresRuns {
       daemon = host.daemonOf(withHeap);
       awaitHosts(daemon, outlets, "silent|dead");
 
-      assertThat(daemon.err()).doesNotContain("OutOfMemoryError", "event=lease_lost");
       assertThat(guest.isAlive()).isTrue();
       assertThat(host.start("web2", host.process(), disk)).contains("in use by guest web1");
     }
+  }
+
+  /** A daemon that has exited is a failure even if its guard has started a substitute. */
+  private static void assertUnharmed(Cli daemon) throws IOException {
+    assertThat(daemon.isAlive()).as(daemon.out()).isTrue();
+    // The JVM prints its options, and one of them ends with "OutOfMemoryError".
+    assertThat(daemon.err()).doesNotContain("java.lang.OutOfMemoryError", "event=lease_lost");
   }
 
   private static String heapOfThePackages() throws IOException {
@@ -93,17 +98,21 @@ class ForgedStoresRuns {
         + " -XX:+ExitOnOutOfMemoryError";
   }
 
-  /** Reads the page and the metrics until every store has over 1,000 hosts in these states. */
+  /**
+   * Waits for the page, and then until the metrics show over 1,000 hosts in these states for every
+   * store.
+   *
+   * <p>This cluster keeps the daemon so busy that it may need longer for an answer than the ten
+   * seconds for which it keeps a connection. The request that follows gets that answer, but only if
+   * it asks for the same document. So the page and the metrics each have a wait of their own.
+   */
   private static void awaitHosts(Cli daemon, Outlets outlets, String states) throws Exception {
     Pattern many = Pattern.compile("leasehold_hosts\\{.*state=\"(" + states + ")\"} \\d{4}");
-    Waiting.until(
-        "the forged hosts",
-        Cli.PATIENCE,
-        () -> {
-          assertThat(daemon.isAlive()).as(daemon.out()).isTrue();
-          return outlets.served("status.json").contains("hosts_left_out")
-              && many.matcher(outlets.served("metrics")).results().count() == STORES + 1;
-        });
+    daemon.await("the page", () -> outlets.served("status.json").contains("hosts_left_out"));
+    daemon.await(
+        "the forged hosts in the metrics",
+        () -> many.matcher(outlets.served("metrics")).results().count() == STORES + 1);
+    assertUnharmed(daemon);
   }
 
   private static List<Store> forgeStores(Sandbox box) throws IOException {
