@@ -14,7 +14,6 @@
   <properties>
     <!-- One task at a time has the baton: a second carrier thread only makes handing it over slower. -->
     <test.jvmArgs>-Djdk.virtualThreadScheduler.parallelism=1 -Djdk.virtualThreadScheduler.maxPoolSize=1</test.jvmArgs>
-    <test.compiler>-XX:TieredStopAtLevel=4</test.compiler>
   </properties>
 
   <dependencies>
