@@ -29,7 +29,8 @@ import java.util.function.Predicate;
  * single name, and no link of another user is followed on the way to it.
  *
  * <p>That does not make the text trustworthy: when libvirtd restarts, it accepts a forged file and
- * writes it again as root. So the sizes are limited too, for each file and for each directory.
+ * writes it again as root, and QEMU's user can keep the file open that libvirt is about to write.
+ * So the sizes are limited too, for each file and for each directory.
  */
 public final class LibvirtFiles {
   /** The size of the largest file that is read. A backing chain of 200 images needs about 1 MiB. */

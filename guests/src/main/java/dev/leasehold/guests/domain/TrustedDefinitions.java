@@ -365,7 +365,13 @@ public final class TrustedDefinitions {
           .filter(isAlike)
           .skip(position)
           .findFirst()
-          .map(it -> device.has("address") ? it.takingFrom(device, Set.of("address")) : it);
+          .map(it -> it.changing("address", defined -> addressOf(device).orElse(defined)));
+    }
+
+    private Optional<XmlElement> addressOf(XmlElement device) {
+      return device
+          .first("address")
+          .map(it -> new XmlElement(it.name(), it.attributes(), "", List.of()));
     }
 
     /** What tells a device from the others of its kind: its MAC address, or else its target. */

@@ -119,7 +119,7 @@ public final class BackingFiles {
           && header.getInt(VERSION) >= 3
           && (header.getLong(FEATURES) & HAS_DATA_FILE) != 0;
     } catch (IOException e) {
-      return false; // QEMU's user may be allowed to read what root is not.
+      return false; // The image is missing, or only the guest's own user may read it.
     }
   }
 
@@ -128,7 +128,10 @@ public final class BackingFiles {
       return FileChannel.open(image);
     }
     try (OpenDirectory directory = OpenDirectory.open(image.resolveSibling("."))) {
-      return directory.read(String.valueOf(image.getFileName()));
+      String name = String.valueOf(image.getFileName());
+      // A file server that squashes root lets only QEMU's user read the image.
+      Optional<QemuUser> user = QemuUser.ofThisHost();
+      return user.isPresent() ? directory.readAlsoAs(name, user.get().uid()) : directory.read(name);
     }
   }
 

@@ -29,7 +29,7 @@ final class PaddingZipStream extends ZipOutputStream {
   }
 
   @Override
-  public void write(byte[] bytes, int offset, int length) throws IOException {
+  public synchronized void write(byte[] bytes, int offset, int length) throws IOException {
     for (int done = 0; done < length; ) {
       int count = Math.min(length - done, BLOCK_BYTES - filled);
       System.arraycopy(bytes, offset + done, block, filled, count);

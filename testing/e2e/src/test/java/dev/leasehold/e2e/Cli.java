@@ -78,10 +78,7 @@ final class Cli implements AutoCloseable {
    * Whether the program has exited with an error, not by a signal, and no test has asked for it.
    */
   boolean hasFailedUnnoticed() {
-    return !isExitNoticed
-        && !process.isAlive()
-        && process.exitValue() > 0
-        && process.exitValue() < 128;
+    return !isExitNoticed && Waiting.hasFailed(process);
   }
 
   /** Gives the command something to read, then the end of input. */
@@ -153,7 +150,7 @@ final class Cli implements AutoCloseable {
     try {
       Waiting.whileRunning(process, err, what, PATIENCE, condition);
     } catch (AssertionError e) {
-      throw new AssertionError(e.getMessage() + "\nAll that it has said:\n" + out() + err(), e);
+      throw new AssertionError(e.getMessage() + "\nIts standard output:\n" + out(), e);
     }
   }
 
