@@ -28,8 +28,11 @@ final class Mounts implements AutoCloseable {
   private record Result(int exit, String output) {}
 
   private static Result run(List<String> argv) {
+    // PATH may lack /usr/sbin, where losetup and mkfs.ext4 are.
+    List<String> line = new ArrayList<>(argv);
+    Needs.find(argv.getFirst()).ifPresent(program -> line.set(0, program.toString()));
     try {
-      Process process = new ProcessBuilder(argv).redirectErrorStream(true).start();
+      Process process = new ProcessBuilder(line).redirectErrorStream(true).start();
       String output =
           new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8).strip();
       return new Result(process.waitFor(), output);
