@@ -40,7 +40,7 @@ public final class LibvirtFiles {
    * How many bytes the files of one directory may have together, since the daemon keeps what it has
    * parsed. The largest files are left out first.
    */
-  static final int MOST_BYTES_TOGETHER = 16 << 20;
+  public static final int MOST_BYTES_TOGETHER = 16 << 20;
 
   /** A file of at most this size is read without adding up the sizes of its directory. */
   private static final int ORDINARY_BYTES = 64 << 10;

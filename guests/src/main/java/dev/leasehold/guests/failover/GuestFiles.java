@@ -53,6 +53,9 @@ public record GuestFiles(String name, DomainStatus status) {
   /** The most bytes of a guest's snapshots in its archive. A longer list is left out. */
   private static final int MOST_SNAPSHOT_BYTES = 1 << 20;
 
+  /** A longer definition gets no record, because its vetting needs many times its size. */
+  private static final int MOST_DEFINITION_BYTES = 1 << 20;
+
   /** The most clauses that say what was left out of a definition. */
   private static final int MOST_LEFT_OUT = 10;
 
@@ -349,6 +352,9 @@ public record GuestFiles(String name, DomainStatus status) {
   }
 
   private DomainXml runningXml() throws IOException {
+    if (status.domainXml().length() > MOST_DEFINITION_BYTES) {
+      throw new IOException("its definition has more than 1 MiB; shorten its backing chains");
+    }
     return DomainXml.parse(status.domainXml().getBytes(StandardCharsets.UTF_8))
         .filter(
             xml ->

@@ -16,6 +16,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Instant;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -23,6 +25,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.ToIntFunction;
 import java.util.stream.Stream;
 
 /**
@@ -126,7 +129,24 @@ final class LocalGuests {
         GuestFiles.of(name)
             .filter(guest -> guest.domain().name().equals(name))
             .ifPresent(guest -> guests.put(name, new Seen(guest, noted)));
+        forgetLargest(
+            guests,
+            seen -> seen.guest().status().domainXml().length(),
+            LibvirtFiles.MOST_BYTES_TOGETHER);
       }
+    }
+  }
+
+  /**
+   * Removes the largest entries until the rest fit. A guest is remembered after its status file has
+   * gone, so QEMU's user could otherwise fill the heap with guests that he invents one by one.
+   */
+  static <T> void forgetLargest(Map<String, T> entries, ToIntFunction<T> size, long most) {
+    long sum = entries.values().stream().mapToLong(size::applyAsInt).sum();
+    while (sum > most) {
+      T largest = Collections.max(entries.values(), Comparator.comparingInt(size));
+      entries.values().remove(largest);
+      sum -= size.applyAsInt(largest);
     }
   }
 

@@ -265,6 +265,7 @@ public final class OutageRecovery implements Service, LeaseListener {
       DomainStatus.read(ConfigFiles.RUNNING_GUESTS, name)
           .flatMap(OutageRecovery::chainsIn)
           .ifPresent(found -> chains.put(name, found));
+      LocalGuests.forgetLargest(chains, String::length, LibvirtFiles.MOST_BYTES_TOGETHER);
     }
     if (unsaved.isEmpty()) {
       chains.keySet().retainAll(Set.copyOf(running));
