@@ -36,7 +36,8 @@ class DefaultFileTest {
     String examples =
         DefaultFile.settings()
             .lines()
-            .filter(DefaultFileTest::isExample)
+            // A "none" that is written out also overrides the cluster's setting.
+            .filter(line -> isExample(line) || line.equals("restart_guests = \"none\""))
             .collect(Collectors.joining("\n"));
     assertThat(parse(DefaultFile.settings())).isEqualTo(parse(examples));
   }

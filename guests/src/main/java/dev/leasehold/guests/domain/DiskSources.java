@@ -61,6 +61,22 @@ record DiskSources(Path pools) {
                     .or(() -> volume(source)));
   }
 
+  /** Names a network image with its servers, but without the ports that libvirt fills in. */
+  static Optional<String> server(XmlElement image) {
+    return image
+        .first("source")
+        .filter(_ -> image.attribute("type").equals("network"))
+        .map(
+            source ->
+                source.attribute("protocol")
+                    + ":"
+                    + source.attribute("name")
+                    + source
+                        .all("host")
+                        .map(it -> it.attribute("name") + it.attribute("socket"))
+                        .toList());
+  }
+
   private Optional<String> volume(XmlElement source) {
     return pool(source)
         .filter(pool -> IN_DIRECTORY.contains(pool.attribute("type")))

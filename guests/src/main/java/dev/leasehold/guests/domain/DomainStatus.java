@@ -25,6 +25,8 @@ import java.util.stream.Stream;
  *     lower images of a commit, the files of a backup, and disks that were unplugged during a job
  * @param backupFiles the targets and scratch files of a backup that is under way
  * @param domainXml the text of the {@code <domain>}, which libvirt accepts as a definition
+ * @param length the characters of the whole file, which the memory of this object is proportional
+ *     to
  */
 public record DomainStatus(
     String state,
@@ -34,7 +36,8 @@ public record DomainStatus(
     Domain domain,
     List<DomainDisk> blockJobImages,
     List<String> backupFiles,
-    String domainXml) {
+    String domainXml,
+    int length) {
 
   /** VIR_MIGRATE_NON_SHARED_DISK and VIR_MIGRATE_NON_SHARED_INC of libvirt's public API. */
   private static final long COPIES_STORAGE = 0x40 | 0x80;
@@ -121,7 +124,8 @@ public record DomainStatus(
                     domain,
                     blockJobImages(root, sources),
                     backupFiles(root, sources),
-                    domainXml(xml)));
+                    domainXml(xml),
+                    xml.length()));
   }
 
   private static Job job(XmlElement job) {

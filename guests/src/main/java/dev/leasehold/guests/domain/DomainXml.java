@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -301,6 +302,30 @@ public final class DomainXml {
             !image.has("source", "dataStore")
                 && Stream.concat(image.all("driver"), image.all("format"))
                     .anyMatch(it -> it.attribute("type").equals("qcow2")));
+  }
+
+  /**
+   * Names the backing images that can lead QEMU to further files or sockets: those on the network,
+   * and those in another format than raw and qcow2, such as a descriptor of VMDK. The caller may
+   * change the result.
+   */
+  public Set<String> indirectBackingImages(Path guests) {
+    DiskSources sources = new DiskSources(LibvirtFiles.poolsBeside(guests));
+    Set<String> found = new TreeSet<>();
+    root.all("devices", "disk")
+        .flatMap(XmlElement::withDescendants)
+        .filter(it -> Set.of("backingStore", "dataStore").contains(it.name()) && it.has("source"))
+        .forEach(
+            image -> {
+              String format = image.first("format").map(it -> it.attribute("type")).orElse("");
+              Optional<String> path = sources.path(image);
+              if (path.isEmpty() || !Set.of("raw", "qcow2").contains(format)) {
+                String name =
+                    path.or(() -> DiskSources.server(image)).orElse(image.attribute("type"));
+                found.add(name + " (" + format + ")");
+              }
+            });
+    return found;
   }
 
   private Set<String> images(Path guests, Predicate<XmlElement> isWanted) {

@@ -20,6 +20,9 @@ public record SnapshotList(List<Snapshot> snapshots) {
   /** XML cannot contain this character, so it separates the snapshots in {@link #bytes}. */
   private static final String SEPARATOR = "\0";
 
+  /** No record has room for more snapshots, and ordering them takes quadratic time. */
+  private static final int MOST_SNAPSHOTS = 1000;
+
   /**
    * One snapshot.
    *
@@ -81,7 +84,8 @@ public record SnapshotList(List<Snapshot> snapshots) {
   /** Parses the result of {@link #bytes}, and leaves out whatever is no snapshot. */
   public static SnapshotList parse(byte[] bytes) {
     List<Snapshot> waiting = new ArrayList<>();
-    for (String xml : new String(bytes, StandardCharsets.UTF_8).split(SEPARATOR, -1)) {
+    for (String xml :
+        new String(bytes, StandardCharsets.UTF_8).split(SEPARATOR, MOST_SNAPSHOTS + 1)) {
       Snapshot.parse(xml).ifPresent(waiting::add);
     }
     List<Snapshot> ordered = new ArrayList<>();

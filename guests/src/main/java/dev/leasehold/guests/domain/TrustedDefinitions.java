@@ -55,6 +55,9 @@ public final class TrustedDefinitions {
 
   private static final Set<String> SNAPSHOT_DEFINITIONS = Set.of("domain", "inactiveDomain");
 
+  /** The most settings and devices of a definition. Vetting them takes quadratic time. */
+  private static final int MOST_PARTS = 1000;
+
   private final Path guests;
 
   /** The persistent definition, which replaces what another definition may not claim. */
@@ -245,7 +248,24 @@ public final class TrustedDefinitions {
     }
 
     XmlElement domain(XmlElement claimed) {
+      if (Stream.of(Stream.of(claimed), claimed.all("os"), claimed.all("devices"))
+              .flatMap(it -> it)
+              .mapToInt(it -> it.children().size())
+              .sum()
+          > MOST_PARTS) {
+        unfit.add("it has more than %d devices or settings".formatted(MOST_PARTS));
+        return domain(
+            claimed.withChildren(
+                Stream.of("name", "uuid")
+                    .flatMap(it -> claimed.first(it).stream())
+                    .map(it -> it.without(_ -> true))));
+      }
       XmlElement domain = settings(comparable(claimed));
+      // A network disk leaves no trace on the host, and QEMU's user could serve it himself. He must
+      // not choose what a QEMU boots that runs as another user.
+      if (domain.all("seclabel").anyMatch(it -> it.attribute("type").equals("static"))) {
+        domain = domain.changing("devices", devices -> devices.without(this::refusesNetworkDisk));
+      }
       boolean relabels =
           domain
               .all("seclabel")
@@ -479,6 +499,14 @@ public final class TrustedDefinitions {
       return element.children().isEmpty() && HostClaims.isPlain(element)
           ? Stream.empty()
           : Stream.of(HostClaims.canonical(element));
+    }
+
+    private boolean refusesNetworkDisk(XmlElement device) {
+      boolean isRefused = device.name().equals("disk") && disks.hasUnknownServer(device);
+      if (isRefused) {
+        refuse(device, "has a network image that only root may give a guest with its own user");
+      }
+      return isRefused;
     }
 
     Stream<XmlElement> disk(XmlElement disk, boolean relabels) {

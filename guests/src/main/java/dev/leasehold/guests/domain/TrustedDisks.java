@@ -52,6 +52,7 @@ final class TrustedDisks {
   private final Map<String, List<XmlElement>> labels = new HashMap<>();
 
   private final Set<String> claims = new HashSet<>();
+  private final Set<String> servers = new HashSet<>();
 
   /** A disk that must not get into a definition. The message says why, as a clause. */
   static final class UntrustedException extends Exception {
@@ -71,6 +72,7 @@ final class TrustedDisks {
             image -> {
               nameOf(image).ifPresent(name -> labels.putIfAbsent(name, labelsOf(image)));
               claimsOf(image).forEach(claims::add);
+              DiskSources.server(image).ifPresent(servers::add);
             });
   }
 
@@ -158,6 +160,13 @@ final class TrustedDisks {
     return part.name().equals("reservations") && part.attribute("managed").equals("yes")
         ? part.without(_ -> true)
         : part;
+  }
+
+  /** Whether a disk has a network image that no trusted definition names. */
+  boolean hasUnknownServer(XmlElement disk) {
+    return !imagesOf(disk)
+        .flatMap(it -> DiskSources.server(it).stream())
+        .allMatch(servers::contains);
   }
 
   /** Whether a path lies in the directory of a trusted image whose owner libvirt may change. */

@@ -82,22 +82,25 @@ public final class BackingFiles {
           .filter(image -> !neverGiven.contains(image))
           .forEach(known::add);
     }
-    return disksOf(starting)
-        .flatMap(
-            disk ->
-                disk.below().stream()
-                    .filter(image -> !known.contains(image) && !isWithinReach(image, disk))
-                    .map(
-                        image ->
-                            ("the image %s now depends on %s, which the guest has not had before;"
-                                 + " if that is right, start the guest by hand, else find out who"
-                                 + " has changed the image")
-                                .formatted(disk.path(), image)))
+    Set<String> indirect = starting.indirectBackingImages(ConfigFiles.RUNNING_GUESTS);
+    trusted.forEach(it -> indirect.removeAll(it.indirectBackingImages(ConfigFiles.RUNNING_GUESTS)));
+    Stream<String> ofHost =
+        disksOf(starting)
+            .flatMap(
+                disk ->
+                    disk.below().stream()
+                        .filter(it -> !known.contains(it) && !isWithinReach(it, disk)));
+    return Stream.concat(ofHost, indirect.stream())
         .findFirst()
-        .or(
-            () ->
-                hiddenDataFile(starting)
-                    .map(why -> why + "; if that is right, start the guest by hand"));
+        .map(
+            "an image of the guest now depends on %s, which the guest has not had before"
+                ::formatted)
+        .or(() -> hiddenDataFile(starting))
+        .map(
+            why ->
+                why
+                    + "; if that is right, start the guest by hand, else find out who has changed"
+                    + " the image");
   }
 
   /**

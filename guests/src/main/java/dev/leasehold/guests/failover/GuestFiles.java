@@ -56,6 +56,9 @@ public record GuestFiles(String name, DomainStatus status) {
   /** A longer definition gets no record, because its vetting needs many times its size. */
   private static final int MOST_DEFINITION_BYTES = 1 << 20;
 
+  /** A definition with more paths gets no record, because each of them is searched for links. */
+  private static final int MOST_PATHS = 2000;
+
   /** The most clauses that say what was left out of a definition. */
   private static final int MOST_LEFT_OUT = 10;
 
@@ -351,10 +354,17 @@ public record GuestFiles(String name, DomainStatus status) {
     return BackingFiles.refusal(runningXml(), trusted(recorded));
   }
 
-  private DomainXml runningXml() throws IOException {
-    if (status.domainXml().length() > MOST_DEFINITION_BYTES) {
-      throw new IOException("its definition has more than 1 MiB; shorten its backing chains");
+  /** Fails for a status file whose examination would hold up the records of the other guests. */
+  public void requireOrdinarySize() throws IOException {
+    if (status.length() > MOST_DEFINITION_BYTES || domain().paths().size() > MOST_PATHS) {
+      throw new IOException(
+          "its status file has more than 1 MiB or %d paths; shorten its backing chains"
+              .formatted(MOST_PATHS));
     }
+  }
+
+  private DomainXml runningXml() throws IOException {
+    requireOrdinarySize();
     return DomainXml.parse(status.domainXml().getBytes(StandardCharsets.UTF_8))
         .filter(
             xml ->

@@ -118,6 +118,8 @@ public record PathLinks(String path, List<String> links) {
           rest.addAll(0, namesOf(target));
           reached = target.isAbsolute() ? ROOT : reached;
           followed++;
+        } else if (Files.notExists(next)) {
+          break; // The kernel stops here too, however long the rest of the path is.
         } else {
           reached = next;
         }

@@ -334,6 +334,23 @@ class TrustedDefinitionsTest {
   }
 
   @Test
+  void aGuestWithItsOwnUserGetsOnlyTheNetworkDisksThatRootHasDefined() {
+    String label = "<seclabel type='static' model='dac'><label>root</label></seclabel>";
+    String disk = "<disk type='network'><source protocol='nbd'><host name='evil'/></source></disk>";
+    String running = domain(label, "", DISK + disk);
+
+    assertThat(vet(running, domain(label, "", DISK)).xml().text()).doesNotContain("evil");
+    assertUnchanged(running, running);
+  }
+
+  @Test
+  void aFloodOfDevicesIsNotVetted() {
+    Vetted vetted = vet(plain("<evil/>".repeat(1000)), plain(""));
+    assertThat(vetted.unfit()).isPresent();
+    assertThat(vetted.xml().text()).contains("<name>g</name>").doesNotContain("evil");
+  }
+
+  @Test
   void aChainWithoutAnEndIsUnfitBecauseLibvirtWouldReadTheHeader() {
     assertThat(vet(domain("", "", EMULATOR + overlay("")), plain("")).unfit()).isPresent();
     assertUnchanged(domain("", "", EMULATOR + overlay("<backingStore/>")), plain(""));

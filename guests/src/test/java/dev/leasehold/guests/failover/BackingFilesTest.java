@@ -68,8 +68,7 @@ class BackingFilesTest {
 
   @Test
   void aStartAtBootIsRefusedIfAHeaderNamesAFileOfTheHost() {
-    assertThat(atBoot(on("/etc/passwd"), "").orElseThrow())
-        .contains("/share/g.qcow2", "/etc/passwd");
+    assertThat(atBoot(on("/etc/passwd"), "").orElseThrow()).contains("/etc/passwd");
     assertThat(atBoot(on("/share/../etc/passwd"), "")).isPresent();
     assertThat(atBoot(on("/var/tmp/link/../../../share/beside"), "")).isPresent();
   }
@@ -94,6 +93,18 @@ class BackingFilesTest {
 
     assertThat(atBoot(on(base + ""), on(base + "")).orElseThrow()).contains("another file");
     assertThat(afterOutage(Optional.of(on(base + "")), Optional.empty()).unfit()).isPresent();
+  }
+
+  @Test
+  void aNewBackingImageMustNotLeadQemuElsewhere() {
+    String descriptor = on("/share/v.vmdk").replace("qcow2", "vmdk");
+    String socket =
+        "<backingStore type='network'><format type='raw'/><source protocol='nbd'>"
+            + "<host transport='unix' socket='/run/s'/></source></backingStore>";
+    for (String chain : List.of(descriptor, socket)) {
+      assertThat(atBoot(chain, "")).isPresent();
+      assertThat(atBoot(chain, chain)).isEmpty();
+    }
   }
 
   @Test

@@ -850,6 +850,7 @@ final class GuestKeeper implements DiskLeases.Witness {
       if (!hasAll && (own.isEmpty() || sameDisks.isPresent() || files.status().migrates())) {
         return stored;
       }
+      files.requireOrdinarySize();
       boolean isKnownRun =
           hasNewLease
               || startedWith.containsKey(guest)

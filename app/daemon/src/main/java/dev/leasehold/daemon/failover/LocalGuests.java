@@ -34,6 +34,9 @@ import java.util.stream.Stream;
  * class uses only this host's own files, so it keeps working then. Thread-safe.
  */
 final class LocalGuests {
+  /** About how much memory a guest takes beside the text of its status file. */
+  private static final int GUEST_BYTES = 4096;
+
   private final DaemonContext context;
 
   /**
@@ -131,7 +134,7 @@ final class LocalGuests {
             .ifPresent(guest -> guests.put(name, new Seen(guest, noted)));
         forgetLargest(
             guests,
-            seen -> seen.guest().status().domainXml().length(),
+            seen -> seen.guest().status().length() + GUEST_BYTES,
             LibvirtFiles.MOST_BYTES_TOGETHER);
       }
     }

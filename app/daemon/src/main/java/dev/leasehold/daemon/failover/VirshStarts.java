@@ -179,7 +179,17 @@ record VirshStarts(
       Path files, GuestStore.Kept kept, boolean isHome, Optional<Instant> lostAt)
       throws IOException {
     GuestRecord record = kept.record();
-    QemuUser.requireNoPlantedLink();
+    try {
+      QemuUser.requireNoPlantedLink();
+    } catch (IOException e) {
+      // No event names this cause if another host takes the guest, but it is a sign of a break-in.
+      context
+          .log()
+          .warn(
+              "guest %s is not restarted here: %s"
+                  .formatted(record.guest().name(), e.getMessage()));
+      throw e;
+    }
     Path leases = Path.of(config.diskLeaseDir());
     Optional<DomainXml> edited = newerDefinition(record, isHome, lostAt);
     StartPlan plan = StartPlan.of(kept, isHome, leases, edited);
