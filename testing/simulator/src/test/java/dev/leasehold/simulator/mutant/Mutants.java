@@ -272,7 +272,7 @@ final class Mutants {
             .patch(
                 "engine",
                 "lockspace.LockspaceLife",
-                ".start(\"name of \" + spec.name(), () ->"
+                ".startVital(\"name of \" + spec.name(), () ->"
                     + " membership.file().watch(lockspace.stop()));",
                 ";")
             .inScene(Scenes.REPLACED_LOCKSPACE)
