@@ -26,7 +26,10 @@ final class HostClaims {
           on_crash on_lockfailure\
           """);
 
-  /** The elements in those settings with which a guest could starve the daemon that renews. */
+  /**
+   * The elements inside the tuning settings of a guest with which a guest could starve the daemon
+   * that renews.
+   */
   private static final Set<String> PRIVILEGES =
       words("vcpusched iothreadsched emulatorsched cachetune memorytune locked");
 
@@ -42,7 +45,10 @@ final class HostClaims {
           graphics video sound audio watchdog memballoon rng tpm memory hub panic iommu vsock lease\
           """);
 
-  /** The elements in a device that are harmless with all that they contain. */
+  /**
+   * The elements in a device that are harmless with all that they contain, unless an attribute has
+   * a slash.
+   */
   private static final Set<String> GUEST_SIDE =
       words(
           """
@@ -78,7 +84,10 @@ final class HostClaims {
     return SETTINGS.contains(kind) || Set.of("os", "devices", "resource", "sysinfo").contains(kind);
   }
 
-  /** The claims of a child of {@code <domain>} other than {@code <os>} and {@code <devices>}. */
+  /**
+   * Returns what a child of {@code <domain>} claims of the host, such as a security label or
+   * arguments for QEMU. The children {@code <os>} and {@code <devices>} have methods of their own.
+   */
   static Stream<String> ofSetting(XmlElement setting) {
     if (SETTINGS.contains(setting.name())) {
       return setting.children().stream()

@@ -214,7 +214,7 @@ public final class TrustedDefinitions {
   }
 
   /**
-   * Makes a snapshot one of the disks alone if it keeps its memory in a local file of root's.
+   * Turns a snapshot into a disk-only snapshot if it keeps its memory in a local file of root's.
    * libvirt would remove that file when the snapshot is deleted, and no other host has the memory.
    */
   private XmlElement withHarmlessMemory(XmlElement claimed, Predicate<String> isShared) {
@@ -286,7 +286,10 @@ public final class TrustedDefinitions {
                                   it.name().equals("disk") ? disk(it, relabels) : Stream.of(it))));
     }
 
-    /** A guest for which libvirt chooses the firmware gets a file for its variables, too. */
+    /**
+     * Removes the choice of UEFI from a guest whose trusted definitions have none. libvirt would
+     * create a file for its UEFI variables, and follow a link in the place of that file.
+     */
     private XmlElement withTrustedFirmware(XmlElement os) {
       boolean isTrusted =
           trusted.isEmpty()
@@ -312,7 +315,8 @@ public final class TrustedDefinitions {
      * makes QEMU run as another user.
      */
     private XmlElement settings(XmlElement claimed) {
-      // Without a label that switches its confinement off, a guest gets the default of the host.
+      // A label of the type none is dropped from a transient guest, which then gets the default
+      // confinement of the host.
       boolean isConfined =
           persistent.isEmpty()
               && trusted.stream().flatMap(it -> it.all("seclabel")).noneMatch(this::isOff);
@@ -413,7 +417,7 @@ public final class TrustedDefinitions {
      * Replaces all children of one kind by those of the same parent in the persistent definition.
      */
     private XmlElement replace(XmlElement parent, String kind, Optional<XmlElement> defined) {
-      // libvirt adds labels of its own at a start, so a further label is no news.
+      // libvirt adds labels of its own at a start, so a label that is dropped here is not reported.
       if (defined.isEmpty() || (!defined.get().has(kind) && !kind.equals("seclabel"))) {
         lose(kind);
       }
@@ -476,7 +480,8 @@ public final class TrustedDefinitions {
     }
 
     /**
-     * The path is no claim if libvirt may have chosen it, because root has chosen UEFI but no file.
+     * Returns the claim of a firmware path. A usual path is no claim if the trusted definitions
+     * leave the choice of that file to libvirt.
      */
     private Stream<String> firmwareClaim(String role, String path, Pattern usual) {
       boolean isLeftToLibvirt =
@@ -494,7 +499,10 @@ public final class TrustedDefinitions {
       return !os.textOf(role).isEmpty() || os.has(role, "source");
     }
 
-    /** libvirt takes the text of a child for a path, and an attribute could name a file. */
+    /**
+     * Counts a whole element as a claim if it has children or an attribute that could name a file.
+     * libvirt would take the text of a child for a path.
+     */
     private Stream<String> unlessBare(XmlElement element) {
       return element.children().isEmpty() && HostClaims.isPlain(element)
           ? Stream.empty()

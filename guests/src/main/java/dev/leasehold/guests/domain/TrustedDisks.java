@@ -54,7 +54,10 @@ final class TrustedDisks {
   private final Set<String> claims = new HashSet<>();
   private final Set<String> servers = new HashSet<>();
 
-  /** A disk that must not get into a definition. The message says why, as a clause. */
+  /**
+   * Thrown for a disk that must be left out of the vetted definition. The message continues the
+   * words "its disk vda", as in "has the image /a, which QEMU has not opened".
+   */
   static final class UntrustedException extends Exception {
     private static final long serialVersionUID = 1;
 
@@ -232,7 +235,8 @@ final class TrustedDisks {
     if (right == Right.NONE) {
       throw new UntrustedException("has the image " + name + ", which QEMU has not opened");
     }
-    // A label that switches the relabelling off gives nothing, and so needs no trust.
+    // A label with relabel='no' gives QEMU's user no file, so it is kept even from a forged status
+    // file.
     List<XmlElement> kept = new ArrayList<>();
     for (XmlElement label : labelsOf(image)) {
       if (label.attribute("relabel").equals("no")) {

@@ -144,8 +144,9 @@ public final class BackingFiles {
   }
 
   /**
-   * Goes by the text of the paths. libvirt drops control characters from a path when it writes a
-   * status file, so with ".." the path that Leasehold sees may lead elsewhere than libvirt's.
+   * Whether a backing file lies beside its disk or on shared storage, judged by the text of the
+   * paths. libvirt drops control characters from a path when it writes a status file, so with ".."
+   * the path that Leasehold sees may lead elsewhere than libvirt's.
    */
   private static boolean isWithinReach(String image, DomainDisk disk) {
     Path path = QemuUser.pathOf(image);

@@ -53,13 +53,19 @@ public record GuestFiles(String name, DomainStatus status) {
   /** The most bytes of a guest's snapshots in its archive. A longer list is left out. */
   private static final int MOST_SNAPSHOT_BYTES = 1 << 20;
 
-  /** A longer definition gets no record, because its vetting needs many times its size. */
+  /**
+   * A guest with a longer status file gets no record, because the vetting of that file needs many
+   * times its size.
+   */
   private static final int MOST_DEFINITION_BYTES = 1 << 20;
 
   /** A definition with more paths gets no record, because each of them is searched for links. */
   private static final int MOST_PATHS = 2000;
 
-  /** The most clauses that say what was left out of a definition. */
+  /**
+   * The most messages in a guest's archive that name a device or setting which the vetting has
+   * removed.
+   */
   private static final int MOST_LEFT_OUT = 10;
 
   private static final String XML = ".xml";
@@ -340,7 +346,10 @@ public record GuestFiles(String name, DomainStatus status) {
     }
   }
 
-  /** Makes a clause fit for the log, although QEMU's user may have chosen words in it. */
+  /**
+   * Shortens a message and replaces its control characters, because it may quote a forged status
+   * file.
+   */
   private static String oneLine(String clause) {
     return clause.substring(0, Math.min(clause.length(), 500)).replaceAll("\\p{Cc}", "?");
   }
@@ -374,7 +383,10 @@ public record GuestFiles(String name, DomainStatus status) {
         .orElseThrow(this::unreadable);
   }
 
-  /** A forged file can have two definitions, of which the text is one and the object another. */
+  /**
+   * Whether a definition equals the parsed one of this guest. A forged status file can contain two
+   * definitions, so the text that is cut out of it may differ from the parsed one.
+   */
   private boolean isThisGuest(Domain definition) {
     return definition.equals(domain()) && definition.name().equals(name);
   }

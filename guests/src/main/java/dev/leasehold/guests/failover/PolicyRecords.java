@@ -87,7 +87,10 @@ final class PolicyRecords {
     return copy.get().serial() + 1;
   }
 
-  /** Replaces a policy. The caller has read the present one, and with it its serial number. */
+  /**
+   * Replaces a policy on the storage. The caller must read the present policy first, so that the
+   * new serial number exceeds that of the present policy.
+   */
   void write(SealedFiles files, String name, Policy policy) throws IOException {
     long serial = SerialMemory.after(copy(files, name).map(Copy::serial).orElse(0L));
     files.write(name, KIND.encode(policy.fields().put("serial", serial)), new byte[0]);

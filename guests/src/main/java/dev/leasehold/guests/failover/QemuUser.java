@@ -20,9 +20,9 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The user who owns libvirt's directory of status files, and what he has of a guest's images. He
- * can forge a status file, and after a restart libvirt repeats the forgery in its calls. But he
- * cannot forge the owner of a file, which libvirt changes when it gives an image to a guest.
+ * The user who owns libvirt's directory of status files, and his access to a guest's images. He can
+ * forge a status file, and after a restart libvirt repeats the forgery in its calls. But he cannot
+ * forge the owner of a file, which libvirt changes when it gives an image to a guest.
  *
  * <p>This class changes nothing, and opens no image. Its methods block for as long as the storage
  * of the images does.
@@ -38,7 +38,7 @@ public record QemuUser(int uid) {
   /** How far below its directories libvirt creates files, as in channel/target/domain-1-web. */
   private static final int LINK_DEPTH = 3;
 
-  /** A directory with more entries is not searched for links, and so refuses the start. */
+  /** A start is refused if a directory that is searched for links has more entries. */
   private static final int MOST_ENTRIES = 20_000;
 
   /** The most descriptors of a process that are examined. A process can have millions. */
@@ -165,7 +165,9 @@ public record QemuUser(int uid) {
     }
 
     /**
-     * The permissions of a link in /proc are the access mode. O_PATH gives none, and needs none.
+     * Adds the file behind a descriptor to the map. The permissions of its link in /proc show the
+     * access mode. A descriptor with O_PATH is ignored, because opening one needs no right to the
+     * file.
      */
     private void note(Path descriptor, Map<Path, Boolean> files) {
       try {

@@ -277,7 +277,8 @@ public final class SettingsCommand implements Command {
       try {
         sealed.write(value);
       } catch (IOException e) {
-        // Each host that sees the change stops accepting the former seal by itself.
+        // HA can be switched off without a new sealed record. Each host that sees HA switched off
+        // refuses the old sealed record from then on.
       }
     }
   }

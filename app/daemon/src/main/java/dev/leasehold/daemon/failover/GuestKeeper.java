@@ -99,7 +99,7 @@ final class GuestKeeper implements DiskLeases.Witness {
   /** The guests that this daemon is starting because they have autostart enabled. */
   private final Set<UUID> autostarting = ConcurrentHashMap.newKeySet();
 
-  /** When virsh gave up on each of those starts, by the boot-time clock. */
+  /** When virsh gave up on each failover that this host has begun, by the boot-time clock. */
   private final Map<GuestRecord, Long> givenUp = new ConcurrentHashMap<>();
 
   /** Whether each guest had HA when this daemon last wrote its record. */
@@ -238,7 +238,10 @@ final class GuestKeeper implements DiskLeases.Witness {
     return begun.containsKey(guest.uuid()) || autostarting.contains(guest.uuid());
   }
 
-  /** The writer of an image can spoil the status file, by the name of a backing file. */
+  /**
+   * Refuses a start by this daemon whose status file cannot be read. Whoever can write an image can
+   * make that file invalid XML, by the name of a backing file.
+   */
   @Override
   public void startsUnchecked(Guest guest) throws LeaseFailure {
     if (isStartedByDaemon(guest)) {

@@ -128,7 +128,8 @@ final class LocalGuests {
     for (String name : LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS)) {
       Optional<Instant> noted = GuestFiles.noted(name);
       if (!guests.containsKey(name) || !guests.get(name).noted().equals(noted)) {
-        // QEMU's user can rename a status file again and again, and each name would be kept.
+        // A file counts only under the name of its guest. Otherwise QEMU's user could add any
+        // number of entries to the map by renaming one status file.
         GuestFiles.of(name)
             .filter(guest -> guest.domain().name().equals(name))
             .ifPresent(guest -> guests.put(name, new Seen(guest, noted)));

@@ -165,7 +165,10 @@ public final class SocketCalls {
     return result < 0 ? result : fd;
   }
 
-  /** Lets a socket share its address, and sends all datagrams to the second socket there. */
+  /**
+   * Sets SO_REUSEPORT on a socket that only reserves a port, and has the kernel deliver all
+   * datagrams to the next socket that binds that port, which is the daemon's.
+   */
   private static int preferSecondSocket(int socket) {
     int _ = callInt("setsockopt", socket, SOL_SOCKET, SO_REUSEPORT, new int[] {1}, Integer.BYTES);
     try (Arena arena = Arena.ofConfined()) {
