@@ -25,6 +25,7 @@ import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.config.SanlockConf;
 import dev.leasehold.daemon.failover.FailoverService;
+import dev.leasehold.daemon.failover.GuestWatchService;
 import dev.leasehold.daemon.failover.OutageRecovery;
 import dev.leasehold.daemon.failover.RecordWithdrawal;
 import dev.leasehold.daemon.fence.FencingService;
@@ -37,8 +38,10 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BiPredicate;
 import java.util.function.UnaryOperator;
 
 /** {@code leasehold daemon}: runs the daemon with all of its services. */
@@ -161,15 +164,22 @@ final class DaemonCommand implements Command {
     if (leases.sanlockSocket().isPresent()) {
       services.add(SanlockService::new);
     }
-    // Failover is started before libvirt can ask for leases, because libvirt must not autostart
-    // guests itself.
+    // Failover is started before libvirt can ask for leases, because it judges the autostarts.
     List<FailoverService> restarts = new CopyOnWriteArrayList<>();
     AtomicReference<Optional<LibvirtService>> libvirt = new AtomicReference<>(Optional.empty());
     if (leases.virtlockdSocket().isPresent()) {
+      BiPredicate<UUID, String> failsOver =
+          (guest, name) -> restarts.stream().anyMatch(it -> it.failsOver(guest, name));
+      List<GuestWatchService> watch = new CopyOnWriteArrayList<>();
+      services.add(
+          context -> {
+            watch.add(new GuestWatchService(context, leases, failsOver));
+            return watch.getFirst();
+          });
       if (leases.restarts().isOn()) {
         services.add(
             context -> {
-              restarts.add(new FailoverService(context, leases));
+              restarts.add(new FailoverService(context, leases, watch.getFirst()));
               return restarts.getFirst();
             });
       } else if (ThisMachine.hasId(StateDirectory.path())) {
@@ -186,14 +196,7 @@ final class DaemonCommand implements Command {
             libvirt.set(Optional.of(service));
             return service;
           });
-    }
-    if (leases.virtlockdSocket().isPresent()) {
-      services.add(
-          context ->
-              new OutageRecovery(
-                  context,
-                  leases,
-                  (guest, name) -> restarts.stream().anyMatch(it -> it.failsOver(guest, name))));
+      services.add(context -> new OutageRecovery(context, leases, watch.getFirst(), failsOver));
     }
     if (leases.fenceCommand().isPresent()) {
       services.add(

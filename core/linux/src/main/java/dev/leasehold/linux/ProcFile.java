@@ -84,6 +84,16 @@ public final class ProcFile {
       return field(3).equals("Z") || field(3).equals("X");
     }
 
+    /** Whether a signal such as SIGSTOP has stopped the task. */
+    public boolean isStopped() {
+      return field(3).equals("T");
+    }
+
+    /** The processor time that the process has used, in clock ticks of usually 10 ms. */
+    public long usedTicks() {
+      return Long.parseLong(field(14)) + Long.parseLong(field(15));
+    }
+
     /** The number of threads in the task's process. */
     public int threads() {
       return Integer.parseInt(field(20));

@@ -1,74 +1,86 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.domain;
 
+import static java.nio.file.StandardWatchEventKinds.ENTRY_CREATE;
+import static java.nio.file.StandardWatchEventKinds.ENTRY_DELETE;
+import static java.nio.file.StandardWatchEventKinds.ENTRY_MODIFY;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.FileTime;
-import java.time.Duration;
+import java.nio.file.WatchKey;
+import java.nio.file.WatchService;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Optional;
-import java.util.function.LongSupplier;
 
 /**
- * Tells a poller when to scan one of libvirt's directories. libvirt writes each file under another
- * name and renames it, which changes the modification time of the directory. So one system call
- * stands for a scan of all files.
- *
- * <p>Use this only for directories that no other host writes to, because an NFS client caches that
- * time. Not thread-safe.
+ * Says whether libvirt has changed one of its directories, by the kernel's notifications. That
+ * covers the changes for which libvirt sends no event, such as autostart and the phases of a job,
+ * and it works while libvirt hangs. Use this only for directories that no other host writes to.
+ * Thread-safe.
  */
-public final class DirectoryChanges {
-  /** A directory can change again within one tick of the clock that stamps it. */
-  static final Duration SETTLING = Duration.ofSeconds(1);
+public final class DirectoryChanges implements AutoCloseable {
+  /** The kernel's watch of one directory, if it has one. */
+  private static final class Watched {
+    private Optional<WatchKey> key = Optional.empty();
+    private boolean exists;
+    private long version;
+  }
 
-  /** A scan is due after this time in any case, and finds the files that were edited in place. */
-  static final Duration LONGEST_PAUSE = Duration.ofSeconds(10);
-
-  private final Path directory;
-  private final LongSupplier nanos;
-  private Optional<FileTime> modified = Optional.empty();
-  private long changeSeenAt;
-  private long scannedAt;
+  private final Map<Path, Watched> watched = new HashMap<>();
+  private Optional<WatchService> service = Optional.empty();
+  private boolean closed;
 
   /**
-   * Watches a directory, which need not exist. The first scans are due at once.
+   * Returns a number that has grown if an entry of a directory may have changed since the last
+   * call. A change shows some milliseconds late. If the kernel refuses the watch, the number grows
+   * with each call.
    *
-   * @param nanos a clock that never jumps
+   * @param directory need not exist
    */
-  public DirectoryChanges(Path directory, LongSupplier nanos) {
-    this.directory = directory;
-    this.nanos = nanos;
-    assumeChange();
-  }
-
-  /** Whether the directory may have changed since this method last returned true. */
-  public boolean isScanDue() {
-    Optional<FileTime> present = modified();
-    if (!present.equals(modified)) {
-      modified = present;
-      assumeChange();
+  public synchronized long versionOf(Path directory) {
+    Watched it = watched.computeIfAbsent(directory, _ -> new Watched());
+    if (it.key.filter(WatchKey::isValid).isPresent()) {
+      if (!it.key.get().pollEvents().isEmpty()) {
+        it.version++;
+      }
+    } else {
+      boolean existed = it.exists;
+      it.exists = Files.isDirectory(directory);
+      it.key = it.exists ? watch(directory) : Optional.empty();
+      if (existed || it.exists) {
+        it.version++;
+      }
     }
-    long now = nanos.getAsLong();
-    boolean isDue =
-        scannedAt - changeSeenAt <= SETTLING.toNanos()
-            || now - scannedAt >= LONGEST_PAUSE.toNanos();
-    if (isDue) {
-      scannedAt = now;
-    }
-    return isDue;
+    return it.version;
   }
 
-  /** Makes the next scan due, for a caller that has dropped a result of the last one. */
-  public void assumeChange() {
-    changeSeenAt = nanos.getAsLong();
-    scannedAt = changeSeenAt;
-  }
-
-  private Optional<FileTime> modified() {
-    try {
-      return Optional.of(Files.getLastModifiedTime(directory));
-    } catch (IOException e) {
+  /** The key is never reset, because it collects events all the same, and nobody waits for it. */
+  private Optional<WatchKey> watch(Path directory) {
+    if (closed) {
       return Optional.empty();
+    }
+    try {
+      if (service.isEmpty()) {
+        service = Optional.of(directory.getFileSystem().newWatchService());
+      }
+      return Optional.of(
+          directory.register(service.get(), ENTRY_CREATE, ENTRY_DELETE, ENTRY_MODIFY));
+    } catch (IOException e) {
+      return Optional.empty(); // The host has reached its limit of watches.
+    }
+  }
+
+  @Override
+  public synchronized void close() {
+    closed = true;
+    try {
+      if (service.isPresent()) {
+        service.get().close();
+      }
+    } catch (IOException e) {
+      // The kernel ends the watches with this process.
     }
   }
 }

@@ -242,11 +242,6 @@ public record DomainStatus(
     return state.equals("paused") && !isStarting() && !migrates();
   }
 
-  /** Whether QEMU has paused the guest because a read or a write has failed. */
-  public boolean isPausedByIoError() {
-    return state.equals("paused") && reason.equals("ioerror");
-  }
-
   /** Whether libvirt has ended the process, and is about to remove the status file. */
   public boolean hasEnded() {
     return state.equals("shutdown");

@@ -123,11 +123,6 @@ public final class LibvirtFiles {
                     && (isConfiguration(directory) || names(directory).contains(name))));
   }
 
-  /** Like {@link #read}, for a file with any name, such as libvirt's marker of autostart. */
-  public static Optional<String> readFile(Path directory, String file) {
-    return text(directory, file, size -> size <= MOST_BYTES);
-  }
-
   private static Optional<String> text(Path directory, String file, LongPredicate fits) {
     boolean isTrusted = isConfiguration(directory);
     Predicate<DirectoryEntry> isWanted = it -> (isTrusted || it.isRoots()) && fits.test(it.size());

@@ -3,6 +3,7 @@ package dev.leasehold.guests.domain;
 
 import java.lang.ref.SoftReference;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Optional;
 
@@ -12,6 +13,9 @@ import java.util.Optional;
  * in a migration all of them count as downtime. Thread-safe.
  */
 public final class StatusFile {
+  /** A file can change again within one tick of the clock that stamps it. */
+  private static final Duration SETTLING = Duration.ofSeconds(1);
+
   private final Path directory;
   private final String name;
 
@@ -56,7 +60,7 @@ public final class StatusFile {
     if (known != null && written.isPresent() && written.equals(settled)) {
       return known.status();
     }
-    Instant recently = Instant.now().minus(DirectoryChanges.SETTLING);
+    Instant recently = Instant.now().minus(SETTLING);
     Optional<DomainStatus> status = read();
     settled = written.filter(time -> time.isBefore(recently) && status.isPresent());
     return status;

@@ -64,7 +64,7 @@ final class DrainPlan {
             all.records(), offers, all.policies(), all.isAlive(), all.rank(), all.now());
     this.takers =
         facts.liveOffers().stream()
-            .filter(offer -> !offer.machine().equals(machine))
+            .filter(offer -> !offer.machine().equals(machine) && offer.obstacle().isEmpty())
             .filter(offer -> Placement.takesGuests(all.policyOf(offer.machine()), all))
             .toList();
   }

@@ -8,6 +8,14 @@ package dev.leasehold.guests.failover;
  * @param remedy what to do; empty if there is no advice
  */
 public record FailoverObstacle(String cause, String remedy) {
+  /** The obstacle of a host whose libvirt hangs, or refuses connections. */
+  public static final FailoverObstacle LIBVIRT_UNRESPONSIVE =
+      new FailoverObstacle("libvirt does not answer", "see why \"virsh list\" fails there");
+
+  /** The obstacle of a host whose libvirt was stopped, which Leasehold does not undo. */
+  public static final FailoverObstacle LIBVIRT_STOPPED =
+      new FailoverObstacle("libvirt is stopped", "start libvirtd or virtqemud there");
+
   /** Splits a text of the form {@code CAUSE; REMEDY}. */
   public static FailoverObstacle of(String words) {
     int end = words.indexOf("; ");

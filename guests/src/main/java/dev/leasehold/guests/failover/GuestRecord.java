@@ -4,6 +4,7 @@ package dev.leasehold.guests.failover;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.naming.GuestLease;
 import dev.leasehold.guests.domain.Domain;
+import dev.leasehold.guests.libvirt.Halt;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.ShellWord;
 import java.nio.file.Files;
@@ -94,6 +95,7 @@ public record GuestRecord(
    * @param noted since when the guest has had these disks in this run
    * @param paused whether the CPUs of the guest are stopped
    * @param end how the process has ended, as far as its host has recorded that
+   * @param halt why libvirt has halted the guest, if it has. It is only shown, and decides nothing
    */
   public record Run(
       String machine,
@@ -105,7 +107,34 @@ public record GuestRecord(
       Instant since,
       Instant noted,
       boolean paused,
-      End end) {}
+      End end,
+      Optional<Halt> halt) {
+    /** A run that is not halted. */
+    public Run(
+        String machine,
+        String host,
+        Member member,
+        boolean watchdog,
+        int fireTimeout,
+        int pid,
+        Instant since,
+        Instant noted,
+        boolean paused,
+        End end) {
+      this(
+          machine,
+          host,
+          member,
+          watchdog,
+          fireTimeout,
+          pid,
+          since,
+          noted,
+          paused,
+          end,
+          Optional.empty());
+    }
+  }
 
   /** How the process of a run has ended. */
   public enum End {
@@ -118,7 +147,7 @@ public record GuestRecord(
      * guest's leases in the other stores. The guest is lost once the host is dead in that store.
      */
     STORE_LOST,
-    /** QEMU has crashed or was killed, for example because the host ran out of memory. */
+    /** QEMU has crashed, or a signal that libvirt did not send has ended it. */
     CRASHED,
     /** The guest was stopped only because its host was shut down. */
     HOST_SHUTDOWN,

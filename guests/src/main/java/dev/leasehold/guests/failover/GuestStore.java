@@ -20,6 +20,7 @@ import dev.leasehold.guests.failover.GuestRecord.Run;
 import dev.leasehold.guests.failover.GuestRecord.Traits;
 import dev.leasehold.guests.failover.RecordCache.Contents;
 import dev.leasehold.guests.failover.RecordListing.Listed;
+import dev.leasehold.guests.libvirt.Halt;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.Name;
 import java.io.IOException;
@@ -103,6 +104,7 @@ public final class GuestStore {
    * @param fences whether the host has a {@code fence_command}
    * @param verdicts which guests the host has checked against itself, and what it has found
    * @param keys the ids of the cluster keys that the host has, the newest first
+   * @param obstacle why the host can start no guest at all, if that is so
    */
   public record Offer(
       String machine,
@@ -112,8 +114,22 @@ public final class GuestStore {
       Room room,
       boolean fences,
       Verdicts verdicts,
-      List<String> keys) {
+      List<String> keys,
+      Optional<FailoverObstacle> obstacle) {
     private static final Duration FRESH = Duration.ofMinutes(3);
+
+    /** The offer of a host that can start guests. */
+    public Offer(
+        String machine,
+        String host,
+        Member member,
+        Instant at,
+        Room room,
+        boolean fences,
+        Verdicts verdicts,
+        List<String> keys) {
+      this(machine, host, member, at, room, fences, verdicts, keys, Optional.empty());
+    }
 
     /** Whether the host has renewed this offer so recently that its daemon probably still runs. */
     public boolean isFresh(Instant now) {
@@ -122,7 +138,7 @@ public final class GuestStore {
 
     /** Returns this offer with another amount of free memory. */
     Offer withRoom(Room left) {
-      return new Offer(machine, host, member, at, left, fences, verdicts, keys);
+      return new Offer(machine, host, member, at, left, fences, verdicts, keys, obstacle);
     }
   }
 
@@ -419,6 +435,7 @@ public final class GuestStore {
             .putAll("restarts", record.restarts())
             .put("tried", record.tried());
     guest.definition().putInto(head);
+    run.halt().ifPresent(cause -> head.put("halt", cause.text()));
     record.starter().ifPresent(starter -> head.put("starter", text(starter)));
     return head;
   }
@@ -530,7 +547,8 @@ public final class GuestStore {
             head.get("since", StoredTime::parse),
             head.get("noted", StoredTime::parse),
             head.find("paused", Boolean::parseBoolean).orElse(false),
-            endOf(head)),
+            endOf(head),
+            head.find("halt").flatMap(Halt::of)),
         held,
         head.all("restarts", StoredTime::parse),
         head.get("tried", Boolean::parseBoolean),
@@ -641,7 +659,8 @@ public final class GuestStore {
         new Room(offer.get("room", Long::parseLong), offer.all("huge_pages", HugePages::parse)),
         offer.find("fences", Boolean::parseBoolean).orElse(false),
         Verdicts.in(offer),
-        offer.all("keys"));
+        offer.all("keys"),
+        offer.find("unfit").map(FailoverObstacle::of));
   }
 
   /** Replaces the offer of a host. */
@@ -657,6 +676,7 @@ public final class GuestStore {
             .put("fences", offer.fences())
             .putAll("keys", offer.keys());
     offer.verdicts().putInto(fields);
+    offer.obstacle().ifPresent(obstacle -> fields.put("unfit", obstacle.words()));
     SealedFiles files = files();
     String name = HOST + offer.machine();
     // A host keeps the number of its own offer on disk, in case its clock is set back.

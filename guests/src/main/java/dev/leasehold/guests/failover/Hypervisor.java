@@ -3,15 +3,17 @@ package dev.leasehold.guests.failover;
 
 import dev.leasehold.guests.domain.DomainCapabilities;
 import dev.leasehold.guests.domain.HostNeeds.Emulation;
+import dev.leasehold.guests.libvirt.Capabilities;
+import dev.leasehold.guests.libvirt.LibvirtException;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
-import java.util.stream.Stream;
+import java.util.function.Predicate;
 
 /**
  * Asks this host's libvirt in advance what it would say at the start of a guest
@@ -31,42 +33,69 @@ public final class Hypervisor {
   /** For this long a result serves all guests with the same needs. */
   private static final Duration RECENT = Duration.ofSeconds(1);
 
-  private static final FailoverObstacle UNRESPONSIVE =
-      new FailoverObstacle("libvirt does not answer", "see why \"virsh list\" fails there");
-
-  /** The port to libvirt. */
+  /** One call of the port. */
   @FunctionalInterface
-  public interface Libvirt {
-    /**
-     * Runs a command of virsh that changes nothing, within a time limit.
-     *
-     * @param input what the command reads from {@code /dev/stdin}
-     * @return empty if libvirt did not answer
-     */
-    Optional<Answer> ask(List<String> command, String input);
+  private interface Call<T> {
+    T make() throws LibvirtException;
   }
 
   /**
-   * What virsh has said.
+   * An answer of libvirt.
    *
-   * @param text its output and its errors
+   * @param value empty if libvirt has refused the question
+   * @param refusal why it has
    */
-  public record Answer(boolean isYes, String text) {
-    String lastLine() {
-      return text.strip()
-          .lines()
-          .reduce("", (_, line) -> line)
-          .replaceFirst("^error: ((invalid argument|internal error): )?", "");
+  private record Known<T>(Optional<T> value, String refusal, long until) {}
+
+  /** The answers to one kind of question, by what was asked. */
+  private final class Answers<T> {
+    private final Map<Object, Known<T>> known = new HashMap<>();
+    private final Predicate<T> isLasting;
+
+    Answers(Predicate<T> isLasting) {
+      this.isLasting = isLasting;
+    }
+
+    /**
+     * Applies {@code verdict} to libvirt's answer. An old answer is used while libvirt gives no new
+     * one, as during its restart.
+     */
+    Optional<FailoverObstacle> judge(
+        Object question, Call<T> call, Function<Known<T>, Optional<FailoverObstacle>> verdict) {
+      long now = nanos.getAsLong();
+      Known<T> last = known.get(question);
+      if ((last == null || now - last.until() >= 0) && now - backoffUntil >= 0) {
+        // Drop the answers that expired long ago, since no guest needs them any more.
+        known.values().removeIf(old -> now - old.until() > YES.toNanos());
+        ask(call).ifPresent(answer -> known.put(question, answer));
+      }
+      return Optional.ofNullable(known.get(question))
+          .map(verdict)
+          .orElse(Optional.of(FailoverObstacle.LIBVIRT_UNRESPONSIVE));
+    }
+
+    private Optional<Known<T>> ask(Call<T> call) {
+      try {
+        T value = call.make();
+        long until = nanos.getAsLong() + (isLasting.test(value) ? YES : NO).toNanos();
+        return Optional.of(new Known<>(Optional.of(value), "", until));
+      } catch (LibvirtException e) {
+        if (!e.isRefusal()) {
+          backoffUntil = nanos.getAsLong() + BACKOFF.toNanos();
+          return Optional.empty();
+        }
+        String refusal = e.words().replaceFirst("^(invalid argument|internal error): ", "");
+        return Optional.of(
+            new Known<>(Optional.empty(), refusal, nanos.getAsLong() + NO.toNanos()));
+      }
     }
   }
 
-  private record Question(List<String> command, String input) {}
-
-  private record Known(Answer answer, Optional<DomainCapabilities> capabilities, long until) {}
-
-  private final Libvirt libvirt;
+  private final Capabilities libvirt;
   private final LongSupplier nanos;
-  private final Map<Question, Known> known = new HashMap<>();
+  private final Answers<DomainCapabilities> limits = new Answers<>(_ -> true);
+  private final Answers<Boolean> cpus = new Answers<>(has -> has);
+  private final Answers<Set<String>> lists = new Answers<>(_ -> false);
   private long backoffUntil;
 
   /** The results of {@link #lacks(Emulation)}, which a round of checks needs for each guest. */
@@ -79,7 +108,7 @@ public final class Hypervisor {
    *
    * @param nanos a clock that never jumps
    */
-  public Hypervisor(Libvirt libvirt, LongSupplier nanos) {
+  public Hypervisor(Capabilities libvirt, LongSupplier nanos) {
     this.libvirt = libvirt;
     this.nanos = nanos;
     this.backoffUntil = nanos.getAsLong();
@@ -97,23 +126,19 @@ public final class Hypervisor {
   }
 
   private Optional<FailoverObstacle> findLack(Emulation guest) {
-    return judge(
-            new Question(command("domcapabilities", "--emulatorbin", guest), ""),
+    return limits
+        .judge(
+            machineOf(guest),
+            () -> libvirt.limits(guest),
             found ->
-                found.answer().isYes()
-                    ? found.capabilities().flatMap(has -> lacks(guest, has))
-                    : obstacle(found.answer().lastLine(), "install the same QEMU on all hosts"))
+                found.value().isPresent()
+                    ? lacks(guest, found.value().get())
+                    : obstacle(found.refusal(), "install the same QEMU on all hosts"))
         .or(() -> guest.cpu().isEmpty() ? Optional.empty() : lacksCpu(guest));
   }
 
-  private static List<String> command(String verb, String emulatorOption, Emulation guest) {
-    Stream<String> options =
-        Stream.of(
-            "--virttype=" + guest.type(),
-            emulatorOption + "=" + guest.emulator(),
-            "--arch=" + guest.arch(),
-            "--machine=" + guest.machine());
-    return Stream.concat(Stream.of(verb), options.filter(option -> !option.endsWith("="))).toList();
+  private static List<String> machineOf(Emulation guest) {
+    return List.of(guest.type(), guest.emulator(), guest.arch(), guest.machine());
   }
 
   private static Optional<FailoverObstacle> lacks(Emulation guest, DomainCapabilities has) {
@@ -138,21 +163,19 @@ public final class Hypervisor {
   }
 
   /**
-   * Says why this host cannot provide the guest's CPU model. Any other refusal by virsh is ignored,
-   * because it means that libvirt cannot compare CPUs here, as on some architectures.
+   * Says why this host cannot provide the guest's CPU model. Any other refusal is ignored, because
+   * it means that libvirt cannot compare CPUs here, as on some architectures.
    */
   private Optional<FailoverObstacle> lacksCpu(Emulation guest) {
-    List<String> command = new ArrayList<>(command("hypervisor-cpu-compare", "--emulator", guest));
-    command.add("--file=/dev/stdin");
     String remedy = "give the guest a CPU model that all hosts have, or host-model";
-    return judge(
-        new Question(command, guest.cpu()),
+    return cpus.judge(
+        List.of(machineOf(guest), guest.cpu()),
+        () -> libvirt.hasCpu(guest),
         found -> {
-          if (found.answer().text().contains("Unknown CPU")) {
-            return obstacle(
-                "libvirt does not know its CPU (" + found.answer().lastLine() + ")", remedy);
+          if (found.refusal().contains("Unknown CPU")) {
+            return obstacle("libvirt does not know its CPU (" + found.refusal() + ")", remedy);
           }
-          return guest.isCpuEnforced() && found.answer().text().contains(" is incompatible ")
+          return guest.isCpuEnforced() && !found.value().orElse(true)
               ? obstacle("the processor lacks features of its CPU model", remedy)
               : Optional.empty();
         });
@@ -163,17 +186,11 @@ public final class Hypervisor {
    * because ephemeral secrets have no file.
    */
   Optional<FailoverObstacle> lacksSecret(String name) {
-    return judge(
-        new Question(List.of("secret-list"), ""),
+    return lists.judge(
+        "secrets",
+        libvirt::secrets,
         found ->
-            found
-                    .answer()
-                    .text()
-                    .lines()
-                    .map(line -> " " + line.strip() + " ")
-                    .anyMatch(
-                        line ->
-                            line.startsWith(" " + name + " ") || line.endsWith(" " + name + " "))
+            found.value().orElse(Set.of()).contains(name)
                 ? Optional.empty()
                 : obstacle(
                     "secret " + name + " is not defined",
@@ -182,49 +199,16 @@ public final class Hypervisor {
 
   /** Returns an obstacle if libvirt has no active storage pool with this name. */
   Optional<FailoverObstacle> lacksPool(String name) {
-    return judge(
-        new Question(List.of("pool-list", "--name"), ""),
+    return lists.judge(
+        "pools",
+        libvirt::activePools,
         found ->
-            found.answer().text().lines().map(String::strip).anyMatch(name::equals)
+            found.value().orElse(Set.of()).contains(name)
                 ? Optional.empty()
                 : Optional.of(FailoverObstacle.inactivePool(name)));
   }
 
   private static Optional<FailoverObstacle> obstacle(String cause, String remedy) {
     return Optional.of(new FailoverObstacle(cause, remedy));
-  }
-
-  /**
-   * Applies {@code verdict} to libvirt's answer to a question. An old answer is used while libvirt
-   * gives no new one, as during its restart.
-   */
-  private Optional<FailoverObstacle> judge(
-      Question question, Function<Known, Optional<FailoverObstacle>> verdict) {
-    long now = nanos.getAsLong();
-    Known last = known.get(question);
-    if ((last == null || now - last.until() >= 0) && now - backoffUntil >= 0) {
-      Optional<Answer> answer = libvirt.ask(question.command(), question.input());
-      if (answer.isPresent()) {
-        last = keep(question, answer.get());
-      } else {
-        backoffUntil = nanos.getAsLong() + BACKOFF.toNanos();
-      }
-    }
-    return last == null ? Optional.of(UNRESPONSIVE) : verdict.apply(last);
-  }
-
-  private Known keep(Question question, Answer answer) {
-    String verb = question.command().getFirst();
-    boolean isLasting = answer.isYes() && !verb.endsWith("-list");
-    long now = nanos.getAsLong();
-    long until = now + (isLasting ? YES : NO).toNanos();
-    Known next =
-        verb.equals("domcapabilities") && answer.isYes()
-            ? new Known(new Answer(true, ""), DomainCapabilities.parse(answer.text()), until)
-            : new Known(answer, Optional.empty(), until);
-    // Drop the answers that expired long ago, since no guest needs them any more.
-    known.values().removeIf(old -> now - old.until() > YES.toNanos());
-    known.put(question, next);
-    return next;
   }
 }

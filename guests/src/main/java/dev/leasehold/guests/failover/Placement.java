@@ -17,9 +17,9 @@ import java.util.stream.Collectors;
  * failover and a drain all use this choice.
  *
  * <p>The guests are placed one by one, in the order of a failover. A host can take a guest if it is
- * neither paused nor drained, has checked the guest and found no obstacle, and still has room for
- * it. Among those hosts, the guest goes to the one with the fewest guests of its group, and then to
- * the one with the most free memory. Does no I/O. Immutable.
+ * neither paused nor drained, has a libvirt that works, has checked the guest and found no
+ * obstacle, and still has room for it. Among those hosts, the guest goes to the one with the fewest
+ * guests of its group, and then to the one with the most free memory. Does no I/O. Immutable.
  */
 public final class Placement {
   /** The most groups of hosts for which an obstacle names what they lack. */
@@ -121,10 +121,18 @@ public final class Placement {
     }
 
     Optional<FailoverObstacle> obstacle(GuestRecord guest, Optional<HugePages> pages) {
-      if (!offer.verdicts().hasChecked(guest)) {
+      if (offer.obstacle().isPresent()) {
+        return offer.obstacle();
+      }
+      if (isPending(guest)) {
         return Optional.of(UNCHECKED);
       }
       return offer.verdicts().obstacle(guest).or(() -> room.lacks(guest.guest().memory(), pages));
+    }
+
+    /** Whether the host may take the guest once it has checked it. */
+    boolean isPending(GuestRecord guest) {
+      return offer.obstacle().isEmpty() && !offer.verdicts().hasChecked(guest);
     }
   }
 
@@ -155,7 +163,7 @@ public final class Placement {
         return Choice.nowhere(
             guest,
             others.isEmpty() ? NO_HOST : summary(others, host -> host.obstacle(guest, pages)),
-            others.stream().anyMatch(host -> !host.offer.verdicts().hasChecked(guest)));
+            others.stream().anyMatch(host -> host.isPending(guest)));
       }
       boolean isBesideMate = matesOn(best, group) > 0;
       best.room = best.room.less(guest.guest().memory(), pages);

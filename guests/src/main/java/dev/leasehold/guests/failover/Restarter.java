@@ -209,6 +209,11 @@ public final class Restarter {
      */
     boolean endedOnPurpose(GuestRecord guest) throws IOException;
 
+    /** Says why this host can start no guest at all, such as a libvirt that hangs. */
+    default Optional<FailoverObstacle> obstacle() {
+      return Optional.empty();
+    }
+
     /** Returns the memory that this host has for further guests, in MiB. */
     long room();
 
@@ -492,6 +497,7 @@ public final class Restarter {
     if (Veto.of(record, ifFenced, site.now()).isEmpty()
         && record.guest().memory() <= Math.max(0, site.room())
         && !isHaOff(record)
+        && site.obstacle().isEmpty()
         && !site.policy(machine).drained()) {
       for (RecordedLease lease : record.leases()) {
         if (site.leader(lease)
@@ -710,6 +716,11 @@ public final class Restarter {
     String host = record.run().host();
     Life life = hosts.life(record);
     boolean isAtHome = record.isAtHome(machine, hosts.me());
+    Optional<FailoverObstacle> unfit = site.obstacle();
+    if (unfit.isPresent()) {
+      return Optional.of(
+          "it cannot be started on %s: %s".formatted(site.hostInWords(), unfit.get().words()));
+    }
     if (record.isAfterRebootOf(machine, hosts.me())
         && found.untouched().size() == record.leases().size()) {
       return Optional.empty();
@@ -895,7 +906,7 @@ public final class Restarter {
 
   /** What to do at boot with a guest of this host that has autostart enabled. */
   public enum AtBoot {
-    /** The guest is started, as libvirt would start it. */
+    /** The guest may start. */
     STARTS,
     /**
      * Another host was the last to run the guest or to use one of its disks, or the guest's record

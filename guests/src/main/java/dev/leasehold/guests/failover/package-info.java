@@ -8,7 +8,7 @@
  * dev.leasehold.guests.failover.Restarter} decides which host starts which guest, and does all I/O
  * through a port.
  *
- * <p>This package grants no lease, and never calls libvirt, which may be waiting for our answer.
+ * <p>This package grants no lease. Only the failover check calls libvirt, and only with questions.
  */
 @NullMarked
 package dev.leasehold.guests.failover;

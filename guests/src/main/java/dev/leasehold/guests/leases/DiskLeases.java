@@ -31,6 +31,8 @@ public final class DiskLeases implements AutoCloseable {
   /** How long an image's storage may take to answer one file access. */
   private static final Duration ACCESS_TIMEOUT = Duration.ofSeconds(30);
 
+  private static final Duration ADMISSION_POLL = Duration.ofMillis(250);
+
   private final LeaseManager manager;
   private final LeaseholdConfig config;
   private final Cluster cluster;
@@ -63,6 +65,16 @@ public final class DiskLeases implements AutoCloseable {
   public interface Witness {
     /** A listener that does nothing. */
     Witness NONE = new Witness() {};
+
+    /**
+     * A guest has a new process, which may be that of libvirt's autostart. A failure refuses the
+     * start.
+     *
+     * @return false if the start must wait, so that this method is called again in a moment
+     */
+    default boolean admits(Guest guest) throws LeaseFailure {
+      return true;
+    }
 
     /**
      * A guest is about to boot or to be restored, and has no lease yet. Neither a revert nor a
@@ -180,6 +192,10 @@ public final class DiskLeases implements AutoCloseable {
    */
   public void beforeExec(Guest guest) throws LeaseFailure {
     GuestHolder holder = holders.of(guest);
+    while (config.restarts().isOn()
+        && !files.get("the record of " + guest, () -> witness.admits(guest))) {
+      world.tasks().sleep(ADMISSION_POLL);
+    }
     Optional<DomainStatus> status = holder.firstStatus();
     if (status.isEmpty()) {
       witness.startsUnchecked(guest);

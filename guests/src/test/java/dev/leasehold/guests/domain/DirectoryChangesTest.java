@@ -3,77 +3,52 @@ package dev.leasehold.guests.domain;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.FileTime;
 import java.time.Duration;
-import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class DirectoryChangesTest {
-  private static final Duration POLL = Duration.ofMillis(500);
-
+  private final DirectoryChanges changes = new DirectoryChanges();
   @TempDir Path parent;
-  private Path directory;
-  private DirectoryChanges changes;
-  private long nanos;
 
-  @BeforeEach
-  void watchAMissingDirectory() {
-    directory = parent.resolve("qemu");
-    changes = new DirectoryChanges(directory, () -> nanos);
+  @AfterEach
+  void close() {
+    changes.close();
   }
 
-  private int scansIn(Duration time) {
-    int scans = 0;
-    for (long poll = 0; poll < time.dividedBy(POLL); poll++) {
-      scans += changes.isScanDue() ? 1 : 0;
-      nanos += POLL.toNanos();
+  @FunctionalInterface
+  private interface Change {
+    void make() throws IOException;
+  }
+
+  private void isNoticed(Path directory, Change change) throws IOException {
+    long before = changes.versionOf(directory);
+    change.make();
+    Waiting.until(
+        "a new version", Duration.ofMinutes(1), () -> changes.versionOf(directory) > before);
+  }
+
+  @Test
+  void aDirectoryKeepsItsVersionWhileItIsMissingOrUnchanged() {
+    Path missing = parent.resolve("qemu");
+    assertThat(changes.versionOf(missing)).isEqualTo(changes.versionOf(missing));
+    assertThat(changes.versionOf(parent)).isEqualTo(changes.versionOf(parent));
+  }
+
+  @Test
+  void eachChangeIsNoticedAlsoAfterTheDirectoryWasMadeAnew() throws IOException {
+    Path directory = parent.resolve("qemu");
+    Path link = directory.resolve("web.xml");
+    for (int round = 0; round < 2; round++) {
+      isNoticed(directory, () -> Files.createDirectory(directory));
+      isNoticed(directory, () -> Files.createSymbolicLink(link, parent));
+      isNoticed(directory, () -> Files.delete(link));
+      isNoticed(directory, () -> Files.delete(directory));
     }
-    return scans;
-  }
-
-  private void settle() throws IOException {
-    Files.setLastModifiedTime(Files.createDirectories(directory), FileTime.fromMillis(0));
-    int _ = scansIn(Duration.ofSeconds(3));
-    assertThat(changes.isScanDue()).isFalse();
-  }
-
-  @Test
-  void anUnchangedDirectoryIsScannedEveryTenSeconds() throws IOException {
-    settle();
-    assertThat(scansIn(Duration.ofMinutes(1))).isEqualTo(6);
-  }
-
-  @Test
-  void aNewDirectoryAndARenamedFileAreNoticedAtOnce() throws IOException {
-    int _ = scansIn(Duration.ofSeconds(3));
-    Path next = Files.createFile(Files.createDirectory(directory).resolve("web.xml.new"));
-    assertThat(changes.isScanDue()).isTrue();
-
-    settle();
-    Files.move(next, directory.resolve("web.xml"));
-    assertThat(changes.isScanDue()).isTrue();
-  }
-
-  @Test
-  void aSecondChangeWithTheSameTimeIsFoundEvenIfTheNextPollIsLate() throws IOException {
-    settle();
-    Files.setLastModifiedTime(directory, FileTime.fromMillis(1));
-    assertThat(changes.isScanDue()).isTrue();
-
-    nanos += DirectoryChanges.SETTLING.multipliedBy(3).toNanos();
-
-    assertThat(changes.isScanDue()).isTrue();
-    assertThat(changes.isScanDue()).isFalse();
-  }
-
-  @Test
-  void theCallerCanAskForAScan() throws IOException {
-    settle();
-    changes.assumeChange();
-    assertThat(changes.isScanDue()).isTrue();
   }
 }

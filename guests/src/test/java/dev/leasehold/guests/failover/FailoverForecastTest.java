@@ -100,6 +100,25 @@ class FailoverForecastTest {
   }
 
   @Test
+  void noGuestGoesToAHostWhoseLibvirtHangs() {
+    runs("a", 1, 1);
+    offer(0, 100);
+    Offer fit = SampleOffers.of(3, 999, records, Map.of());
+    offers.add(
+        new Offer(
+            "m3",
+            "kvm3",
+            fit.member(),
+            THEN,
+            fit.room(),
+            false,
+            fit.verdicts(),
+            List.of(),
+            Optional.of(FailoverObstacle.LIBVIRT_UNRESPONSIVE)));
+    assertThat(placed()).containsExactly("a kvm2");
+  }
+
+  @Test
   void guestsOfAGroupAreKeptApartAsFarAsThereAreHosts() {
     List.of("db1", "db2", "db3").forEach(name -> runs(name, 1, 1));
     runs("db0", 2, 1);

@@ -43,6 +43,7 @@ class RestarterTest implements Restarter.Site {
       new RestartPolicy(RestartPolicy.Which.ALL, List.of("dns", "db*"), 0, false);
   private final Restarter restarter = new Restarter(this, "m2", policy::rank);
   private Optional<String> failure = Optional.empty();
+  private Optional<FailoverObstacle> obstacle = Optional.empty();
   private Member kvm1IsNow = KVM1;
   private Runnable duringStart = () -> {};
   private long second;
@@ -181,6 +182,18 @@ class RestarterTest implements Restarter.Site {
     pass(30, Life.OFF);
     assertThat(told).singleElement().asString().contains("leasehold drain --end");
     policies.clear();
+    pass(5, Life.OFF);
+    assertThat(told).endsWith("web runs");
+  }
+
+  @Test
+  void aHostWhoseLibvirtHangsClaimsNoGuestAndFencesNobody() throws IOException {
+    ran(SampleRecords.of("web"));
+    obstacle = Optional.of(FailoverObstacle.LIBVIRT_UNRESPONSIVE);
+    pass(10, Life.UNRESPONSIVE);
+    pass(30, Life.OFF);
+    assertThat(told).singleElement().asString().contains("libvirt does not answer");
+    obstacle = Optional.empty();
     pass(5, Life.OFF);
     assertThat(told).endsWith("web runs");
   }
@@ -685,6 +698,11 @@ class RestarterTest implements Restarter.Site {
   @Override
   public boolean endedOnPurpose(GuestRecord guest) {
     return false;
+  }
+
+  @Override
+  public Optional<FailoverObstacle> obstacle() {
+    return obstacle;
   }
 
   @Override

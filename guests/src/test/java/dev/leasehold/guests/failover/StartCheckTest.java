@@ -3,7 +3,10 @@ package dev.leasehold.guests.failover;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.guests.failover.Hypervisor.Answer;
+import dev.leasehold.guests.domain.DomainCapabilities;
+import dev.leasehold.guests.domain.HostNeeds.Emulation;
+import dev.leasehold.guests.libvirt.Capabilities;
+import dev.leasehold.guests.libvirt.LibvirtException;
 import dev.leasehold.linux.Mounts;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -15,12 +18,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A host in a directory, and a libvirt that answers as docs/spec/libvirt-capabilities.md says. */
-class StartCheckTest {
+class StartCheckTest implements Capabilities {
   private static final GuestRecord WEB = SampleRecords.of("web");
   private static final String SECRET = "5f1e1d00-0000-4000-8000-0000000000aa";
   private static final String CAPABILITIES =
@@ -35,26 +39,40 @@ class StartCheckTest {
   private final List<String> asked = new ArrayList<>();
   private long nanos;
   private boolean answers = true;
-  private final Hypervisor libvirt = new Hypervisor(this::ask, () -> nanos);
+  private final Hypervisor libvirt = new Hypervisor(this, () -> nanos);
 
-  private Optional<Answer> ask(List<String> command, String input) {
-    asked.add(command.getFirst());
+  private void ask(String question) throws LibvirtException {
+    asked.add(question);
     if (!answers) {
-      return Optional.empty();
+      throw LibvirtException.unanswered("no answer");
     }
-    return Optional.of(
-        switch (command.getFirst()) {
-          case "pool-list" -> new Answer(true, "default   \nbooted    \n");
-          case "secret-list" -> new Answer(true, " 1111   ceph client.x secret\n");
-          case "domcapabilities" ->
-              command.contains("--machine=new")
-                  ? new Answer(false, "error: failed\nerror: invalid argument: no machine 'new'\n")
-                  : new Answer(true, CAPABILITIES);
-          default ->
-              input.contains("Skylake")
-                  ? new Answer(false, "CPU described in /dev/stdin is incompatible with the CPU")
-                  : new Answer(true, "superset");
-        });
+  }
+
+  @Override
+  public DomainCapabilities limits(Emulation guest) throws LibvirtException {
+    ask("limits");
+    if (guest.machine().equals("new")) {
+      throw LibvirtException.refused("invalid argument: no machine 'new'");
+    }
+    return DomainCapabilities.parse(CAPABILITIES).orElseThrow();
+  }
+
+  @Override
+  public boolean hasCpu(Emulation guest) throws LibvirtException {
+    ask("cpu");
+    return !guest.cpu().contains("Skylake");
+  }
+
+  @Override
+  public Set<String> secrets() throws LibvirtException {
+    ask("secrets");
+    return Set.of("1111", "client.x secret");
+  }
+
+  @Override
+  public Set<String> activePools() throws LibvirtException {
+    ask("pools");
+    return Set.of("default", "booted");
   }
 
   @BeforeEach
@@ -184,7 +202,7 @@ class StartCheckTest {
       assertThat(cause("<cpu><model>EPYC</model><topology cores='" + cores + "'/></cpu>"))
           .isEmpty();
     }
-    assertThat(asked).containsExactly("domcapabilities", "hypervisor-cpu-compare");
+    assertThat(asked).containsExactly("limits", "cpu");
   }
 
   @Test

@@ -205,7 +205,6 @@ final class Walls {
           "LibvirtFiles",
           "StatusFile",
           "SnapshotList",
-          "QemuLog",
           "FirstStatus",
           "RebootStart",
           "OpensByPath");

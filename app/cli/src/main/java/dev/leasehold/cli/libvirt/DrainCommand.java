@@ -29,6 +29,8 @@ import dev.leasehold.guests.failover.FailoverFacts;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestStore;
 import dev.leasehold.guests.failover.ThisMachine;
+import dev.leasehold.guests.libvirt.LibvirtException;
+import dev.leasehold.guests.libvirt.Virsh;
 import dev.leasehold.linux.Signals;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -131,14 +133,15 @@ public final class DrainCommand implements Command {
    * Refuses a mistyped host before this host is marked as drained. The cluster's records cannot
    * tell, because the user may name a host that has no HA.
    */
-  private static void requireReachable(String host, LeaseholdConfig config)
-      throws Failure, IOException {
-    Optional<String> failure = VirshRun.failureOf(config.maintenance().uriOf(host), "uri");
-    if (failure.isPresent()) {
+  private static void requireReachable(String host, LeaseholdConfig config) throws Failure {
+    try {
+      Virsh.at(config.maintenance().uriOf(host)).ping();
+    } catch (LibvirtException e) {
       throw new Failure(
           ExitCode.NO,
           "libvirt on host %s cannot be reached, so nothing was changed: %s\nCheck the name after --to."
-              .formatted(Printable.line(host), Printable.line(failure.get())));
+              .formatted(Printable.line(host), Printable.line(e.words())),
+          e);
     }
   }
 

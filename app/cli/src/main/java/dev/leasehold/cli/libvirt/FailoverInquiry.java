@@ -34,6 +34,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 
 /** Reads what a command needs to know about the failover of the cluster's guests. */
 final class FailoverInquiry {
@@ -166,7 +167,8 @@ final class FailoverInquiry {
       findings.addAll(check.findings());
       findings.addAll(withoutRecord(facts, config));
       daemon.get().problems().stream()
-          .filter(problem -> problem.kind() == ProblemKind.HOST_WITHOUT_HA)
+          .filter(
+              it -> Set.of(ProblemKind.HOST_WITHOUT_HA, ProblemKind.HOST_UNFIT).contains(it.kind()))
           .map(problem -> Finding.warning(Topic.FAILOVER, ProblemText.sentence(problem), ""))
           .forEach(findings::add);
       return findings;

@@ -9,12 +9,12 @@ import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestRecord.End;
 import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.libvirt.Libvirt;
+import dev.leasehold.guests.libvirt.LibvirtException;
+import dev.leasehold.guests.libvirt.Virsh;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
@@ -22,16 +22,22 @@ import java.util.UUID;
 import java.util.function.BooleanSupplier;
 
 /**
- * Moves one running guest to another host with {@code virsh}. The guest is defined there if it is
- * defined here, and takes its autostart setting along. Its definition here stays, because libvirt
- * would delete the metadata of its snapshots and checkpoints with it. Each method returns why the
- * guest has not moved, and is empty if it has. An instance is used for one move.
+ * Moves one running guest to another host. The guest is defined there if it is defined here, and
+ * takes its autostart setting along. Its definition here stays, because libvirt would delete the
+ * metadata of its snapshots and checkpoints with it. Each method returns why the guest has not
+ * moved, and is empty if it has. An instance is used for one move.
  */
 final class GuestMover {
   private static final Duration POLL = Duration.ofMillis(500);
 
+  /** How long libvirt on both hosts has to begin a migration. */
+  private static final Duration BEGIN = Duration.ofMinutes(1);
+
   /** How long a guest has to shut down. libvirt-guests allows as much. */
   private static final Duration SHUTDOWN = Duration.ofMinutes(5);
+
+  /** How long libvirt has to start a guest. */
+  private static final Duration START = Duration.ofMinutes(10);
 
   /** How long the other hosts have to start a guest that was handed over to them. */
   private static final Duration HAND_OVER = Duration.ofMinutes(3);
@@ -44,7 +50,7 @@ final class GuestMover {
   private final Terminal terminal;
   private final String name;
   private final UUID uuid;
-  private final String here;
+  private final Libvirt here;
   private final boolean isPersistent;
 
   /**
@@ -58,117 +64,112 @@ final class GuestMover {
     this.terminal = terminal;
     this.name = guest.name();
     this.uuid = guest.uuid();
-    this.here = config.libvirtUri();
+    this.here = Virsh.at(config.libvirtUri());
     this.isPersistent = GuestFiles.uuidOf(name).equals(Optional.of(uuid));
   }
 
   /** Migrates the guest while it runs. */
   Optional<String> migrate(String host, BooleanSupplier isCalledOff) throws IOException {
-    String there = config.maintenance().uriOf(host);
-    Path xml = Files.createTempFile("leasehold-guest", ".xml");
+    String uri = config.maintenance().uriOf(host);
+    Libvirt there = Virsh.at(uri);
     try {
-      List<String> arguments =
-          new ArrayList<>(
-              List.of(
-                  "migrate",
-                  "--live",
-                  "--verbose",
-                  "--domain",
-                  uuid.toString(),
-                  "--desturi",
-                  there));
-      if (isPersistent) {
-        arguments.add("--persistent");
-        if (hasOlderDefinition()) {
-          Files.writeString(xml, definition());
-          arguments.addAll(List.of("--persistent-xml", xml.toString()));
-        }
+      there.ping(); // A migration would wait without end for a libvirt that hangs.
+      Optional<String> xml =
+          isPersistent && hasOlderDefinition() ? Optional.of(definition()) : Optional.empty();
+      watch(
+          here.migrate(uuid, uri, isPersistent, xml, config.maintenance().optionsFor(host)),
+          host,
+          isCalledOff);
+    } catch (LibvirtException e) {
+      // The call also fails if its connection is lost after the switch-over.
+      if (process().isPresent() || !runsOn(there)) {
+        return Optional.of(e.words());
       }
-      arguments.addAll(config.maintenance().optionsFor(host));
-      Optional<String> failure = watch(arguments, host, isCalledOff);
-      // virsh also fails if it loses its connection after the switch-over.
-      if (failure.isPresent() && (process().isPresent() || !runsOn(there))) {
-        return failure;
-      }
-      moveAutostart(host);
-      return Optional.empty();
-    } finally {
-      Files.delete(xml);
     }
+    moveAutostart(host, there);
+    return Optional.empty();
   }
 
-  private Optional<String> watch(List<String> arguments, String host, BooleanSupplier isCalledOff)
-      throws IOException {
-    try (VirshRun virsh = VirshRun.start(here, arguments)) {
-      do {
-        terminal.progress("migrating %s to %s: %s %%".formatted(name, host, virsh.percent()));
-        if (isCalledOff.getAsBoolean()) {
-          if (process().filter(it -> it.status().migrates()).isPresent()) {
-            // libvirt refuses this once the guest switches over, and the migration then completes.
-            var _ = VirshRun.failureOf(here, "domjobabort", uuid.toString());
-          } else {
-            virsh.stop();
-          }
+  private void watch(Libvirt.Migration migration, String host, BooleanSupplier isCalledOff)
+      throws LibvirtException {
+    long latestBegin = HostPorts.clock().bootNanos() + BEGIN.toNanos();
+    boolean hasBegun = false;
+    do {
+      terminal.progress("migrating %s to %s: %d %%".formatted(name, host, migration.percent()));
+      boolean migrates = process().filter(it -> it.status().migrates()).isPresent();
+      hasBegun |= migrates || process().isEmpty();
+      if (!hasBegun && HostPorts.clock().bootNanos() > latestBegin) {
+        migration.cutOff();
+        throw LibvirtException.unanswered(
+            "libvirt has not begun the migration within %d s".formatted(BEGIN.toSeconds()));
+      }
+      if (isCalledOff.getAsBoolean()) {
+        if (migrates) {
+          // libvirt refuses this once the guest switches over, and the migration then completes.
+          var _ = failureOf(() -> here.abortJob(uuid));
+        } else {
+          migration.cutOff();
         }
-      } while (virsh.isStillRunning());
-      return virsh.failure();
+      }
+    } while (!migration.isDone());
+  }
+
+  /** A call of libvirt that has no result. */
+  @FunctionalInterface
+  private interface Call {
+    void make() throws LibvirtException;
+  }
+
+  private static Optional<String> failureOf(Call call) {
+    try {
+      call.make();
+      return Optional.empty();
+    } catch (LibvirtException e) {
+      return Optional.of(e.words());
     }
   }
 
   /** Shuts the guest down, and starts it from its definition on another host. */
   Optional<String> restartOn(String host) throws IOException {
-    String there = config.maintenance().uriOf(host);
-    Path xml = Files.createTempFile("leasehold-guest", ".xml");
-    try {
-      Files.writeString(xml, definition());
-      // The guest is not shut down unless the other host answers, and accepts the definition.
-      Optional<String> failure =
-          isPersistent
-              ? VirshRun.failureOf(there, "define", xml.toString())
-              : VirshRun.failureOf(there, "uri");
-      if (failure.isEmpty()) {
-        failure = shutDown();
-      }
-      if (failure.isPresent()) {
-        return failure;
-      }
-      terminal.progress("starting " + name + " on " + host);
-      failure = start(there, xml);
-      if (failure.isPresent() && !runsOn(there)) {
-        return Optional.of(failure.get() + "; " + takeBack(xml));
-      }
-      moveAutostart(host);
-      return Optional.empty();
-    } finally {
-      Files.delete(xml);
+    Libvirt there = Virsh.at(config.maintenance().uriOf(host));
+    String xml = definition();
+    // The guest is not shut down unless the other host answers, and accepts the definition.
+    Optional<String> failure = failureOf(isPersistent ? () -> there.define(xml) : there::ping);
+    if (failure.isEmpty()) {
+      failure = shutDown();
     }
+    if (failure.isPresent()) {
+      return failure;
+    }
+    terminal.progress("starting " + name + " on " + host);
+    failure = start(there, xml);
+    if (failure.isPresent() && !runsOn(there)) {
+      return Optional.of(failure.get() + "; " + takeBack(xml));
+    }
+    moveAutostart(host, there);
+    return Optional.empty();
   }
 
   /** Shuts the guest down, and notes in its record that another host is to start it. */
   Optional<String> handOver() throws IOException {
     GuestStore records = store.orElseThrow();
     Optional<GuestRecord.Run> run = records.record(uuid).map(GuestRecord::run);
-    Path xml = Files.createTempFile("leasehold-guest", ".xml");
-    try {
-      Files.writeString(xml, definition());
-      Optional<String> failure = shutDown();
-      if (failure.isPresent()) {
-        return failure;
-      }
-      try {
-        if (await("the record of " + name, RELEASE, () -> offer(records, run))
-            && await("another host to start " + name, HAND_OVER, () -> hasLeft(records, run))) {
-          disableAutostart();
-          return Optional.empty();
-        }
-        failure = Optional.of("no other host has started it; \"leasehold status\" there says why");
-      } catch (IOException e) {
-        failure = Optional.of("its record cannot be changed: " + Reason.of(e));
-      }
-      return Optional.of(failure.get() + "; " + takeBack(xml));
-    } finally {
-      Files.delete(xml);
+    String xml = definition();
+    Optional<String> failure = shutDown();
+    if (failure.isPresent()) {
+      return failure;
     }
+    try {
+      if (await("the record of " + name, RELEASE, () -> offer(records, run))
+          && await("another host to start " + name, HAND_OVER, () -> hasLeft(records, run))) {
+        disableAutostart();
+        return Optional.empty();
+      }
+      failure = Optional.of("no other host has started it; \"leasehold status\" there says why");
+    } catch (IOException e) {
+      failure = Optional.of("its record cannot be changed: " + Reason.of(e));
+    }
+    return Optional.of(failure.get() + "; " + takeBack(xml));
   }
 
   /**
@@ -202,7 +203,7 @@ final class GuestMover {
   }
 
   private Optional<String> shutDown() throws IOException {
-    Optional<String> failure = VirshRun.failureOf(here, "shutdown", uuid.toString());
+    Optional<String> failure = failureOf(() -> here.shutdown(uuid));
     if (failure.isEmpty()
         && !await("the shutdown of " + name, SHUTDOWN, () -> process().isEmpty())) {
       return Optional.of(
@@ -216,13 +217,15 @@ final class GuestMover {
    * Starts the guest. Any saved memory is older than the run that has just ended, and is discarded.
    * The start is repeated while it is refused because this host is still releasing the leases.
    */
-  private Optional<String> start(String uri, Path xml) throws IOException {
-    long end = HostPorts.clock().bootNanos() + RELEASE.toNanos();
+  private Optional<String> start(Libvirt libvirt, String xml) {
+    long begun = HostPorts.clock().bootNanos();
+    long end = begun + RELEASE.toNanos();
+    BooleanSupplier isGivenUp = () -> HostPorts.clock().bootNanos() > begun + START.toNanos();
     while (true) {
       Optional<String> failure =
           isPersistent
-              ? VirshRun.failureOf(uri, "start", "--force-boot", uuid.toString())
-              : VirshRun.failureOf(uri, "create", xml.toString());
+              ? failureOf(() -> libvirt.start(uuid, true, isGivenUp))
+              : failureOf(() -> libvirt.create(xml, isGivenUp));
       if (failure.filter(words -> words.contains(" is in use by ")).isEmpty()
           || HostPorts.clock().bootNanos() > end) {
         return failure;
@@ -232,7 +235,7 @@ final class GuestMover {
   }
 
   /** Starts the guest here again, and returns a clause that says whether that has worked. */
-  private String takeBack(Path xml) throws IOException {
+  private String takeBack(String xml) {
     return start(here, xml)
         .map(failure -> "it cannot be started here either, and may be DOWN: " + failure)
         .orElse("it was restarted here");
@@ -263,20 +266,17 @@ final class GuestMover {
    * newer.
    */
   private String definition() throws IOException {
-    String which = isPersistent && !hasOlderDefinition() ? "--inactive" : "--migratable";
-    return VirshRun.outputOf(here, "dumpxml", "--security-info", which, uuid.toString())
-        .orElseThrow(() -> new IOException("virsh cannot read the definition of guest " + name));
+    return isPersistent && !hasOlderDefinition()
+        ? here.persistentXml(uuid)
+        : here.migratableXml(uuid);
   }
 
-  private void moveAutostart(String host) throws IOException {
+  private void moveAutostart(String host, Libvirt there) {
     if (!isPersistent) {
       return;
     }
-    String there = config.maintenance().uriOf(host);
     Optional<String> failure =
-        GuestFiles.hasAutostart(name)
-            ? VirshRun.failureOf(there, "autostart", uuid.toString())
-            : VirshRun.failureOf(there, "autostart", "--disable", uuid.toString());
+        failureOf(() -> there.setAutostart(uuid, GuestFiles.hasAutostart(name)));
     if (failure.isPresent()) {
       terminal.say(
           "the autostart setting of guest %s has not moved to %s: %s\nSet it there with \"virsh autostart\"."
@@ -286,9 +286,9 @@ final class GuestMover {
     }
   }
 
-  private void disableAutostart() throws IOException {
+  private void disableAutostart() {
     if (GuestFiles.hasAutostart(name)) {
-      VirshRun.failureOf(here, "autostart", "--disable", uuid.toString())
+      failureOf(() -> here.setAutostart(uuid, false))
           .ifPresent(
               failure -> terminal.say("guest " + name + " keeps autostart here: " + failure));
     }
@@ -298,10 +298,12 @@ final class GuestMover {
     return GuestFiles.of(name).filter(guest -> guest.uuid().equals(uuid));
   }
 
-  private boolean runsOn(String uri) throws IOException {
-    return VirshRun.outputOf(uri, "domstate", uuid.toString())
-        .filter(state -> List.of("running", "paused").contains(state.strip()))
-        .isPresent();
+  private boolean runsOn(Libvirt libvirt) {
+    try {
+      return libvirt.state(uuid).hasProcess();
+    } catch (LibvirtException e) {
+      return false;
+    }
   }
 
   @FunctionalInterface

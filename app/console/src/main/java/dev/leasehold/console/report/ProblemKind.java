@@ -46,6 +46,9 @@ public enum ProblemKind {
   /** A guest with high availability has crashed or was lost, and was not restarted. */
   GUEST_DOWN(Severity.WARNING),
 
+  /** An I/O error, its own watchdog or a panic has stopped the CPUs of a guest of this host. */
+  GUEST_HALTED(Severity.WARNING),
+
   /** The guests of a host that is unresponsive or shut down are going to fail over. */
   FAILOVER_COMING(Severity.WARNING),
 
@@ -69,6 +72,9 @@ public enum ProblemKind {
 
   /** Another host of the cluster is alive, but takes no part in failover. */
   HOST_WITHOUT_HA(Severity.WARNING),
+
+  /** A host takes part in failover, but its libvirt can start no guest, or none with leases. */
+  HOST_UNFIT(Severity.WARNING),
 
   /** Failover does not work on this host. */
   FAILOVER_FAILS(Severity.WARNING),

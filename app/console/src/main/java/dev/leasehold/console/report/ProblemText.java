@@ -86,6 +86,7 @@ public final class ProblemText {
               + ", also when another host has the lease: there is no watchdog that resets this"
               + " host. Power it off before its guests are started elsewhere";
       case GUEST_DOWN -> "guest %s, %s, is DOWN: %s".formatted(guest, howLost(problem), cause);
+      case GUEST_HALTED -> "guest %s is halted, because %s".formatted(guest, cause);
       case FAILOVER_COMING ->
           "host %s %s; the failover of %s begins at %s, unless that host is back by then"
               .formatted(
@@ -117,6 +118,9 @@ public final class ProblemText {
       case HOST_WITHOUT_HA ->
           ("host %s has no HA, so its guests do not fail over and it takes none: %s; run"
                   + " \"leasehold check\" there")
+              .formatted(problem.get(Field.HOST), cause);
+      case HOST_UNFIT ->
+          "host %s can start no guest, so none fails over to it: %s"
               .formatted(problem.get(Field.HOST), cause);
       case FAILOVER_FAILS -> "failover does not work: " + cause;
       case STORE_UNAVAILABLE ->

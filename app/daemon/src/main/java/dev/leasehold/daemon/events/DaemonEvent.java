@@ -50,12 +50,13 @@ public record DaemonEvent(
       case WRITES_MAY_LAND -> process(lockspace, facts.get("pid") + " writes");
       case LEASE_TAKEN_OVER, UNKNOWN_LEASE_FORMAT ->
           facts.containsKey("lease") ? lockspace + " lease " + facts.get("lease") : lockspace;
-      case GUEST_CRASHED, GUEST_RESTARTED, GUEST_RESUMED, GUEST_DOWN, GUEST_SETTLED ->
+      case GUEST_CRASHED, GUEST_RESTARTED, GUEST_HALTED, GUEST_RESUMED, GUEST_DOWN, GUEST_SETTLED ->
           "guest " + facts.get("uuid");
       case GUEST_UNPROTECTED, SPLIT_BRAIN, GUEST_PROTECTED -> "leases of " + facts.get("guest");
       case AUTOSTART_SKIPPED -> "autostart " + facts.get("uuid");
       case NO_WATCHDOG, WATCHDOG_FOUND -> WATCHDOG;
       case CONFIGURATION_IGNORED, CONFIGURATION_USED -> "configuration " + facts.get("part");
+      case HOST_UNFIT, HOST_FIT -> "fitness";
       case RESET_COMING -> "reset";
       // These events have a key of their own, because neither of them ends a loss of leases. Only a
       // new join does.

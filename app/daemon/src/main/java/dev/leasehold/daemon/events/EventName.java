@@ -59,6 +59,10 @@ public enum EventName {
   HOST_FENCED(System.Logger.Level.WARNING, false),
   /** A host that was unresponsive, offline, dead or fenced renews its lease again. */
   HOST_BACK(System.Logger.Level.WARNING, true),
+  /** This host takes part in failover, but its libvirt can start no guest, or none with leases. */
+  HOST_UNFIT(System.Logger.Level.WARNING, false),
+  /** This host can start guests again after {@link #HOST_UNFIT}. */
+  HOST_FIT(System.Logger.Level.WARNING, true),
   /** {@code fence_command} has failed to fence a host. */
   FENCE_FAILED(System.Logger.Level.ERROR, false),
   /** A guest runs on this host without the lease of a disk. */
@@ -71,7 +75,9 @@ public enum EventName {
   GUEST_CRASHED(System.Logger.Level.WARNING, false),
   /** A guest that was lost with its host was restarted on this host. */
   GUEST_RESTARTED(System.Logger.Level.WARNING, true),
-  /** A guest that an I/O error had paused during a storage outage was resumed. */
+  /** An I/O error, its own watchdog or a panic has stopped the CPUs of a guest. */
+  GUEST_HALTED(System.Logger.Level.WARNING, false),
+  /** A guest that was halted runs again. */
   GUEST_RESUMED(System.Logger.Level.WARNING, true),
   /** A guest that was lost is down, and this host does not start it. */
   GUEST_DOWN(System.Logger.Level.ERROR, false),

@@ -186,6 +186,9 @@ final class ClusterOverview {
         report.addProblem(ProblemKind.HOST_DRAINED.problem().with(Field.HOST, host.host()));
       }
     }
+    for (Offer host : facts.liveOffers()) {
+      host.obstacle().ifPresent(obstacle -> report.addProblem(unfit(host.host(), obstacle)));
+    }
     for (Offer host : seen.offline()) {
       report.addOfflineHost(new Report.OfflineHost(host.host(), lastSeen(host)));
       if (!facts.policyOf(host.machine()).drained()) {
@@ -266,6 +269,11 @@ final class ClusterOverview {
   private Instant lastSeen(Offer host) {
     Instant seen = lives.primary().lastHeartbeat(host.member()).orElse(host.at());
     return seen.truncatedTo(ChronoUnit.SECONDS);
+  }
+
+  /** The problem of a host that can start no guest. */
+  static Problem unfit(String host, FailoverObstacle obstacle) {
+    return ProblemKind.HOST_UNFIT.problem().with(Field.HOST, host).because(obstacle.words());
   }
 
   private Problem problemOf(Offer host) {

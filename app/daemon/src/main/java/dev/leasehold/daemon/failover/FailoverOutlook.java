@@ -19,6 +19,7 @@ import dev.leasehold.guests.failover.Restarter;
 import dev.leasehold.guests.failover.Restarter.Life;
 import dev.leasehold.guests.failover.StoreLives;
 import dev.leasehold.guests.failover.Verdicts;
+import dev.leasehold.guests.libvirt.Capabilities;
 import dev.leasehold.lease.Member;
 import java.io.IOException;
 import java.time.Duration;
@@ -61,7 +62,8 @@ final class FailoverOutlook {
       GuestStore store,
       Records hostRecords,
       StoreLives stores,
-      String machine) {
+      String machine,
+      Capabilities libvirt) {
     this.context = context;
     this.config = config;
     this.store = store;
@@ -69,7 +71,7 @@ final class FailoverOutlook {
     this.lives = stores.primary();
     this.checker =
         new GuestChecker(
-            new LocalCheck(config, store, stores, machine, context.clock()::bootNanos));
+            new LocalCheck(config, store, stores, machine, libvirt, context.clock()::bootNanos));
     this.roundDue = context.clock().bootNanos();
     this.forecastDue = roundDue;
   }

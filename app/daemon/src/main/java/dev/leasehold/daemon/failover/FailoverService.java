@@ -27,7 +27,9 @@ import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.guests.GuestDisks;
-import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.guests.check.LockSocket;
+import dev.leasehold.guests.domain.DirectoryChanges;
+import dev.leasehold.guests.failover.FailoverObstacle;
 import dev.leasehold.guests.failover.GuestArchive;
 import dev.leasehold.guests.failover.GuestFiles;
 import dev.leasehold.guests.failover.GuestRecord;
@@ -41,6 +43,10 @@ import dev.leasehold.guests.failover.StoreLives;
 import dev.leasehold.guests.failover.ThisMachine;
 import dev.leasehold.guests.failover.Verdicts;
 import dev.leasehold.guests.leases.DiskLeases;
+import dev.leasehold.guests.libvirt.Availability;
+import dev.leasehold.guests.libvirt.GuestWatch;
+import dev.leasehold.guests.libvirt.Libvirt;
+import dev.leasehold.guests.libvirt.LibvirtException;
 import dev.leasehold.lease.Member;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.LeaseException;
@@ -54,7 +60,6 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
@@ -67,10 +72,9 @@ import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Restarts lost guests, and starts the guests that have autostart enabled at boot. This service has
- * no socket, but lives as long as the other services do. It uses platform threads, because the
- * JDK's file calls block the carrier of a virtual thread, and all requests share those carriers.
- * Thread-safe.
+ * Restarts lost guests, and watches over the autostart of libvirt. This service has no socket, but
+ * lives as long as the other services do. It uses platform threads, because the JDK's file calls
+ * block the carrier of a virtual thread, and all requests share those carriers. Thread-safe.
  */
 public final class FailoverService implements Service {
   static final Name LOCKSPACE = Name.of(LeaseholdConfig.LOCKSPACE);
@@ -87,7 +91,13 @@ public final class FailoverService implements Service {
   private static final Duration SURVEY = Duration.ofSeconds(2);
   private static final Duration OFFER = Duration.ofMinutes(1);
 
+  /** A libvirt that is stopped for less than this time is probably being restarted. */
+  private static final Duration LIBVIRT_RESTART = Duration.ofSeconds(10);
+
   private final DaemonContext context;
+  private final Libvirt libvirt;
+  private final GuestWatch watch;
+  private final DirectoryChanges changes = new DirectoryChanges();
   private final LeaseManager manager;
   private final LeaseholdConfig config;
   private final HostSystem host;
@@ -105,8 +115,10 @@ public final class FailoverService implements Service {
   private volatile boolean closed;
 
   /** Creates the service for a configuration that has {@code restart_guests}. */
-  public FailoverService(DaemonContext context, LeaseholdConfig config) {
+  public FailoverService(DaemonContext context, LeaseholdConfig config, GuestWatchService libvirt) {
     this.context = context;
+    this.libvirt = libvirt.libvirt();
+    this.watch = libvirt.watch();
     this.manager = context.manager();
     this.config = config;
     Path state = context.environment().stateDirectory();
@@ -222,6 +234,7 @@ public final class FailoverService implements Service {
   @Override
   public void close() {
     closed = true;
+    changes.close();
   }
 
   private void fault(String thread, String why) {
@@ -268,16 +281,13 @@ public final class FailoverService implements Service {
   }
 
   /** The parts of the service that need the identity of this machine. */
-  private final class AtWork implements Restarter.Site {
+  private final class AtWork implements Restarter.Site, Autostarts.Site {
     private final ThisMachine machine;
     private final LocalGuests local;
     private final HaChoice ha;
     private final GuestKeeper keeper;
-    private final VirshStarts virsh;
-    private final AutostartList autostartList =
-        new AutostartList(
-            context.environment().runDirectory().resolve("leasehold.autostart"),
-            ConfigFiles.RUNNING_GUESTS);
+    private final GuestStarter starter;
+    private final Autostarts autostarts;
     private final Restarter restarter;
     private final FailoverOutlook outlook;
     private final ClusterOverview overview;
@@ -306,36 +316,47 @@ public final class FailoverService implements Service {
     /** The ids of this host's cluster keys, when the key file was read last. */
     private List<String> keys = List.of();
 
+    /** Why this host can start no guest at all, if that is so. */
+    private volatile Optional<FailoverObstacle> obstacle = Optional.empty();
+
+    /** Why libvirt's configuration gives guests no leases, when it was read last. */
+    private Optional<FailoverObstacle> withoutLeases = Optional.empty();
+
+    private Optional<Long> configurationReadAt = Optional.empty();
     private Optional<ClusterKeyException> keyFault = Optional.empty();
     private Optional<Long> surveyedAt = Optional.empty();
     private Optional<Long> editsReadAt = Optional.empty();
     private Optional<Long> keysReadAt = Optional.empty();
     private Verdicts offeredVerdicts = Verdicts.NONE;
+    private Optional<FailoverObstacle> offeredObstacle = Optional.empty();
     private volatile List<String> offeredKeys = List.of();
     private volatile Optional<Long> offered = Optional.empty();
 
-    AtWork(ThisMachine machine, Path own) {
+    AtWork(ThisMachine machine, Path own) throws IOException {
       this.machine = machine;
-      this.local = new LocalGuests(context, own.resolve("ended"));
+      this.local = new LocalGuests(context, own.resolve("ended"), changes, watch);
       this.ha = new HaChoice(config, store, context.environment().stateDirectory());
-      this.keeper = new GuestKeeper(context, config, store, machine, local, lives, ha);
-      this.virsh = new VirshStarts(context, config, own, () -> closed);
-      this.outlook = new FailoverOutlook(context, config, store, hostRecords, lives, machine.id());
+      this.autostarts =
+          new Autostarts(
+              this,
+              context.environment().runDirectory().resolve("leasehold.autostart"),
+              GuestFiles.AUTOSTART,
+              ConfigFiles.RUNNING_GUESTS);
+      this.keeper =
+          new GuestKeeper(context, config, store, machine, local, lives, ha, autostarts, changes);
+      this.starter = new GuestStarter(context, config, libvirt, () -> closed);
+      this.outlook =
+          new FailoverOutlook(context, config, store, hostRecords, lives, machine.id(), libvirt);
       this.restarter = new Restarter(this, machine.id(), config.restarts()::rank);
       this.overview = new ClusterOverview(context, config, lives, ha, restarter);
     }
 
-    void start() throws IOException {
-      repeat("guests", this::endLeftOvers);
+    void start() {
+      judgeFitness();
+      repeat("guests", this::followHost);
       repeat("records", this::keepRecords);
       repeat("restarts", this::restart, attemptEnded);
-      List<String> marked =
-          new ArrayList<>(autostartList.take(LibvirtFiles.names(GuestFiles.AUTOSTART)));
-      marked.sort(Comparator.comparingInt(config.restarts()::rank));
-      Set<String> ran = ConcurrentHashMap.newKeySet();
-      repeat("autostart", () -> autostart(marked, ran));
-      // This comes last, because a query can activate libvirt's daemon, which would then do
-      // its own autostart.
+      repeat("autostart", autostarts::catchUp);
       repeat("check", this::check);
     }
 
@@ -358,9 +379,51 @@ public final class FailoverService implements Service {
       }
     }
 
-    private boolean endLeftOvers() {
+    /** Does the work that must go on while the storage hangs. */
+    private boolean followHost() {
       keeper.endLeftOvers();
+      judgeFitness();
       return true;
+    }
+
+    /** Finds out whether this host can start guests, and reports a change. */
+    private void judgeFitness() {
+      if (isDue(configurationReadAt, KEY_CHECK)) {
+        configurationReadAt = Optional.of(nanos());
+        withoutLeases =
+            LockSocket.unasked().map(it -> new FailoverObstacle(it.words(), it.remedy()));
+      }
+      Optional<FailoverObstacle> now = withoutLeases.or(this::libvirtsObstacle);
+      if (now.equals(obstacle) || local.isHostShuttingDown()) {
+        return;
+      }
+      obstacle = now;
+      context
+          .events()
+          .add(
+              now.isPresent() ? EventName.HOST_UNFIT : EventName.HOST_FIT,
+              LOCKSPACE,
+              Map.of("host", machine.name()),
+              now.map(it -> ProblemText.sentence(ClusterOverview.unfit(machine.name(), it)))
+                  .orElse("host " + machine.name() + " can start guests again"));
+    }
+
+    private Optional<FailoverObstacle> libvirtsObstacle() {
+      boolean isLasting =
+          obstacle.isPresent() || watch.availabilityAge().compareTo(LIBVIRT_RESTART) >= 0;
+      return switch (watch.availability()) {
+        case DORMANT, CONNECTED -> Optional.empty();
+        case CONNECTING -> obstacle;
+        case STOPPED -> Optional.of(FailoverObstacle.LIBVIRT_STOPPED).filter(_ -> isLasting);
+        case UNRESPONSIVE ->
+            Optional.of(FailoverObstacle.LIBVIRT_UNRESPONSIVE)
+                .filter(_ -> !autostarts.mayBeUnderWay());
+      };
+    }
+
+    /** Whether a start would be answered now. libvirt's socket starts a daemon that is dormant. */
+    private boolean canCallLibvirt() {
+      return Set.of(Availability.CONNECTED, Availability.DORMANT).contains(watch.availability());
     }
 
     private boolean check() throws IOException {
@@ -390,7 +453,8 @@ public final class FailoverService implements Service {
         if ((!keys.equals(offeredKeys) || isDue(offered, OFFER)) && !retired) {
           offer(me.get());
           survey();
-        } else if (!outlook.verdicts().equals(offeredVerdicts) && !retired) {
+        } else if (!(outlook.verdicts().equals(offeredVerdicts) && obstacle.equals(offeredObstacle))
+            && !retired) {
           offer(me.get());
         }
       }
@@ -402,29 +466,24 @@ public final class FailoverService implements Service {
       List<GuestRecord> unmarked = keeper.unmarked();
       marking.retainAll(unmarked.stream().map(GuestRecord::run).toList());
       for (GuestRecord guest : unmarked) {
-        if (!retired && marking.add(guest.run())) {
+        if (!retired && canCallLibvirt() && marking.add(guest.run())) {
           Threads.start("leasehold-autostart-mark", () -> mark(guest));
         }
       }
     }
 
     private void mark(GuestRecord guest) {
-      String fault;
       try {
-        ConfiguredCommand.Result result = virsh.virsh("autostart", guest.uuid());
-        if (result.succeeded()) {
-          return;
-        }
-        fault = result.said();
-      } catch (IOException e) {
-        fault = Reason.of(e);
+        libvirt.setAutostart(guest.uuid(), true);
+      } catch (LibvirtException e) {
+        String name = guest.guest().name();
+        context
+            .log()
+            .warn(
+                ("guest %s keeps its HA, but libvirt has not enabled its autostart on this host:"
+                        + " %s; run: virsh autostart %s")
+                    .formatted(name, e.words(), ShellWord.of(name)));
       }
-      context
-          .log()
-          .warn(
-              ("guest %s keeps its HA, but libvirt has not enabled its autostart on this host: %s;"
-                      + " run: virsh autostart %s")
-                  .formatted(guest.guest().name(), fault, ShellWord.of(guest.guest().name())));
     }
 
     private boolean isDue(Optional<Long> last, Duration interval) {
@@ -448,6 +507,7 @@ public final class FailoverService implements Service {
         store.offers().forEach(offer -> lastOffer.putIfAbsent(offer.machine(), offer.at()));
       }
       Verdicts verdicts = outlook.verdicts();
+      Optional<FailoverObstacle> unfit = obstacle;
       store.offer(
           new GuestStore.Offer(
               machine.id(),
@@ -457,8 +517,10 @@ public final class FailoverService implements Service {
               new Room(room(), new HostInventory().freeHugePages()),
               config.fenceCommand().isPresent(),
               verdicts,
-              keys));
+              keys,
+              unfit));
       offeredVerdicts = verdicts;
+      offeredObstacle = unfit;
     }
 
     /** Checks the files of all guests and hosts. */
@@ -519,48 +581,38 @@ public final class FailoverService implements Service {
 
     // ---- at boot ----
 
-    /**
-     * Starts the guests that have autostart enabled. Each guest is tried once, as libvirt does it.
-     * A guest whose record or leases cannot be read waits, and does not hold up the others.
-     *
-     * @param marked the names of the guests that are still to be started
-     * @param ran collects the names of the guests that have had a process since the boot
-     */
-    private boolean autostart(List<String> marked, Set<String> ran) throws IOException {
-      Optional<IOException> fault = Optional.empty();
-      for (String name : List.copyOf(marked)) {
-        local.poll().forEach(guest -> ran.add(guest.name()));
-        Optional<UUID> guest =
-            GuestFiles.uuidOf(name)
-                .filter(_ -> !ran.contains(name) && GuestFiles.hasAutostart(name));
-        Restarter.AtBoot verdict;
-        try {
-          verdict = guest.isPresent() ? atBoot(name, guest.get()) : Restarter.AtBoot.LOST;
-        } catch (StoreLives.StoreAwayException e) {
-          continue; // The store is still being joined, or the status says why it cannot be.
-        } catch (IOException | RuntimeException e) {
-          fault = Optional.of(new IOException("guest " + name + ": " + Reason.of(e), e));
-          continue;
-        }
-        if (verdict == Restarter.AtBoot.LATER || retired) {
-          continue;
-        }
-        if (verdict == Restarter.AtBoot.STARTS) {
-          ConfiguredCommand.Result result = keeper.autostart(guest.orElseThrow(), virsh);
-          if (result.calledOff()) {
-            return false; // The next daemon continues the autostart with this guest.
-          }
-          if (!result.succeeded()) {
-            notAutostarted(name, guest.get(), result.said());
-          }
-        }
-        marked.remove(name);
-        autostartList.save(marked);
+    @Override
+    public boolean hasLibvirtAnswered() {
+      return watch.wasConnected();
+    }
+
+    @Override
+    public Restarter.AtBoot judge(String name) throws IOException {
+      Optional<UUID> guest = GuestFiles.uuidOf(name);
+      try {
+        return guest.isPresent() ? atBoot(name, guest.get()) : Restarter.AtBoot.STARTS;
+      } catch (StoreLives.StoreAwayException e) {
+        return Restarter.AtBoot.LATER; // The store is being joined, or the status says why not.
       }
-      if (fault.isPresent()) {
-        throw fault.get();
+    }
+
+    @Override
+    public boolean start(String name) {
+      Optional<UUID> guest = GuestFiles.uuidOf(name).filter(_ -> GuestFiles.of(name).isEmpty());
+      if (retired || !canCallLibvirt() || obstacle.isPresent()) {
+        return guest.isEmpty();
       }
-      return !marked.isEmpty();
+      try {
+        if (guest.isPresent()) {
+          starter.start(guest.get(), name);
+        }
+      } catch (IOException e) {
+        if (closed) {
+          return false; // The next daemon continues with this guest.
+        }
+        notAutostarted(name, guest.orElseThrow(), Reason.of(e));
+      }
+      return true;
     }
 
     private Restarter.AtBoot atBoot(String name, UUID guest) throws IOException {
@@ -703,6 +755,11 @@ public final class FailoverService implements Service {
     }
 
     @Override
+    public Optional<FailoverObstacle> obstacle() {
+      return obstacle;
+    }
+
+    @Override
     public long room() {
       return ThisMachine.free(local.poll(), now()) - config.restarts().reserve();
     }
@@ -718,18 +775,20 @@ public final class FailoverService implements Service {
 
     @Override
     public Optional<Restarter.Start> claim(GuestRecord guest) throws IOException {
-      if (local.isHostShuttingDown()) {
+      if (!canCallLibvirt() || local.isHostShuttingDown()) {
         return Optional.empty();
       }
       boolean isAfterReboot =
           keeper.member().filter(me -> guest.isAfterRebootOf(machine.id(), me)).isPresent();
-      ConfiguredCommand process = virsh.restart(guest, isAfterReboot);
+      RebootStart how = isAfterReboot ? RebootStart.of(guest) : RebootStart.CREATE;
+      // The command is never run. Its process only holds the claim, and ends with this daemon.
+      ConfiguredCommand process = new ConfiguredCommand("leasehold-claim", "true", Map.of());
       boolean claimed = false;
       try {
         // The lease is named like that of a disk, so that a cleanup removes it.
         String lease = LeaseName.ofPath("restart of " + guest.uuid());
         claimed = process.claims(manager, config, lease, "restart of " + guest.guest().name());
-        return claimed ? Optional.of(new Claimed(process)) : Optional.empty();
+        return claimed ? Optional.of(new Claimed(process, how)) : Optional.empty();
       } catch (LeaseException e) {
         throw new IOException(e.getMessage(), e);
       } finally {
@@ -745,9 +804,11 @@ public final class FailoverService implements Service {
      */
     private final class Claimed implements Restarter.Start {
       private final ConfiguredCommand process;
+      private final RebootStart how;
 
-      Claimed(ConfiguredCommand process) {
+      Claimed(ConfiguredCommand process, RebootStart how) {
         this.process = process;
+        this.how = how;
       }
 
       @Override
@@ -758,21 +819,17 @@ public final class FailoverService implements Service {
                 .filter(it -> it.record().equals(guest))
                 .orElseThrow(() -> new IOException("its record was changed meanwhile"));
         keeper.expect(guest);
-        boolean mayContinue = false; // libvirt continues a start even if virsh is killed
+        boolean mayContinue = false;
         try {
           boolean isHome = guest.isAtHome(machine.id(), guest.starter().orElseThrow());
-          VirshStarts.Started started = virsh.run(process, kept, isHome, lostAt(guest));
-          ConfiguredCommand.Result result = started.result();
-          if (result.succeeded()) {
-            leftOut.put(guest.uuid(), started.leftOut());
-          }
-          mayContinue = result.code().isEmpty();
-          if (!mayContinue && !result.succeeded()) {
+          leftOut.put(guest.uuid(), starter.restart(kept, how, isHome, lostAt(guest)));
+          return Optional.empty();
+        } catch (LibvirtException e) {
+          mayContinue = !e.isRefusal(); // libvirt continues a start that nobody waits for.
+          if (e.isRefusal() || (!closed && starter.abandon(guest))) {
             keeper.putBack(kept);
           }
-          return result.succeeded()
-              ? Optional.empty()
-              : Optional.of(result.said().replaceFirst("^error: ", ""));
+          return Optional.of(e.words());
         } catch (IOException e) {
           return Optional.of(String.valueOf(e.getMessage()));
         } finally {
@@ -817,12 +874,15 @@ public final class FailoverService implements Service {
                 : ", and down for at most %d s"
                     .formatted(down.get()); // counted from the host's last offer
       }
-      List<String> without = Objects.requireNonNullElse(leftOut.remove(guest.uuid()), List.of());
-      tell(
-          EventName.GUEST_RESTARTED,
-          guest,
-          down,
-          without.isEmpty() ? words : words + "; " + String.join("; ", without));
+      List<String> clauses = new ArrayList<>(List.of(words));
+      clauses.addAll(Objects.requireNonNullElse(leftOut.remove(guest.uuid()), List.of()));
+      if (end == GuestRecord.End.CRASHED) {
+        // "virsh destroy" may not help, because during a restart it looks like a start that fails.
+        clauses.add(
+            "if it keeps crashing, end the restarts with: leasehold ha %s off"
+                .formatted(ShellWord.of(guest.guest().name())));
+      }
+      tell(EventName.GUEST_RESTARTED, guest, down, String.join("; ", clauses));
     }
 
     @Override

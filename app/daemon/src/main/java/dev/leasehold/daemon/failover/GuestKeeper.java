@@ -10,10 +10,10 @@ import dev.leasehold.console.report.Problem.Field;
 import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.daemon.DaemonContext;
-import dev.leasehold.daemon.command.ConfiguredCommand;
 import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.guests.domain.DirectoryChanges;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.Hardware;
@@ -31,13 +31,13 @@ import dev.leasehold.guests.failover.GuestRecord.Traits;
 import dev.leasehold.guests.failover.GuestStore;
 import dev.leasehold.guests.failover.OfflineEdit;
 import dev.leasehold.guests.failover.PathLinks;
-import dev.leasehold.guests.failover.QemuLog;
 import dev.leasehold.guests.failover.QemuUser;
 import dev.leasehold.guests.failover.Restarter;
 import dev.leasehold.guests.failover.StoreLives;
 import dev.leasehold.guests.failover.ThisMachine;
 import dev.leasehold.guests.leases.DiskLeases;
 import dev.leasehold.guests.leases.Guest;
+import dev.leasehold.guests.libvirt.Halt;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
@@ -49,6 +49,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -80,7 +81,10 @@ final class GuestKeeper implements DiskLeases.Witness {
    */
   private static final Duration CHECK_AFTER_ARRIVAL = Duration.ofSeconds(1);
 
-  /** For this long after virsh has given up, libvirt may still carry out its start. */
+  /** No guest goes longer without a comparison, which also finds a change of its snapshots. */
+  private static final Duration COMPARE_ALL = Duration.ofSeconds(10);
+
+  /** For this long after this daemon has given up, libvirt may still carry out its start. */
   private static final Duration LATE_START = Duration.ofMinutes(10);
 
   private final DaemonContext context;
@@ -90,16 +94,14 @@ final class GuestKeeper implements DiskLeases.Witness {
   private final LocalGuests local;
   private final HaChoice ha;
   private final StoreLives lives;
+  private final Autostarts autostarts;
   private final AttemptMarks attempts;
   private final Map<UUID, Object> locks = new ConcurrentHashMap<>();
 
   /** The records of the failovers that this host has begun, by the UUID of the guest. */
   private final Map<UUID, GuestRecord> begun = new ConcurrentHashMap<>();
 
-  /** The guests that this daemon is starting because they have autostart enabled. */
-  private final Set<UUID> autostarting = ConcurrentHashMap.newKeySet();
-
-  /** When virsh gave up on each failover that this host has begun, by the boot-time clock. */
+  /** When this daemon gave up on each failover that it has begun, by the boot-time clock. */
   private final Map<GuestRecord, Long> givenUp = new ConcurrentHashMap<>();
 
   /** Whether each guest had HA when this daemon last wrote its record. */
@@ -151,10 +153,20 @@ final class GuestKeeper implements DiskLeases.Witness {
    */
   private final Map<UUID, Followed> followed = new HashMap<>();
 
-  // The next three fields belong to dueForComparison(), which only the polling thread calls.
+  // The next four fields belong to dueForComparison(), which only the polling thread calls.
   private List<Object> hostState = List.of();
   private long hostChangedAt;
+  private long comparedAllAt;
   private List<GuestFiles> withFirmwareState = List.of();
+
+  /**
+   * The records of processes that no daemon saw end, until libvirt has said why they did. Only the
+   * thread that calls {@link #follow} uses this set.
+   */
+  private final Set<GuestRecord> unexplained = new HashSet<>();
+
+  /** The records and the version of the outlines with which {@link #recordEdits} last finished. */
+  private List<Object> comparedAllEdits = List.of();
 
   /** The versions of the record and the definition that {@link #recordEdits} has compared last. */
   private final Map<UUID, List<Object>> comparedEdits = new HashMap<>();
@@ -162,8 +174,8 @@ final class GuestKeeper implements DiskLeases.Witness {
   /**
    * The state of a guest when {@link #follow} last compared it with its record.
    *
-   * @param outline {@link GuestFiles#outline}, the guest's leases, and whether this host has a
-   *     watchdog
+   * @param outline {@link GuestFiles#outline}, the guest's leases, whether this host has a
+   *     watchdog, and why the guest is halted
    * @param version {@link GuestFiles#versionWithinOutline}, the ids of this host's keys, and the
    *     guest's HA setting
    * @param record empty if the record could not be read or written
@@ -184,7 +196,9 @@ final class GuestKeeper implements DiskLeases.Witness {
       ThisMachine machine,
       LocalGuests local,
       StoreLives lives,
-      HaChoice ha) {
+      HaChoice ha,
+      Autostarts autostarts,
+      DirectoryChanges changes) {
     this.context = context;
     this.config = config;
     this.store = store;
@@ -192,12 +206,18 @@ final class GuestKeeper implements DiskLeases.Witness {
     this.local = local;
     this.ha = ha;
     this.lives = lives;
-    this.outlines = new Outlines(context.clock()::bootNanos);
+    this.autostarts = autostarts;
+    this.outlines = new Outlines(changes);
     this.attempts =
         new AttemptMarks(context.environment().stateDirectory().resolve("guests/attempts"));
   }
 
   // ---- while libvirt waits for a lease ----
+
+  @Override
+  public boolean admits(Guest guest) throws LeaseFailure {
+    return autostarts.admits(guest);
+  }
 
   @Override
   public void starts(Guest guest, DomainStatus status) throws LeaseFailure {
@@ -220,7 +240,7 @@ final class GuestKeeper implements DiskLeases.Witness {
           "the last definition of guest %s cannot be read in %s: %s; check the storage"
               .formatted(guest.name(), config.diskLeaseDir(), Reason.of(e)));
     }
-    if (isStartedByDaemon(guest)) {
+    if (isUnattended(guest)) {
       requireKnownBackingFiles(new GuestFiles(guest.name(), status), last.isPresent());
     }
     Optional<String> older =
@@ -234,17 +254,18 @@ final class GuestKeeper implements DiskLeases.Witness {
     }
   }
 
-  private boolean isStartedByDaemon(Guest guest) {
-    return begun.containsKey(guest.uuid()) || autostarting.contains(guest.uuid());
+  /** Whether no person has asked for this start. */
+  private boolean isUnattended(Guest guest) {
+    return begun.containsKey(guest.uuid()) || autostarts.isAutostart(guest);
   }
 
   /**
-   * Refuses a start by this daemon whose status file cannot be read. Whoever can write an image can
+   * Refuses an unattended start whose status file cannot be read. Whoever can write an image can
    * make that file invalid XML, by the name of a backing file.
    */
   @Override
   public void startsUnchecked(Guest guest) throws LeaseFailure {
-    if (isStartedByDaemon(guest)) {
+    if (isUnattended(guest)) {
       throw LeaseFailure.unavailable(
           ("libvirt's status file of guest %s cannot be read, so its images cannot be checked; look"
                   + " at their backing files with \"qemu-img info\", and start the guest by hand")
@@ -265,20 +286,6 @@ final class GuestKeeper implements DiskLeases.Witness {
     }
     if (unknown.isPresent()) {
       throw LeaseFailure.unavailable(unknown.get());
-    }
-  }
-
-  /**
-   * Runs the autostart of a guest, and checks that start for backing files that the guest has not
-   * had.
-   */
-  ConfiguredCommand.Result autostart(UUID guest, VirshStarts virsh) throws IOException {
-    QemuUser.requireNoPlantedLink();
-    autostarting.add(guest);
-    try {
-      return virsh.virsh("start", guest);
-    } finally {
-      autostarting.remove(guest);
     }
   }
 
@@ -520,8 +527,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     forgetLateStarts();
     followed.keySet().retainAll(all);
     faults.keySet().retainAll(all);
-    // The cause of an end is known only when libvirt has cleaned up after the process.
-    List<GuestRecord> settled = gone.stream().filter(record -> !isEnding(record)).toList();
+    List<GuestRecord> settled = gone.stream().filter(this::isEndExplained).toList();
     packings.keySet().retainAll(all);
     pauses.retain(all);
     List<GuestFiles> due = dueForComparison(guests, keys);
@@ -538,6 +544,7 @@ final class GuestKeeper implements DiskLeases.Witness {
         fault(guest, e); // One guest must not hold up the others.
       }
     }
+    recordEnds(List.copyOf(unexplained));
     recordEnds(settled);
     // No end was recorded for a guest that is being started again already.
     settled.stream()
@@ -559,16 +566,21 @@ final class GuestKeeper implements DiskLeases.Witness {
     long now = context.clock().bootNanos();
     List<Long> lvers =
         leases().stream().filter(LeaseSnapshot::granted).map(LeaseSnapshot::lver).toList();
-    List<Object> state = List.of(guests, lvers, keys, ha.version(), context.watchdog().protects());
+    List<Object> state =
+        List.of(guests, lvers, keys, ha.version(), context.watchdog().protects(), local.halts());
     if (!state.equals(hostState)) {
       hostState = state;
       hostChangedAt = now;
+      outlines.retain(guests.stream().map(GuestFiles::name).collect(Collectors.toSet()));
       withFirmwareState =
           guests.stream().filter(it -> FirmwareState.isUsedBy(it.domain())).toList();
     }
-    // The outlines are refreshed at least every ten seconds, so no guest is left out for longer.
+    boolean isTimeForAll = now - comparedAllAt >= COMPARE_ALL.toNanos();
+    comparedAllAt = isTimeForAll ? now : comparedAllAt;
     boolean mayHaveNewOutlines = outlines.refresh();
-    return mayHaveNewOutlines || now - hostChangedAt < CHECK.toNanos() ? guests : withFirmwareState;
+    return isTimeForAll || mayHaveNewOutlines || now - hostChangedAt < CHECK.toNanos()
+        ? guests
+        : withFirmwareState;
   }
 
   /** Whether a guest has ended whose end {@link #follow} has yet to record. */
@@ -585,19 +597,24 @@ final class GuestKeeper implements DiskLeases.Witness {
   void recordEnds(List<GuestRecord> records) {
     for (GuestRecord record : records) {
       try {
-        if (record.run().end() == End.NONE
-            && hasEnded(record.uuid(), record.run())
-            && !isEnding(record)) {
-          End end = endOf(record);
+        unexplained.remove(record);
+        if (record.run().end() != End.NONE || !hasEnded(record.uuid(), record.run())) {
+          continue;
+        }
+        Optional<LocalGuests.Cause> cause = local.causeOfEnd(record);
+        if (cause.isPresent()) {
+          End end = cause.get().end();
           // While the primary store was unavailable, the guest may have stopped using a disk that
           // its record names.
           boolean isStale = end != End.ON_PURPOSE && local.endedWithOtherDisks(record);
           Optional<GuestRecord> ranHere = Optional.ofNullable(written.get(record.uuid()));
           GuestRecord last = end == End.ON_PURPOSE ? afterLastPivot(record, ranHere) : record;
           GuestRecord after = (isStale ? last.withdrawn() : last).ended(end);
-          if (replace(record, after, FirmwareState::afterEnd) && end == End.CRASHED) {
-            tellOfCrash(record);
+          if (replace(record, after, FirmwareState::afterEnd)) {
+            tellOfEnd(record, cause.get());
           }
+        } else {
+          unexplained.add(record);
         }
       } catch (IOException | RuntimeException e) {
         // The next survey of all records tries again.
@@ -613,9 +630,15 @@ final class GuestKeeper implements DiskLeases.Witness {
    * The thread that calls {@link #follow} calls this every few seconds.
    */
   void recordEdits() throws IOException {
+    List<GuestRecord> records = store.records();
+    List<Object> all = List.of(records, outlines.version());
+    if (all.equals(comparedAllEdits)) {
+      return;
+    }
     Map<UUID, List<Object>> before = Map.copyOf(comparedEdits);
     comparedEdits.clear();
-    for (GuestRecord record : store.records()) {
+    boolean isComplete = true;
+    for (GuestRecord record : records) {
       if (!OfflineEdit.counts(record, machine.id())) {
         continue;
       }
@@ -631,7 +654,9 @@ final class GuestKeeper implements DiskLeases.Witness {
         // The next call tries again, and one guest must not hold up the others.
         context.log().debug("the definition of " + name + " is not recorded: " + Reason.of(e));
       }
+      isComplete &= comparedEdits.containsKey(record.uuid());
     }
+    comparedAllEdits = isComplete ? all : List.of();
   }
 
   /** Returns false if the definition could not be compared, because the guest is being started. */
@@ -664,45 +689,42 @@ final class GuestKeeper implements DiskLeases.Witness {
         : record;
   }
 
-  private void tellOfCrash(GuestRecord record) {
+  private void tellOfEnd(GuestRecord record, LocalGuests.Cause cause) {
     String name = record.guest().name();
-    String outcome =
-        record.guest().wanted()
-            ? "it has HA, and is restarted"
-            : "it is not restarted, because it has no HA or was suspended; start it: virsh start "
-                + ShellWord.of(name);
-    context
-        .events()
-        .add(
-            EventName.GUEST_CRASHED,
-            FailoverService.LOCKSPACE,
-            new TreeMap<>(Map.of("guest", name, "uuid", record.uuid().toString())),
-            "the QEMU of guest %s has crashed or was killed on host %s; %s"
-                .formatted(name, machine.name(), outcome));
+    String start = "start it: virsh start " + ShellWord.of(name);
+    if (cause.end() == End.CRASHED) {
+      String outcome =
+          record.guest().wanted()
+              ? "it has HA, and is restarted"
+              : "it is not restarted, because it has no HA or was suspended; " + start;
+      tell(
+          EventName.GUEST_CRASHED,
+          record,
+          "the QEMU of guest %s has crashed or was killed on host %s; %s"
+              .formatted(name, machine.name(), outcome));
+    } else if (!cause.isKnown() && record.guest().wanted()) {
+      tell(
+          EventName.GUEST_DOWN,
+          record,
+          ("guest %s has ended on host %s while the daemon had no connection to libvirt, which no"
+                  + " longer knows why, so it is not restarted; if it should run, %s")
+              .formatted(name, machine.name(), start));
+    }
+  }
+
+  private void tell(EventName event, GuestRecord record, String words) {
+    Map<String, Object> facts =
+        new TreeMap<>(Map.of("guest", record.guest().name(), "uuid", record.uuid().toString()));
+    context.events().add(event, FailoverService.LOCKSPACE, facts, words);
   }
 
   /**
-   * Whether libvirt still has the status file of the recorded process, which may have exited. The
-   * file is ignored in a shutdown of the host, in which libvirt may have exited before the guest,
-   * and after the loss of a store, on which libvirt may hang.
+   * Whether the recorded process has exited, and it is known why. A process that is not listed may
+   * still be there, because QEMU's user can remove its status file.
    */
-  private boolean isEnding(GuestRecord record) {
-    return !local.endedWithHost(record.uuid(), record.run().pid())
-        && !local.endedWithStore(record.uuid(), record.run().pid())
-        && DomainStatus.read(ConfigFiles.RUNNING_GUESTS, record.guest().name())
-            .filter(status -> status.pid() == record.run().pid())
-            .isPresent();
-  }
-
-  /** Says how a process has ended that was not stopped for the loss of the primary store. */
-  private End endOf(GuestRecord record) {
-    if (local.endedWithStore(record.uuid(), record.run().pid())) {
-      return End.STORE_LOST;
-    }
-    if (local.endedWithHost(record.uuid(), record.run().pid())) {
-      return End.HOST_SHUTDOWN;
-    }
-    return QemuLog.hasCrashed(record.guest().name()) ? End.CRASHED : End.ON_PURPOSE;
+  private boolean isEndExplained(GuestRecord record) {
+    return !DomainStatus.isQemuOf(record.uuid(), record.run().pid())
+        && local.causeOfEnd(record).isPresent();
   }
 
   /**
@@ -712,7 +734,8 @@ final class GuestKeeper implements DiskLeases.Witness {
   boolean endedOnPurpose(GuestRecord record) {
     return record.run().end() == End.NONE
         && local.endedOnPurpose(record.uuid(), record.run().pid())
-        && (isEnding(record) || endOf(record) == End.ON_PURPOSE);
+        && (DomainStatus.isQemuOf(record.uuid(), record.run().pid())
+            || local.causeOfEnd(record).map(it -> it.end() == End.ON_PURPOSE).orElse(true));
   }
 
   /**
@@ -750,7 +773,8 @@ final class GuestKeeper implements DiskLeases.Witness {
   private void follow(Guest guest, GuestFiles files, List<RecordedLease> held, List<String> keys) {
     List<Boolean> haByAutostart =
         List.of(ha.isOn(guest.uuid(), false), ha.isOn(guest.uuid(), true));
-    List<Object> outline = List.of(outlines.of(files), held, context.watchdog().protects());
+    List<Object> outline =
+        List.of(outlines.of(files), held, context.watchdog().protects(), haltOf(guest));
     List<Object> version = List.of(files.versionWithinOutline(), keys, haByAutostart);
     long now = context.clock().bootNanos();
     Optional<Followed> alike =
@@ -894,7 +918,8 @@ final class GuestKeeper implements DiskLeases.Witness {
                           .orElse(now),
                       sameDisks.map(it -> it.run().noted()).orElse(now),
                       files.status().isPaused(),
-                      End.NONE),
+                      End.NONE,
+                      haltOf(guest)),
                   hasAll ? leases : own.orElseThrow().leases(),
                   before.map(GuestRecord::restarts).orElse(List.of()),
                   false,
@@ -959,6 +984,10 @@ final class GuestKeeper implements DiskLeases.Witness {
       pauses.packed(files.uuid(), begunAt, context.clock().bootNanos());
       archives.release();
     }
+  }
+
+  private Optional<Halt> haltOf(Guest guest) {
+    return Optional.ofNullable(local.halts().get(guest));
   }
 
   private GuestArchive recordedArchive(GuestFiles files) throws IOException {
@@ -1075,10 +1104,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     begun.put(record.uuid(), record);
   }
 
-  /**
-   * Limits {@link #expect} to {@link #LATE_START} from now, because virsh has given up on the
-   * start.
-   */
+  /** Limits {@link #expect} to {@link #LATE_START} from now, because libvirt has not answered. */
   void expectForAWhile(GuestRecord record) {
     givenUp.put(record, context.clock().bootNanos());
   }

@@ -8,6 +8,7 @@ import dev.leasehold.guests.failover.GuestRecord;
 import dev.leasehold.guests.failover.GuestRecord.End;
 import dev.leasehold.guests.failover.Restarter;
 import dev.leasehold.guests.failover.Restarter.Life;
+import dev.leasehold.guests.libvirt.Halt;
 import dev.leasehold.ondisk.ShellWord;
 import java.time.Instant;
 import java.util.Optional;
@@ -73,6 +74,12 @@ final class GuestStates {
       return ofLost(record, known.life(), known.lost().get());
     }
     if (end == End.NONE && !record.tried()) {
+      if (known.life() == Life.LIVES && record.run().halt().isPresent()) {
+        Halt cause = record.run().halt().get();
+        return new Outlook(
+            cause == Halt.PANIC ? State.FAILED : State.PAUSED,
+            cause.words(record.guest().name(), known.hasHa()));
+      }
       if (known.life() == Life.LIVES) {
         State state = record.run().paused() ? State.PAUSED : State.RUNNING;
         boolean isSuspended = state == State.PAUSED && known.hasHa() && !record.guest().wanted();

@@ -15,6 +15,7 @@ import dev.leasehold.guests.failover.StartCheck;
 import dev.leasehold.guests.failover.StartPlan;
 import dev.leasehold.guests.failover.StoreLives;
 import dev.leasehold.guests.failover.Verdicts.Verdict;
+import dev.leasehold.guests.libvirt.Capabilities;
 import dev.leasehold.linux.Mounts;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -44,13 +45,14 @@ final class LocalCheck implements GuestChecker.Site {
       GuestStore store,
       StoreLives stores,
       String machine,
+      Capabilities libvirt,
       LongSupplier nanos) {
     this.stores = stores;
     this.store = store;
     this.machine = machine;
     this.leases = Path.of(config.diskLeaseDir());
     this.nanos = nanos;
-    this.libvirt = new Hypervisor(new VirshQuestions(config.libvirtUri()), nanos);
+    this.libvirt = new Hypervisor(libvirt, nanos);
   }
 
   @Override

@@ -11,7 +11,6 @@ import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.Service;
-import dev.leasehold.daemon.command.ConfiguredCommand;
 import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
@@ -32,6 +31,8 @@ import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.guests.domain.TrustedDefinitions.Vetted;
 import dev.leasehold.guests.failover.BackingFiles;
 import dev.leasehold.guests.failover.GuestFiles;
+import dev.leasehold.guests.libvirt.GuestWatch;
+import dev.leasehold.guests.libvirt.LibvirtException;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -56,20 +57,15 @@ import java.util.function.BiPredicate;
 
 /**
  * Brings the guests of this host back after an outage of a store that has Leasehold's format
- * (docs/guide/outages.md). It resumes the guests that an I/O error has paused, and it starts the
- * guests that were stopped because their leases were lost, unless failover restarts them.
+ * (docs/guide/outages.md). It starts the guests that were stopped because their leases were lost,
+ * unless failover restarts them. {@link GuestWatchService} resumes those that an I/O error has
+ * paused.
  *
  * <p>Safety does not depend on this class: libvirt asks for the leases as at any start.
  * Thread-safe.
  */
 public final class OutageRecovery implements Service, LeaseListener {
   private static final Duration POLL = Duration.ofSeconds(2);
-
-  /**
-   * For how long paused guests are resumed. After an outage a file server may refuse locks for its
-   * grace period, usually 90 s.
-   */
-  private static final Duration RESUMING = Duration.ofMinutes(3);
 
   private static final Duration BETWEEN_TRIES = Duration.ofSeconds(20);
 
@@ -131,7 +127,8 @@ public final class OutageRecovery implements Service, LeaseListener {
   private final DaemonContext context;
   private final LeaseManager manager;
   private final Records memory;
-  private final VirshStarts virsh;
+  private final GuestStarter starter;
+  private final GuestWatch watch;
   private final BiPredicate<UUID, String> failsOver;
 
   /** The guests that have just lost their leases, until their records are saved. */
@@ -148,7 +145,10 @@ public final class OutageRecovery implements Service, LeaseListener {
   private final Map<String, String> chains = new HashMap<>();
 
   private final Semaphore losses = new Semaphore(0);
-  private volatile long resumesUntil = Long.MIN_VALUE;
+
+  /** Has a permit when there may be a new record of a stopped guest. */
+  private final Semaphore saved = new Semaphore(0);
+
   private volatile boolean retired;
 
   /**
@@ -157,13 +157,17 @@ public final class OutageRecovery implements Service, LeaseListener {
    * @param failsOver whether failover takes care of the guest with a UUID and a name
    */
   public OutageRecovery(
-      DaemonContext context, LeaseholdConfig config, BiPredicate<UUID, String> failsOver) {
+      DaemonContext context,
+      LeaseholdConfig config,
+      GuestWatchService libvirt,
+      BiPredicate<UUID, String> failsOver) {
     this.failsOver = failsOver;
     Path state = context.environment().stateDirectory();
     this.context = context;
     this.manager = context.manager();
     this.memory = new LinuxHost(context.ports().storage(), context.clock(), state).memory(TOPIC);
-    this.virsh = new VirshStarts(context, config, state.resolve("guests"), () -> retired);
+    this.starter = new GuestStarter(context, config, libvirt.libvirt(), () -> retired);
+    this.watch = libvirt.watch();
   }
 
   @Override
@@ -189,32 +193,26 @@ public final class OutageRecovery implements Service, LeaseListener {
   public void close() {
     retired = true;
     losses.release();
+    saved.release();
   }
 
   // ---- notifications of the engine ----
 
-  private boolean hasLeaseholdFormat(Name lockspace) {
+  static boolean hasLeaseholdFormat(LeaseManager manager, Name lockspace) {
     return StoreAddress.isStore(lockspace.toString())
         && manager.outages().view(lockspace).filter(OutageView::hasLeaseholdFormat).isPresent();
   }
 
   @Override
   public void atRisk(Name lockspace, Duration remaining) {
-    if (hasLeaseholdFormat(lockspace)) {
+    if (hasLeaseholdFormat(manager, lockspace)) {
       losses.release();
     }
   }
 
   @Override
-  public void outOfRisk(Name lockspace) {
-    if (hasLeaseholdFormat(lockspace)) {
-      resumesUntil = context.clock().bootNanos() + RESUMING.toNanos();
-    }
-  }
-
-  @Override
   public void lost(Name lockspace, LossReason reason, String words) {
-    if (reason != LossReason.EXPIRED || !hasLeaseholdFormat(lockspace)) {
+    if (reason != LossReason.EXPIRED || !hasLeaseholdFormat(manager, lockspace)) {
       return;
     }
     ResourceSnapshot now = manager.leases().snapshot();
@@ -289,6 +287,7 @@ public final class OutageRecovery implements Service, LeaseListener {
     try {
       if (!isSuspended && !failsOver.test(guest, stopped.name())) {
         memory.replace(guest.toString(), KIND.encode(stopped.encode()));
+        saved.release();
       }
     } catch (IOException e) {
       warn(
@@ -305,55 +304,18 @@ public final class OutageRecovery implements Service, LeaseListener {
 
   private void keepRecovering() {
     while (!retired) {
-      boolean hasTried = false;
+      boolean hasFailed;
       try {
-        hasTried = resumePaused();
-        hasTried |= startStopped();
+        if (memory.names("").isEmpty()) {
+          saved.acquireUninterruptibly();
+        }
+        hasFailed = !watch.availability().isAway() && startStopped();
       } catch (IOException | RuntimeException e) {
         context.log().warn("guests cannot be recovered after an outage: " + Reason.of(e));
-        hasTried = true;
+        hasFailed = true;
       }
-      context.tasks().sleep(hasTried ? BETWEEN_TRIES : POLL);
+      context.tasks().sleep(hasFailed ? BETWEEN_TRIES : POLL);
     }
-  }
-
-  /** Resumes the guests that an I/O error has paused, and returns whether there were any. */
-  private boolean resumePaused() throws IOException {
-    if (context.clock().bootNanos() >= resumesUntil && !isRecovering()) {
-      return false;
-    }
-    boolean hasTried = false;
-    for (HolderSnapshot holder : manager.leases().snapshot().holdersOf(LeaseSnapshot::granted)) {
-      String name = holder.label().name();
-      Optional<UUID> guest = holder.label().guestUuid();
-      if (guest.isPresent()
-          && holder.killAttempts() == 0
-          && DomainStatus.read(ConfigFiles.RUNNING_GUESTS, name)
-              .filter(DomainStatus::isPausedByIoError)
-              .isPresent()) {
-        hasTried = true;
-        ConfiguredCommand.Result result = virsh.virsh("resume", guest.get());
-        if (result.succeeded()) {
-          tell(
-              EventName.GUEST_RESUMED,
-              guest.get(),
-              name,
-              "was paused by an I/O error during a storage outage, and is resumed");
-        } else {
-          context.log().warn("guest " + name + " cannot be resumed: " + result.failure());
-        }
-      }
-    }
-    return hasTried;
-  }
-
-  /** Whether an outage has just ended. The previous daemon may have been the one that saw it. */
-  private boolean isRecovering() {
-    return manager.lockspaces().all().stream()
-        .map(space -> space.spec().name())
-        .filter(this::hasLeaseholdFormat)
-        .anyMatch(
-            name -> manager.outages().view(name).filter(OutageView::isRecovering).isPresent());
   }
 
   /** Starts the stopped guests, and returns whether a start has failed. */
@@ -390,8 +352,7 @@ public final class OutageRecovery implements Service, LeaseListener {
         forget(guest);
         return true;
       }
-      ConfiguredCommand.Result result = virsh.create(guest, definition.orElseThrow().xml().text());
-      fault = result.succeeded() ? Optional.empty() : Optional.of(result.failure());
+      fault = start(stopped, definition.orElseThrow());
       if (fault.isPresent() && noteFailedStart(guest, stopped)) {
         // not counted as a failure, because the leases of this host's last boot have
         // not expired yet
@@ -416,6 +377,16 @@ public final class OutageRecovery implements Service, LeaseListener {
       forget(guest);
     }
     return fault.isEmpty();
+  }
+
+  /** Returns why a guest has not started; empty if it has. */
+  private Optional<String> start(Stopped stopped, Vetted definition) throws IOException {
+    try {
+      starter.create(stopped.name(), definition.xml().text());
+      return Optional.empty();
+    } catch (LibvirtException e) {
+      return Optional.of(e.words());
+    }
   }
 
   /** The persistent definition of a guest with the backing files that it had, if it is defined. */

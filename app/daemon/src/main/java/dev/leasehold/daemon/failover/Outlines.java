@@ -6,22 +6,21 @@ import dev.leasehold.guests.failover.GuestFiles;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.LongSupplier;
+import java.util.Set;
 
 /**
  * Caches the {@linkplain GuestFiles#outline outline} of each guest, until libvirt writes its status
  * file, any definition, or any autostart link. Not thread-safe.
  */
 final class Outlines {
-  private final DirectoryChanges definitions;
-  private final DirectoryChanges autostart;
+  private final DirectoryChanges changes;
   private final Map<String, Cached> byName = new HashMap<>();
+  private long version;
 
   private record Cached(GuestFiles files, List<Object> outline) {}
 
-  Outlines(LongSupplier nanos) {
-    this.definitions = new DirectoryChanges(GuestFiles.DEFINITIONS, nanos);
-    this.autostart = new DirectoryChanges(GuestFiles.AUTOSTART, nanos);
+  Outlines(DirectoryChanges changes) {
+    this.changes = changes;
   }
 
   /**
@@ -30,12 +29,22 @@ final class Outlines {
    * @return whether any outline may have changed without a new status file
    */
   boolean refresh() {
-    boolean hasNewDefinitions = definitions.isScanDue();
-    boolean hasNewLinks = autostart.isScanDue();
-    if (hasNewDefinitions || hasNewLinks) {
+    long before = version;
+    version = changes.versionOf(GuestFiles.DEFINITIONS) + changes.versionOf(GuestFiles.AUTOSTART);
+    if (version != before) {
       byName.clear();
     }
-    return hasNewDefinitions || hasNewLinks;
+    return version != before;
+  }
+
+  /** A number that {@link #refresh} raises when a definition or an autostart link has changed. */
+  long version() {
+    return version;
+  }
+
+  /** Forgets the guests that have other names than these. */
+  void retain(Set<String> names) {
+    byName.keySet().retainAll(names);
   }
 
   List<Object> of(GuestFiles files) {

@@ -13,39 +13,43 @@ import java.util.Optional;
  * failover, this uses the persistent definition, so that pending changes take effect, and it
  * restores the memory that libvirt-guests has saved.
  */
-final class RebootStart {
+enum RebootStart {
+  /** The persistent guest is started, with the memory that was saved at the shutdown, if any. */
+  RESTORE,
+  /** The persistent guest is booted, and its stale saved memory is discarded. */
+  BOOT,
+  /** The guest is transient, and is created from its record as in a failover. */
+  CREATE;
+
   /** Where libvirt keeps the files of {@code virsh managedsave}. */
   private static final Path SAVED = Path.of("/var/lib/libvirt/qemu/save");
 
-  private RebootStart() {}
-
   /**
-   * Returns the virsh command that starts the guest; the caller appends the operand for the guest.
-   * The result is empty for a transient guest, which is created from its record as in a failover.
+   * Chooses the start of the guest of a record.
    *
    * @throws IOException if the guest is transient, and its record might not name the images with
    *     its newest data
    */
-  static Optional<String> command(GuestRecord record) throws IOException {
+  static RebootStart of(GuestRecord record) throws IOException {
     String name = record.guest().name();
     if (GuestFiles.uuidOf(name).equals(Optional.of(record.uuid()))) {
       Optional<Instant> saved = GuestFiles.changed(SAVED.resolve(name + ".save"));
-      return Optional.of(command(saved, record.run().noted()));
+      return of(saved, record.run().noted());
     }
     if (!record.isWhole() || !record.guest().unfit().isEmpty()) {
       throw new IOException(
           "it is transient, and its record may not name the images that have its data; start it by"
               + " hand");
     }
-    return Optional.empty();
+    return CREATE;
   }
 
   /**
-   * Returns the virsh command that starts a persistent guest. Memory state that was saved before
-   * the guest's last run is stale: the guest has run since without it, for example after a
-   * failover. Its restore would be refused, so the command discards it.
+   * Chooses the start of a persistent guest. Memory state that was saved before the guest's last
+   * run is stale: the guest has run since without it, for example after a failover. Its restore
+   * would be refused, so it is discarded.
    */
-  static String command(Optional<Instant> saved, Instant lastRun) {
-    return saved.filter(lastRun::isAfter).isPresent() ? "start --force-boot" : "start";
+  static RebootStart of(Optional<Instant> saved, Instant lastRun) {
+    return saved.filter(lastRun::isAfter).isPresent() ? BOOT : RESTORE;
   }
 }

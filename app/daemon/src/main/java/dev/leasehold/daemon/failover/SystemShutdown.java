@@ -8,8 +8,9 @@ import java.util.Optional;
 import java.util.function.LongSupplier;
 
 /**
- * Asks systemd whether this host is being shut down or rebooted. A guest that ends then was stopped
- * by libvirt-guests, by systemd or by this daemon, and not by a person. Thread-safe.
+ * Asks logind and systemd whether this host is being shut down or rebooted. A guest that ends then
+ * was stopped by libvirt-guests, by libvirt's {@code auto_shutdown} settings, by systemd or by this
+ * daemon, and not by a person. Thread-safe.
  */
 final class SystemShutdown {
   /**
@@ -36,13 +37,31 @@ final class SystemShutdown {
     if (confirmedAt.filter(at -> now - at < REMEMBERED.toNanos()).isPresent()) {
       return true;
     }
-    boolean isStopping =
-        programs
-            .run("systemctl", "show", "--property=SystemState", "--value")
-            .equals(Optional.of(List.of("stopping")));
+    // logind is asked first, because it stops answering when systemd begins to stop the units.
+    boolean isStopping = isPreparing() || isStoppingUnits();
     if (isStopping) {
       confirmedAt = Optional.of(now);
     }
     return isStopping;
+  }
+
+  /** Whether logind is waiting for the programs that delay a shutdown, as libvirt does. */
+  private boolean isPreparing() {
+    return programs
+        .run(
+            "busctl",
+            "--auto-start=no",
+            "get-property",
+            "org.freedesktop.login1",
+            "/org/freedesktop/login1",
+            "org.freedesktop.login1.Manager",
+            "PreparingForShutdown")
+        .equals(Optional.of(List.of("b true")));
+  }
+
+  private boolean isStoppingUnits() {
+    return programs
+        .run("systemctl", "show", "--property=SystemState", "--value")
+        .equals(Optional.of(List.of("stopping")));
   }
 }

@@ -27,10 +27,18 @@ class SystemShutdownTest {
   }
 
   @Test
+  void theShutdownBeginsWhileLogindWaitsForLibvirt() {
+    SystemShutdown delayed =
+        new SystemShutdown(
+            argv -> Optional.of(List.of(argv[0].equals("busctl") ? "b true" : "running")),
+            () -> nanos);
+    assertThat(delayed.hasBegun()).isTrue();
+  }
+
+  @Test
   void afterTheRebootOnlyMemoryOfTheLastRunIsRestored() {
     Instant run = Instant.parse("2026-05-03T10:00:00Z");
-    assertThat(RebootStart.command(Optional.of(run.plusSeconds(1)), run)).isEqualTo("start");
-    assertThat(RebootStart.command(Optional.of(run.minusSeconds(1)), run))
-        .isEqualTo("start --force-boot");
+    assertThat(RebootStart.of(Optional.of(run.plusSeconds(1)), run)).isEqualTo(RebootStart.RESTORE);
+    assertThat(RebootStart.of(Optional.of(run.minusSeconds(1)), run)).isEqualTo(RebootStart.BOOT);
   }
 }

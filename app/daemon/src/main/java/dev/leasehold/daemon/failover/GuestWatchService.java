@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.failover;
+
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.ProblemText;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.daemon.Service;
+import dev.leasehold.daemon.events.EventName;
+import dev.leasehold.engine.LeaseListener;
+import dev.leasehold.engine.outage.OutageView;
+import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.guests.failover.GuestFiles;
+import dev.leasehold.guests.leases.Guest;
+import dev.leasehold.guests.libvirt.GuestWatch;
+import dev.leasehold.guests.libvirt.Halt;
+import dev.leasehold.guests.libvirt.Libvirt;
+import dev.leasehold.guests.libvirt.Virsh;
+import dev.leasehold.linux.Threads;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.storage.Reason;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.function.BiPredicate;
+
+/**
+ * The daemon's connection to libvirt. It runs the {@link GuestWatch}, with or without HA, and
+ * reports the guests that are halted. Thread-safe.
+ */
+public final class GuestWatchService implements Service, LeaseListener {
+  private static final Duration WHILE_BUSY = Duration.ofSeconds(1);
+  private static final Duration WHILE_IDLE = Duration.ofHours(1);
+
+  /**
+   * For how long paused guests are resumed after an outage. A file server may refuse locks for its
+   * grace period, usually 90 s.
+   */
+  private static final Duration AFTER_OUTAGE = Duration.ofMinutes(3);
+
+  private final DaemonContext context;
+  private final BiPredicate<UUID, String> failsOver;
+  private final Libvirt libvirt;
+  private final GuestWatch watch;
+  private final Tasks.Signal woken;
+  private volatile Optional<Libvirt.Subscription> subscription = Optional.empty();
+  private volatile Optional<Long> outageEndedAt = Optional.empty();
+  private volatile boolean closed;
+
+  /**
+   * Creates the service of a daemon that serves libvirt.
+   *
+   * @param failsOver whether failover takes care of the guest with a UUID and a name
+   */
+  public GuestWatchService(
+      DaemonContext context, LeaseholdConfig config, BiPredicate<UUID, String> failsOver) {
+    this.context = context;
+    this.failsOver = failsOver;
+    this.woken = context.tasks().newSignal();
+    this.libvirt =
+        Virsh.ofThisHost(
+            config.libvirtUri(), context.environment().runDirectory().resolve("leasehold.libvirt"));
+    this.watch = new GuestWatch(libvirt, new ThisHost());
+  }
+
+  Libvirt libvirt() {
+    return libvirt;
+  }
+
+  GuestWatch watch() {
+    return watch;
+  }
+
+  @Override
+  public String name() {
+    return "events of libvirt";
+  }
+
+  @Override
+  public void start() {
+    context.manager().addListener(this);
+    subscription = Optional.of(libvirt.subscribe(watch));
+    Threads.start("leasehold-guest-watch", this::keepWorking);
+  }
+
+  private void keepWorking() {
+    while (!closed) {
+      long seen = woken.version();
+      boolean isBusy = true;
+      try {
+        isBusy = watch.work();
+      } catch (RuntimeException e) {
+        context.log().warn("the states of guests cannot be read: " + Reason.of(e));
+      }
+      boolean _ = woken.await(seen, isBusy ? WHILE_BUSY : WHILE_IDLE);
+    }
+  }
+
+  @Override
+  public void outOfRisk(Name lockspace) {
+    if (OutageRecovery.hasLeaseholdFormat(context.manager(), lockspace)) {
+      outageEndedAt = Optional.of(context.clock().bootNanos());
+    }
+  }
+
+  @Override
+  public void report(Report.Builder report) {
+    watch.halts().entrySet().stream()
+        .sorted(Comparator.comparing(halt -> halt.getKey().name()))
+        .forEach(halt -> report.addProblem(problemOf(halt.getKey(), halt.getValue())));
+  }
+
+  private Problem problemOf(Guest guest, Halt cause) {
+    return ProblemKind.GUEST_HALTED
+        .problem()
+        .with(Field.GUEST, guest.name())
+        .because(cause.words(guest.name(), failsOver.test(guest.uuid(), guest.name())));
+  }
+
+  @Override
+  public void close() {
+    closed = true;
+    woken.raise();
+    subscription.ifPresent(Libvirt.Subscription::close);
+  }
+
+  /** Connects the watch to this host's guests, its leases and its events. */
+  private final class ThisHost implements GuestWatch.Site {
+    @Override
+    public long nanos() {
+      return context.clock().bootNanos();
+    }
+
+    @Override
+    public List<String> names() {
+      return LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS);
+    }
+
+    @Override
+    public Optional<Guest> find(String name) {
+      return GuestFiles.of(name)
+          .filter(files -> !files.status().isStarting())
+          .map(files -> new Guest(files.uuid(), name, files.pid()));
+    }
+
+    @Override
+    public boolean hasHa(Guest guest) {
+      return failsOver.test(guest.uuid(), guest.name());
+    }
+
+    @Override
+    public boolean hasValidLeases(Guest guest) {
+      return context.manager().leases().snapshot().holdersOf(LeaseSnapshot::granted).stream()
+          .anyMatch(
+              holder ->
+                  holder.label().guestUuid().equals(Optional.of(guest.uuid()))
+                      && holder.killAttempts() == 0);
+    }
+
+    /** The previous daemon may have been the one that saw the outage end. */
+    @Override
+    public boolean isAfterOutage() {
+      return outageEndedAt.filter(at -> nanos() - at < AFTER_OUTAGE.toNanos()).isPresent()
+          || context.manager().lockspaces().all().stream()
+              .map(space -> space.spec().name())
+              .filter(name -> OutageRecovery.hasLeaseholdFormat(context.manager(), name))
+              .flatMap(name -> context.manager().outages().view(name).stream())
+              .anyMatch(OutageView::isRecovering);
+    }
+
+    @Override
+    public void wake() {
+      woken.raise();
+    }
+
+    @Override
+    public void halted(Guest guest, Halt cause) {
+      tell(EventName.GUEST_HALTED, guest, cause, ProblemText.sentence(problemOf(guest, cause)));
+    }
+
+    @Override
+    public void resumed(Guest guest, Halt cause) {
+      String words = "guest %s, which was halted, runs again".formatted(guest.name());
+      tell(EventName.GUEST_RESUMED, guest, cause, words);
+    }
+
+    @Override
+    public void notResumed(Guest guest, String why) {
+      context.log().warn("guest " + guest.name() + " cannot be resumed: " + why);
+    }
+
+    private void tell(EventName event, Guest guest, Halt cause, String words) {
+      Map<String, Object> facts =
+          new TreeMap<>(
+              Map.of(
+                  "guest", guest.name(), "uuid", guest.uuid().toString(), "cause", cause.text()));
+      context.events().add(event, FailoverService.LOCKSPACE, facts, words);
+    }
+  }
+}

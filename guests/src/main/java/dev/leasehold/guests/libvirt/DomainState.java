@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.libvirt;
+
+import java.util.Optional;
+
+/** What libvirt says of one guest, with the reason as far as Leasehold tells reasons apart. */
+public enum DomainState {
+  /** The guest's CPUs run. */
+  RUNNING,
+  /** A person, a job of libvirt or the guest itself has stopped the CPUs. */
+  PAUSED,
+  /** See {@link Halt#NO_SPACE}. */
+  PAUSED_BY_LACK_OF_SPACE,
+  /** See {@link Halt#IO_ERROR}. */
+  PAUSED_BY_IO_ERROR,
+  /** See {@link Halt#WATCHDOG}. */
+  PAUSED_BY_WATCHDOG,
+  /** See {@link Halt#PANIC}. */
+  PANICKED,
+  /** The guest has powered off, or a signal has ended its QEMU. Only events tell the two apart. */
+  SHUT_DOWN,
+  /** The guest was destroyed, saved, migrated or reverted, or its start has failed. */
+  ENDED_BY_COMMAND,
+  /** The guest's QEMU has crashed or was killed. */
+  CRASHED,
+  /** The guest has no process, and libvirt has forgotten why, or does not know the guest. */
+  UNKNOWN;
+
+  /** Whether libvirt believes that the guest has a process. */
+  public boolean hasProcess() {
+    return this == RUNNING || this == PAUSED || halt().isPresent();
+  }
+
+  /** Returns why the guest is halted; empty if it is not. */
+  public Optional<Halt> halt() {
+    return switch (this) {
+      case PAUSED_BY_LACK_OF_SPACE -> Optional.of(Halt.NO_SPACE);
+      case PAUSED_BY_IO_ERROR -> Optional.of(Halt.IO_ERROR);
+      case PAUSED_BY_WATCHDOG -> Optional.of(Halt.WATCHDOG);
+      case PANICKED -> Optional.of(Halt.PANIC);
+      case RUNNING, PAUSED, SHUT_DOWN, ENDED_BY_COMMAND, CRASHED, UNKNOWN -> Optional.empty();
+    };
+  }
+}

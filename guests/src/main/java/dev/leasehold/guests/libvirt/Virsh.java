@@ -1,0 +1,376 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.libvirt;
+
+import dev.leasehold.guests.domain.DomainCapabilities;
+import dev.leasehold.guests.domain.HostNeeds.Emulation;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.BooleanSupplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * The real side of the port. Each call is one child process that runs {@code virsh}, so a call that
+ * hangs can be killed, and libvirt's library never runs in the process that renews leases.
+ */
+public final class Virsh implements Libvirt {
+  /** The deadline of most calls. libvirt takes some seconds to probe an unknown emulator. */
+  private static final Duration CALL = Duration.ofSeconds(30);
+
+  /** The deadline of a start, which may have to load terabytes of memory. */
+  private static final Duration START = Duration.ofHours(1);
+
+  /** How often a call that waits asks whether it is to give up. */
+  private static final Duration TICK = Duration.ofSeconds(1);
+
+  private static final int MOST_OUTPUT_CHARS = 4 << 20;
+  private static final String INPUT = "/dev/stdin";
+
+  private static final Pattern STATE =
+      Pattern.compile("(?m)^ +state\\.state=(\\d{1,4})\\n +state\\.reason=(\\d{1,4})$");
+
+  private final String uri;
+  private final List<String> virsh;
+  private final LibvirtDaemon daemon;
+  private final Optional<Path> mark;
+  private volatile Availability availability = Availability.DORMANT;
+
+  Virsh(String program, String uri, LibvirtDaemon daemon, Optional<Path> mark) {
+    this.daemon = daemon;
+    this.uri = uri;
+    this.virsh = List.of(program, "--quiet", "--connect", uri);
+    this.mark = mark;
+  }
+
+  /** Returns the libvirt at a URI, for a command. */
+  public static Libvirt at(String uri) {
+    return new Virsh("virsh", uri, LibvirtDaemon.ofThisHost(), Optional.empty());
+  }
+
+  /**
+   * Returns the libvirt of this host, for a daemon.
+   *
+   * @param mark a file in a directory that is empty after a boot. It tells the next daemon whether
+   *     libvirt was stopped
+   */
+  public static Libvirt ofThisHost(String uri, Path mark) {
+    return new Virsh("virsh", uri, LibvirtDaemon.ofThisHost(), Optional.of(mark));
+  }
+
+  @Override
+  public Subscription subscribe(Listener listener) {
+    return VirshEvents.start(
+        virsh,
+        daemon,
+        mark,
+        new Listener() {
+          @Override
+          public void availability(Availability now) {
+            availability = now;
+            listener.availability(now);
+          }
+
+          @Override
+          public void event(String guest, LifecycleEvent event) {
+            listener.event(guest, event);
+          }
+        });
+  }
+
+  // ---- questions ----
+
+  @Override
+  public void ping() throws LibvirtException {
+    call("uri");
+  }
+
+  @Override
+  public DomainState state(UUID guest) throws LibvirtException {
+    Matcher found;
+    try {
+      found = STATE.matcher(ask("", List.of("domstats", "--state", guest.toString())));
+    } catch (LibvirtException e) {
+      if (e.isRefusal() && e.words().matches("(failed to get domain|Domain not found).*")) {
+        return DomainState.UNKNOWN;
+      }
+      throw e;
+    }
+    DomainState state =
+        found.find()
+            ? stateOf(Integer.parseInt(found.group(1)), Integer.parseInt(found.group(2)))
+            : DomainState.UNKNOWN;
+    return state == DomainState.PAUSED_BY_IO_ERROR && lacksSpace(guest)
+        ? DomainState.PAUSED_BY_LACK_OF_SPACE
+        : state;
+  }
+
+  /** Translates {@code virDomainState} and its reasons, which are part of libvirt's public API. */
+  private static DomainState stateOf(int state, int reason) {
+    return switch (state) {
+      case 1, 2 -> DomainState.RUNNING;
+      case 3 ->
+          switch (reason) {
+            case 5 -> DomainState.PAUSED_BY_IO_ERROR;
+            case 6 -> DomainState.PAUSED_BY_WATCHDOG;
+            case 10 -> DomainState.PANICKED;
+            default -> DomainState.PAUSED;
+          };
+      case 4, 7 -> DomainState.PAUSED; // The guest is shutting down, or has suspended itself.
+      case 5 ->
+          switch (reason) {
+            case 1 -> DomainState.SHUT_DOWN;
+            case 2, 4, 5, 6, 7 -> DomainState.ENDED_BY_COMMAND;
+            case 3, 8 -> DomainState.CRASHED; // With 8, a restarted libvirt has killed the guest.
+            default -> DomainState.UNKNOWN;
+          };
+      case 6 -> DomainState.PANICKED;
+      default -> DomainState.UNKNOWN;
+    };
+  }
+
+  private boolean lacksSpace(UUID guest) {
+    try {
+      return ask("", List.of("domblkerror", guest.toString()))
+          .lines()
+          .anyMatch(line -> line.endsWith(": no space"));
+    } catch (LibvirtException e) {
+      return false; // This call needs QEMU's monitor, which hangs when the storage does.
+    }
+  }
+
+  @Override
+  public String persistentXml(UUID guest) throws LibvirtException {
+    return ask("", List.of("dumpxml", "--security-info", "--inactive", guest.toString()));
+  }
+
+  @Override
+  public String migratableXml(UUID guest) throws LibvirtException {
+    return ask("", List.of("dumpxml", "--security-info", "--migratable", guest.toString()));
+  }
+
+  @Override
+  public DomainCapabilities limits(Emulation guest) throws LibvirtException {
+    return DomainCapabilities.parse(ask("", about("domcapabilities", "--emulatorbin", guest)))
+        .orElse(new DomainCapabilities(0, List.of(), List.of()));
+  }
+
+  @Override
+  public boolean hasCpu(Emulation guest) throws LibvirtException {
+    List<String> command = about("hypervisor-cpu-compare", "--emulator", guest);
+    command.add("--file=" + INPUT);
+    StringBuffer output = new StringBuffer();
+    try {
+      run(command, guest.cpu(), output, CALL, () -> false);
+      return true;
+    } catch (LibvirtException e) {
+      if (e.isRefusal() && (output + e.words()).contains(" is incompatible ")) {
+        return false;
+      }
+      throw e;
+    }
+  }
+
+  private static List<String> about(String verb, String emulatorOption, Emulation guest) {
+    return Stream.of(
+            verb,
+            "--virttype=" + guest.type(),
+            emulatorOption + "=" + guest.emulator(),
+            "--arch=" + guest.arch(),
+            "--machine=" + guest.machine())
+        .filter(word -> !word.endsWith("="))
+        .collect(Collectors.toCollection(ArrayList::new));
+  }
+
+  @Override
+  public Set<String> secrets() throws LibvirtException {
+    Set<String> names = new HashSet<>();
+    for (String line : ask("", List.of("secret-list")).lines().toList()) {
+      List<String> uuidTypeUsage = List.of(line.strip().split(" +", 3));
+      names.add(uuidTypeUsage.getFirst());
+      names.add(uuidTypeUsage.getLast());
+    }
+    return names;
+  }
+
+  @Override
+  public Set<String> activePools() throws LibvirtException {
+    return ask("", List.of("pool-list", "--name"))
+        .lines()
+        .map(String::strip)
+        .collect(Collectors.toSet());
+  }
+
+  // ---- changes ----
+
+  @Override
+  public void define(String xml) throws LibvirtException {
+    String _ = ask(xml, List.of("define", INPUT));
+  }
+
+  @Override
+  public void setAutostart(UUID guest, boolean isEnabled) throws LibvirtException {
+    String _ = ask("", withFlag(!isEnabled, "--disable", "autostart", guest.toString()));
+  }
+
+  @Override
+  public void redefineSnapshot(UUID guest, String xml, boolean isCurrent) throws LibvirtException {
+    String _ =
+        ask(
+            xml,
+            withFlag(
+                isCurrent, "--current", "snapshot-create", guest.toString(), INPUT, "--redefine"));
+  }
+
+  @Override
+  public void findVolume(String pool, String volume) throws LibvirtException {
+    try {
+      call("vol-path", "--pool=" + pool, "--vol=" + volume);
+    } catch (LibvirtException e) {
+      if (!e.isRefusal()) {
+        throw e;
+      }
+      call("pool-refresh", "--pool=" + pool);
+    }
+  }
+
+  @Override
+  public void create(String xml, BooleanSupplier isGivenUp) throws LibvirtException {
+    run(List.of("create", INPUT), xml, new StringBuffer(), START, isGivenUp);
+  }
+
+  @Override
+  public void start(UUID guest, boolean discardsMemory, BooleanSupplier isGivenUp)
+      throws LibvirtException {
+    List<String> command = withFlag(discardsMemory, "--force-boot", "start", guest.toString());
+    run(command, "", new StringBuffer(), START, isGivenUp);
+  }
+
+  @Override
+  public void resume(UUID guest) throws LibvirtException {
+    call("resume", guest.toString());
+  }
+
+  @Override
+  public void shutdown(UUID guest) throws LibvirtException {
+    call("shutdown", guest.toString());
+  }
+
+  @Override
+  public void abortJob(UUID guest) throws LibvirtException {
+    call("domjobabort", guest.toString());
+  }
+
+  @Override
+  public Migration migrate(
+      UUID guest,
+      String destination,
+      boolean isPersistent,
+      Optional<String> persistentXml,
+      List<String> options)
+      throws LibvirtException {
+    List<String> command = withFlag(isPersistent, "--persistent", "migrate", "--live", "--verbose");
+    command.addAll(List.of("--domain", guest.toString(), "--desturi", destination));
+    persistentXml.ifPresent(_ -> command.addAll(List.of("--persistent-xml", INPUT)));
+    command.addAll(options);
+    VirshProcess process = launch(command, persistentXml.orElse(""), new StringBuffer());
+    return new Migration() {
+      @Override
+      public boolean isDone() throws LibvirtException {
+        boolean hasEnded = process.awaitEnd(TICK);
+        if (hasEnded) {
+          process.requireSuccess();
+        }
+        return hasEnded;
+      }
+
+      @Override
+      public int percent() {
+        return process.percent();
+      }
+
+      @Override
+      public void cutOff() {
+        process.kill();
+      }
+    };
+  }
+
+  private static List<String> withFlag(boolean isSet, String flag, String... command) {
+    List<String> all = new ArrayList<>(List.of(command));
+    if (isSet) {
+      all.add(flag);
+    }
+    return all;
+  }
+
+  // ---- the processes ----
+
+  private void call(String... command) throws LibvirtException {
+    String _ = ask("", List.of(command));
+  }
+
+  private String ask(String input, List<String> command) throws LibvirtException {
+    StringBuffer output = new StringBuffer();
+    run(command, input, output, CALL, () -> false);
+    if (output.length() > MOST_OUTPUT_CHARS) {
+      throw LibvirtException.refused("the answer of libvirt is longer than 4 MiB");
+    }
+    return output.toString();
+  }
+
+  private void run(
+      List<String> command,
+      String input,
+      StringBuffer output,
+      Duration limit,
+      BooleanSupplier isGivenUp)
+      throws LibvirtException {
+    long begun = System.nanoTime();
+    VirshProcess process = launch(command, input, output);
+    try {
+      while (!process.awaitEnd(TICK)) {
+        Duration waited = Duration.ofNanos(System.nanoTime() - begun);
+        // A libvirt that is being stopped may still finish the call, and virsh notices its end.
+        if (waited.compareTo(limit) >= 0
+            || availability == Availability.UNRESPONSIVE
+            || isGivenUp.getAsBoolean()) {
+          throw LibvirtException.unanswered(
+              "libvirt at %s has not answered \"%s\" within %d s"
+                  .formatted(uri, command.getFirst(), waited.toSeconds()));
+        }
+      }
+      process.requireSuccess();
+    } finally {
+      process.kill();
+    }
+  }
+
+  /**
+   * Starts virsh in a session of its own, because a Ctrl-C that reached it and its ssh would cut a
+   * migration off at any point. As a consequence, ssh cannot ask for a password.
+   */
+  private VirshProcess launch(List<String> command, String input, StringBuffer output)
+      throws LibvirtException {
+    Availability now = availability;
+    if (now.isAway()) {
+      throw LibvirtException.unanswered(
+          now == Availability.STOPPED ? "libvirt is stopped" : "libvirt does not answer");
+    }
+    return new VirshProcess(
+        Stream.of(List.of("setsid"), virsh, command).flatMap(List::stream).toList(),
+        input,
+        line -> {
+          if (output.length() <= MOST_OUTPUT_CHARS) {
+            output.append(line).append('\n');
+          }
+        });
+  }
+}

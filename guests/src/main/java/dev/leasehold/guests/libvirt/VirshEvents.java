@@ -1,0 +1,214 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.libvirt;
+
+import dev.leasehold.guests.libvirt.LibvirtDaemon.Presence;
+import dev.leasehold.linux.Threads;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * Keeps one {@code virsh event} connected to this host's libvirt, and says whether libvirt answers.
+ *
+ * <p>It connects only to a daemon that runs. The open connection keeps libvirt from exiting when it
+ * is idle, so a daemon that is gone after a connection was stopped, or has crashed.
+ */
+final class VirshEvents implements Libvirt.Subscription {
+  private static final Duration POLL = Duration.ofMillis(500);
+  private static final Duration LONGEST_PAUSE = Duration.ofSeconds(8);
+
+  /** After this long without a connection, a daemon that runs counts as unresponsive. */
+  private static final Duration PATIENCE = Duration.ofSeconds(20);
+
+  /** The kernel kills virsh when the thread that has started it ends, as in a crash of ours. */
+  private static final List<String> BOUND_TO_THREAD = List.of("setpriv", "--pdeathsig=KILL");
+
+  /**
+   * virsh prints the URI when it is connected. It exits 16 s after libvirt's last answer to its
+   * keepalive messages.
+   */
+  private static final List<String> LISTEN =
+      List.of("--keepalive-interval=4", "--keepalive-count=3", "uri; event lifecycle --loop");
+
+  /** The name of a guest may have any character but a line feed, so the last quote ends it. */
+  private static final Pattern EVENT =
+      Pattern.compile("(?s)event 'lifecycle' for domain '(.*)': (\\w+) ([^']*)");
+
+  private final List<String> command;
+  private final LibvirtDaemon daemon;
+  private final Libvirt.Listener listener;
+
+  /** A file that exists from the first connection on, until a daemon of ours hangs up itself. */
+  private final Optional<Path> mark;
+
+  private volatile Optional<VirshProcess> process = Optional.empty();
+  private volatile boolean closed;
+  private Optional<Availability> told = Optional.empty();
+  private boolean wasConnected;
+
+  private VirshEvents(
+      List<String> virsh, LibvirtDaemon daemon, Optional<Path> mark, Libvirt.Listener listener) {
+    this.command = Stream.of(BOUND_TO_THREAD, virsh, LISTEN).flatMap(List::stream).toList();
+    this.daemon = daemon;
+    this.mark = mark;
+    this.listener = listener;
+    this.wasConnected = mark.filter(Files::exists).isPresent();
+  }
+
+  /**
+   * Begins to listen. The listener learns the first availability before this method returns, so
+   * that no call starts a libvirt that was stopped.
+   *
+   * @param virsh the command line of virsh, with its URI
+   */
+  static VirshEvents start(
+      List<String> virsh, LibvirtDaemon daemon, Optional<Path> mark, Libvirt.Listener listener) {
+    VirshEvents events = new VirshEvents(virsh, daemon, mark, listener);
+    events.tell(daemon.presence());
+    Threads.start("leasehold-libvirt", events::keepConnected);
+    return events;
+  }
+
+  private void keepConnected() {
+    Duration pause = POLL;
+    long absentAt = System.nanoTime();
+    while (!closed) {
+      Presence presence = daemon.presence();
+      tell(presence);
+      if (presence != Presence.RUNNING || listen(absentAt)) {
+        absentAt = System.nanoTime();
+        pause = POLL;
+      } else if (pause.compareTo(LONGEST_PAUSE) < 0) {
+        pause = pause.multipliedBy(2);
+      }
+      Threads.sleep(pause.toMillis());
+    }
+  }
+
+  private synchronized void tell(Presence presence) {
+    switch (presence) {
+      case ABSENT -> tell(wasConnected ? Availability.STOPPED : Availability.DORMANT);
+      case FROZEN -> tell(Availability.UNRESPONSIVE);
+      case RUNNING -> {
+        if (!is(Availability.UNRESPONSIVE)) {
+          tell(Availability.CONNECTING);
+        }
+      }
+    }
+  }
+
+  private synchronized boolean is(Availability availability) {
+    return told.equals(Optional.of(availability));
+  }
+
+  private synchronized void tell(Availability now) {
+    if (!is(now) && !closed) {
+      told = Optional.of(now);
+      listener.availability(now);
+    }
+  }
+
+  /**
+   * Runs one virsh to its end, and returns whether it was connected. An attempt that hangs is not
+   * repeated, because each attempt would stay in the queue of libvirt's socket.
+   *
+   * @param since since when a connection should have been possible, by {@link System#nanoTime}
+   */
+  private boolean listen(long since) {
+    try {
+      VirshProcess virsh = new VirshProcess(command, "", this::take);
+      process = Optional.of(virsh);
+      while (!virsh.awaitEnd(is(Availability.CONNECTED) ? Duration.ofHours(1) : POLL)) {
+        if (closed || (!is(Availability.CONNECTED) && !mayStillConnect(since))) {
+          virsh.kill();
+        }
+      }
+      if (is(Availability.CONNECTED)) {
+        tell(virsh.hasTimedOut() ? Availability.UNRESPONSIVE : Availability.STOPPED);
+        return true;
+      }
+    } catch (LibvirtException e) {
+      // virsh cannot be run, which counts as a libvirt that does not answer.
+    }
+    boolean _ = mayStillConnect(since);
+    return false;
+  }
+
+  /** Whether libvirt still runs. Reports it as unresponsive if it has had its time. */
+  private boolean mayStillConnect(long since) {
+    if (System.nanoTime() - since < PATIENCE.toNanos()) {
+      return true;
+    }
+    boolean runs = daemon.presence() != Presence.ABSENT;
+    synchronized (this) {
+      if (runs && !is(Availability.CONNECTED)) {
+        tell(Availability.UNRESPONSIVE);
+      }
+    }
+    return runs;
+  }
+
+  private synchronized void take(String line) {
+    Matcher event = EVENT.matcher(line);
+    if (event.matches()) {
+      eventOf(event.group(2), event.group(3)).ifPresent(it -> listener.event(event.group(1), it));
+    } else if (line.contains(":/") && !is(Availability.CONNECTED) && !closed) {
+      wasConnected = true;
+      setMark(true);
+      tell(Availability.CONNECTED);
+    }
+  }
+
+  /** Translates virsh's words for an event and its detail; empty if the event does not matter. */
+  private static Optional<LifecycleEvent> eventOf(String event, String detail) {
+    return Optional.ofNullable(
+        switch (event) {
+          case "Started" ->
+              detail.equals("Migrated") ? LifecycleEvent.ARRIVING : LifecycleEvent.STARTED;
+          case "Resumed" -> LifecycleEvent.RESUMED;
+          case "Suspended" ->
+              List.of("I/O Error", "Watchdog").contains(detail)
+                  ? LifecycleEvent.HALTED
+                  : LifecycleEvent.SUSPENDED;
+          case "Crashed" -> LifecycleEvent.HALTED;
+          case "Shutdown" ->
+              detail.endsWith("host request")
+                  ? LifecycleEvent.SHUTDOWN_BY_HOST
+                  : LifecycleEvent.SHUTDOWN_BY_GUEST;
+          case "Stopped" ->
+              switch (detail) {
+                case "Shutdown" -> LifecycleEvent.STOPPED_AFTER_SHUTDOWN;
+                case "Crashed", "Failed" -> LifecycleEvent.STOPPED_BY_FAILURE;
+                default -> LifecycleEvent.STOPPED_BY_COMMAND;
+              };
+          default -> null;
+        });
+  }
+
+  private void setMark(boolean exists) {
+    try {
+      if (mark.isPresent() && exists) {
+        Files.write(mark.get(), new byte[0]);
+      } else if (mark.isPresent()) {
+        Files.deleteIfExists(mark.get());
+      }
+    } catch (IOException e) {
+      // The next daemon then misjudges whether a libvirt that does not run was stopped.
+    }
+  }
+
+  @Override
+  public synchronized void close() {
+    if (is(Availability.CONNECTED)) {
+      setMark(false); // Without our connection, an idle libvirt exits by itself.
+    }
+    closed = true;
+    process.ifPresent(VirshProcess::kill);
+  }
+}

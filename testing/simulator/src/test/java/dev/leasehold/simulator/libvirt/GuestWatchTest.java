@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.libvirt;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.guests.libvirt.Availability;
+import dev.leasehold.guests.libvirt.DomainState;
+import dev.leasehold.guests.libvirt.GuestWatch.Ending;
+import dev.leasehold.guests.libvirt.Halt;
+import dev.leasehold.guests.libvirt.LibvirtException;
+import dev.leasehold.simulator.kernel.Dice;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+
+/** What the real {@code GuestWatch} concludes from the events and states of a simulated libvirt. */
+class GuestWatchTest {
+  private static final int SEEDS = 5000;
+
+  private final WatchedHost host = new WatchedHost();
+  private final ModelLibvirt libvirt = host.libvirt;
+
+  @BeforeEach
+  void startTheGuest() {
+    host.boot();
+    host.pass(2);
+  }
+
+  private Optional<Ending> after(Runnable end) {
+    end.run();
+    host.pass(15);
+    return host.ending();
+  }
+
+  @Test
+  void aStrangersSigtermIsACrash() {
+    assertThat(after(libvirt::sigterm)).contains(Ending.CRASHED);
+  }
+
+  @Test
+  void aSigtermIsACrashEvenIfItsEventsAreLate() {
+    libvirt.sigterm();
+    for (int i = 0; i < 16; i++) {
+      host.tick(false);
+    }
+    assertThat(after(() -> {})).contains(Ending.CRASHED);
+  }
+
+  @Test
+  void neitherDestroyNorAShutdownNorAFailedArrivalIsACrash() {
+    assertThat(after(libvirt::destroy)).contains(Ending.INTENDED);
+    host.boot();
+    assertThat(after(libvirt::powerOff)).contains(Ending.INTENDED);
+    host.boot();
+    libvirt.destroy();
+    assertThat(after(libvirt::failToArrive)).contains(Ending.INTENDED);
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"STOPPED", "UNRESPONSIVE"})
+  void anEndWithoutLibvirtIsACrashBeforeLibvirtIsBack(Availability how) {
+    libvirt.leave(how);
+    assertThat(after(libvirt::sigterm)).contains(Ending.CRASHED);
+  }
+
+  @Test
+  void aPowerOffWithoutLibvirtIsNoCrash() {
+    libvirt.leave(Availability.STOPPED);
+    assertThat(after(libvirt::powerOff)).isEmpty();
+    assertThat(after(libvirt::restart)).contains(Ending.INTENDED);
+  }
+
+  @Test
+  void aRestartedDaemonAsksWhyAGuestHasEnded() {
+    assertThat(after(() -> host.whileTheDaemonIsDown(libvirt::sigkill))).contains(Ending.CRASHED);
+  }
+
+  @Test
+  void aReasonThatLibvirtHasForgottenIsNotGuessed() {
+    libvirt.undefine();
+    assertThat(after(() -> host.whileTheDaemonIsDown(libvirt::sigkill))).contains(Ending.UNKNOWN);
+  }
+
+  @Test
+  void aGuestWithoutSpaceIsReportedOnceAndResumedWithBackOff() {
+    libvirt.fillStorage(true);
+    host.pass(600);
+    assertThat(host.told).containsExactly("halted: no_space");
+    assertThat(libvirt.resumes()).isBetween(10, 16);
+
+    libvirt.fillStorage(false);
+    host.pass(66);
+    assertThat(host.told).containsExactly("halted: no_space", "resumed");
+    assertThat(host.halt()).isEmpty();
+  }
+
+  @Test
+  void aGuestIsResumedOnlyWithHaAndWithValidLeases() {
+    host.hasHa = false;
+    libvirt.halt(DomainState.PAUSED_BY_LACK_OF_SPACE);
+    host.pass(100);
+    host.hasHa = true;
+    host.hasValidLeases = false;
+    host.pass(100);
+    assertThat(libvirt.resumes()).isZero();
+    assertThat(host.halt()).contains(Halt.NO_SPACE);
+
+    host.hasValidLeases = true;
+    host.pass(1);
+    assertThat(libvirt.state()).isEqualTo(DomainState.RUNNING);
+  }
+
+  @Test
+  void anotherIoErrorIsResumedOnlyAfterAnOutage() {
+    libvirt.halt(DomainState.PAUSED_BY_IO_ERROR);
+    host.pass(100);
+    assertThat(libvirt.resumes()).isZero();
+
+    host.hasHa = false;
+    host.isAfterOutage = true;
+    host.pass(10);
+    assertThat(host.told).containsExactly("halted: io_error", "resumed");
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"PANICKED", "PAUSED_BY_WATCHDOG"})
+  void aHaltIsFoundAfterAReconnectAndEndsWithItsProcess(DomainState cause) {
+    host.isAfterOutage = true;
+    host.whileTheDaemonIsDown(() -> libvirt.halt(cause));
+    host.pass(100);
+    assertThat(host.halt()).isEqualTo(cause.halt());
+    assertThat(libvirt.resumes()).isZero();
+
+    assertThat(after(libvirt::destroy)).contains(Ending.INTENDED);
+    assertThat(host.halt()).isEmpty();
+  }
+
+  @Test
+  void aGuestThatAPersonHasSuspendedSinceItsHaltStaysSuspended() throws LibvirtException {
+    libvirt.halt(DomainState.PAUSED_BY_LACK_OF_SPACE);
+    host.tick(true);
+    libvirt.resume(libvirt.guest().uuid());
+    libvirt.suspend();
+    for (int i = 0; i < 20; i++) {
+      host.tick(false);
+    }
+    host.pass(100);
+    assertThat(libvirt.state()).isEqualTo(DomainState.PAUSED);
+    assertThat(host.halt()).isEmpty();
+  }
+
+  /**
+   * Events come late or are lost, and libvirt and the daemon are restarted. An intended end is
+   * never a crash, a crash with all its events is always one, and each end is explained at last.
+   */
+  @Test
+  void noSeedRestartsAGuestThatWasStoppedOnPurpose() {
+    Set<Ending> seen = EnumSet.noneOf(Ending.class);
+    for (long seed = 1; seed <= SEEDS; seed++) {
+      WatchedHost random = new WatchedHost();
+      Dice dice = new Dice(seed);
+      for (int run = 0; run < 5; run++) {
+        seen.add(playOneRun(random, dice, "seed " + seed + ", run " + run));
+      }
+    }
+    assertThat(seen).containsExactlyInAnyOrder(Ending.values());
+  }
+
+  private static Ending playOneRun(WatchedHost host, Dice dice, String what) {
+    ModelLibvirt libvirt = host.libvirt;
+    if (dice.chance(0.1)) {
+      libvirt.undefine();
+    }
+    host.boot();
+    boolean isDisturbed = disturb(host, dice);
+    boolean isCrash = dice.chance(0.5);
+    List<Runnable> intended =
+        libvirt.isAway()
+            ? List.of(libvirt::powerOff)
+            : List.of(libvirt::powerOff, libvirt::destroy);
+    Runnable end = dice.pick(isCrash ? List.of(libvirt::sigterm, libvirt::sigkill) : intended);
+    if (dice.chance(0.1)) {
+      host.whileTheDaemonIsDown(end);
+      isDisturbed = true;
+    } else {
+      end.run();
+    }
+    isDisturbed |= disturb(host, dice);
+    if (libvirt.isAway()) {
+      libvirt.restart();
+    }
+    host.pass(15);
+    assertThat(host.ending()).as(what).isPresent();
+    Ending said = host.ending().orElseThrow();
+    if (!isDisturbed) {
+      assertThat(said).as(what).isEqualTo(isCrash ? Ending.CRASHED : Ending.INTENDED);
+    } else if (!isCrash) {
+      assertThat(said).as(what).isNotEqualTo(Ending.CRASHED);
+    }
+    return said;
+  }
+
+  /** Lets a few seconds pass, and returns whether the connection was lost in them. */
+  private static boolean disturb(WatchedHost host, Dice dice) {
+    boolean isDisturbed = false;
+    for (int ticks = dice.below(12); ticks > 0; ticks--) {
+      host.tick(dice.chance(0.6));
+      if (dice.chance(0.05)) {
+        isDisturbed = true;
+        if (dice.chance(0.3)) {
+          host.whileTheDaemonIsDown(() -> {});
+        } else if (host.libvirt.isAway()) {
+          host.libvirt.restart();
+        } else {
+          host.libvirt.leave(dice.pick(List.of(Availability.STOPPED, Availability.UNRESPONSIVE)));
+        }
+      }
+    }
+    return isDisturbed;
+  }
+}

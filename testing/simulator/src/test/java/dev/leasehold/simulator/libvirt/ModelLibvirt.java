@@ -1,0 +1,324 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.libvirt;
+
+import dev.leasehold.guests.domain.DomainCapabilities;
+import dev.leasehold.guests.domain.HostNeeds.Emulation;
+import dev.leasehold.guests.leases.Guest;
+import dev.leasehold.guests.libvirt.Availability;
+import dev.leasehold.guests.libvirt.DomainState;
+import dev.leasehold.guests.libvirt.Libvirt;
+import dev.leasehold.guests.libvirt.LibvirtException;
+import dev.leasehold.guests.libvirt.LifecycleEvent;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.BooleanSupplier;
+
+/**
+ * The simulator's side of the port: a libvirt with one guest, which sends the events and keeps the
+ * states of docs/spec/libvirt-api.md. It has no clock; events arrive when {@link #deliver} is
+ * called.
+ */
+final class ModelLibvirt implements Libvirt {
+  static final String NAME = "web";
+  private static final UUID GUEST = new UUID(1, 1);
+
+  private final Deque<LifecycleEvent> events = new ArrayDeque<>();
+  private Optional<Listener> listener = Optional.empty();
+  private Availability availability = Availability.CONNECTED;
+  private DomainState state = DomainState.UNKNOWN;
+  private int pid = 100;
+  private boolean isPersistent = true;
+  private boolean hasProcess;
+  private boolean hasStatusFile;
+
+  /** Whether the guest has powered off while libvirt was away, so that its QEMU waits for it. */
+  private boolean isPoweredOff;
+
+  private boolean isStorageFull;
+  private int resumes;
+
+  // ---- what the host shows ----
+
+  /** The guest's last process. */
+  Guest guest() {
+    return new Guest(GUEST, NAME, pid);
+  }
+
+  boolean hasProcess() {
+    return hasProcess;
+  }
+
+  boolean hasStatusFile() {
+    return hasStatusFile;
+  }
+
+  boolean isAway() {
+    return availability.isAway();
+  }
+
+  DomainState state() {
+    return state;
+  }
+
+  /** How often libvirt was asked to resume the guest. */
+  int resumes() {
+    return resumes;
+  }
+
+  // ---- what happens to the guest ----
+
+  void boot() {
+    begin();
+    send(LifecycleEvent.RESUMED, LifecycleEvent.STARTED);
+  }
+
+  /** A migration to this host begins, and fails before the guest has run here. */
+  void failToArrive() {
+    begin();
+    send(LifecycleEvent.ARRIVING);
+    end(DomainState.ENDED_BY_COMMAND, LifecycleEvent.STOPPED_BY_FAILURE);
+  }
+
+  private void begin() {
+    pid++;
+    hasProcess = true;
+    hasStatusFile = true;
+    state = DomainState.RUNNING;
+  }
+
+  void powerOff() {
+    isPoweredOff = isAway();
+    if (!isPoweredOff) {
+      end(
+          DomainState.SHUT_DOWN,
+          LifecycleEvent.SHUTDOWN_BY_GUEST,
+          LifecycleEvent.STOPPED_AFTER_SHUTDOWN);
+    }
+  }
+
+  void destroy() {
+    end(
+        DomainState.ENDED_BY_COMMAND,
+        LifecycleEvent.SHUTDOWN_BY_HOST,
+        LifecycleEvent.STOPPED_BY_COMMAND);
+  }
+
+  void sigterm() {
+    end(
+        DomainState.SHUT_DOWN,
+        LifecycleEvent.SHUTDOWN_BY_HOST,
+        LifecycleEvent.STOPPED_AFTER_SHUTDOWN);
+  }
+
+  void sigkill() {
+    end(DomainState.CRASHED, LifecycleEvent.STOPPED_BY_FAILURE);
+  }
+
+  private void end(DomainState reason, LifecycleEvent... sent) {
+    hasProcess = false;
+    if (!isAway()) {
+      hasStatusFile = false;
+      state = isPersistent ? reason : DomainState.UNKNOWN;
+      send(sent);
+    }
+  }
+
+  void halt(DomainState cause) {
+    state = cause;
+    send(LifecycleEvent.HALTED);
+  }
+
+  /** A person suspends the guest. */
+  void suspend() {
+    if (state == DomainState.RUNNING) {
+      state = DomainState.PAUSED;
+      send(LifecycleEvent.SUSPENDED);
+    }
+  }
+
+  /** Fills or frees the storage. The guest writes all the time. */
+  void fillStorage(boolean isFull) {
+    isStorageFull = isFull;
+    if (isFull && state == DomainState.RUNNING) {
+      halt(DomainState.PAUSED_BY_LACK_OF_SPACE);
+    }
+  }
+
+  void undefine() {
+    isPersistent = false;
+  }
+
+  // ---- what happens to libvirt and to the connection ----
+
+  private void send(LifecycleEvent... sent) {
+    if (availability == Availability.CONNECTED && listener.isPresent()) {
+      events.addAll(List.of(sent));
+    }
+  }
+
+  /** Lets the oldest event that is on its way arrive. */
+  void deliver() {
+    Optional.ofNullable(events.poll()).ifPresent(it -> listener.orElseThrow().event(NAME, it));
+  }
+
+  /** libvirt is stopped, or hangs. The events that are on their way are lost. */
+  void leave(Availability how) {
+    events.clear();
+    become(how);
+  }
+
+  /**
+   * libvirt is restarted. It cleans up after its guest, and forgets the reasons of earlier ends.
+   */
+  void restart() {
+    if (hasStatusFile && (isPoweredOff || !hasProcess)) {
+      state = isPoweredOff ? DomainState.SHUT_DOWN : DomainState.CRASHED;
+      state = isPersistent ? state : DomainState.UNKNOWN;
+      hasProcess = false;
+      hasStatusFile = false;
+      isPoweredOff = false;
+    } else if (!hasProcess) {
+      state = DomainState.UNKNOWN;
+    }
+    become(Availability.CONNECTED);
+  }
+
+  private void become(Availability now) {
+    availability = now;
+    listener.ifPresent(it -> it.availability(now));
+  }
+
+  // ---- the port ----
+
+  @Override
+  public Subscription subscribe(Listener next) {
+    listener = Optional.of(next);
+    next.availability(availability);
+    return () -> {
+      listener = Optional.empty();
+      events.clear();
+    };
+  }
+
+  @Override
+  public void ping() throws LibvirtException {
+    if (isAway()) {
+      throw LibvirtException.unanswered("libvirt does not answer");
+    }
+  }
+
+  @Override
+  public DomainState state(UUID guest) throws LibvirtException {
+    ping();
+    return state;
+  }
+
+  @Override
+  public void resume(UUID guest) throws LibvirtException {
+    require(hasProcess, "domain is not running");
+    resumes++;
+    state = DomainState.RUNNING;
+    send(LifecycleEvent.RESUMED);
+    fillStorage(isStorageFull);
+  }
+
+  @Override
+  public void create(String xml, BooleanSupplier isGivenUp) throws LibvirtException {
+    require(!hasProcess, "domain is already active");
+    boot();
+  }
+
+  @Override
+  public void start(UUID guest, boolean discardsMemory, BooleanSupplier isGivenUp)
+      throws LibvirtException {
+    create(persistentXml(guest), isGivenUp);
+  }
+
+  @Override
+  public void shutdown(UUID guest) throws LibvirtException {
+    require(hasProcess, "domain is not running");
+    powerOff();
+  }
+
+  @Override
+  public void define(String xml) throws LibvirtException {
+    ping();
+    isPersistent = true;
+  }
+
+  @Override
+  public String persistentXml(UUID guest) throws LibvirtException {
+    require(isPersistent, "domain is not persistent");
+    return migratableXml(guest);
+  }
+
+  @Override
+  public String migratableXml(UUID guest) throws LibvirtException {
+    ping();
+    return "<domain><name>%s</name><uuid>%s</uuid></domain>".formatted(NAME, GUEST);
+  }
+
+  private void require(boolean condition, String refusal) throws LibvirtException {
+    ping();
+    if (!condition) {
+      throw LibvirtException.refused(refusal);
+    }
+  }
+
+  // The model has no autostart, snapshots, pools, secrets, emulators or other hosts.
+
+  private static LibvirtException unsupported() {
+    return LibvirtException.refused("this function is not supported by the connection driver");
+  }
+
+  @Override
+  public void setAutostart(UUID guest, boolean isEnabled) throws LibvirtException {
+    throw unsupported();
+  }
+
+  @Override
+  public void redefineSnapshot(UUID guest, String xml, boolean isCurrent) throws LibvirtException {
+    throw unsupported();
+  }
+
+  @Override
+  public void findVolume(String pool, String volume) throws LibvirtException {
+    throw unsupported();
+  }
+
+  @Override
+  public Migration migrate(
+      UUID guest, String destination, boolean isDefined, Optional<String> xml, List<String> options)
+      throws LibvirtException {
+    throw unsupported();
+  }
+
+  @Override
+  public void abortJob(UUID guest) throws LibvirtException {
+    throw unsupported();
+  }
+
+  @Override
+  public DomainCapabilities limits(Emulation guest) throws LibvirtException {
+    throw unsupported();
+  }
+
+  @Override
+  public boolean hasCpu(Emulation guest) throws LibvirtException {
+    throw unsupported();
+  }
+
+  @Override
+  public Set<String> secrets() {
+    return Set.of();
+  }
+
+  @Override
+  public Set<String> activePools() {
+    return Set.of();
+  }
+}
