@@ -66,6 +66,13 @@ public interface Leases {
   void remember(HolderId holder, String memo);
 
   /**
+   * Like {@link #remember}, for a memo that the next process must find.
+   *
+   * @throws LeaseException if the journal cannot be written
+   */
+  void rememberOrFail(HolderId holder, String memo) throws LeaseException;
+
+  /**
    * Makes a registration with {@link Lifetime#CONNECTION} end with its process, because its
    * connection was lost when the previous daemon exited. Unknown holders are ignored.
    */

@@ -16,26 +16,63 @@ import java.util.Optional;
  * file takes over, or when libvirt releases the image or lease element. Where there is no status
  * file, the announcements are all that is known of a guest.
  *
+ * <p>Only an announcement that is granted outlasts the daemon. If the daemon dies before it has
+ * answered, libvirt takes that for a refusal: QEMU never opens the image, and libvirt never
+ * releases it.
+ *
  * <p>Not thread-safe.
  */
 final class Announcements {
   private final Map<Wanted.Key, Announcement> byKey = new LinkedHashMap<>();
 
-  /**
-   * @param before the status file as it was when libvirt asked
-   * @param withdrawn whether libvirt has released the image or lease element since
-   */
-  private record Announcement(Wanted wanted, Optional<DomainStatus> before, boolean withdrawn) {}
-
-  /** Adds an announcement. A later shared announcement does not weaken an exclusive one. */
-  void add(Wanted wanted, Optional<DomainStatus> status) {
-    Wanted strongest =
-        get(wanted.key()).filter(known -> wanted.shared() && !known.shared()).orElse(wanted);
-    byKey.put(wanted.key(), new Announcement(strongest, status, false));
+  /** How far libvirt has got with an image or a lease element. */
+  enum Stage {
+    /** libvirt waits for the answer to its request. */
+    ASKED,
+    /** libvirt may have got the answer, so QEMU may open the image at any time. */
+    GRANTED,
+    /** libvirt has released the image or lease element. */
+    RELEASED
   }
 
-  Optional<Wanted> get(Wanted.Key key) {
-    return Optional.ofNullable(byKey.get(key)).map(Announcement::wanted);
+  /**
+   * @param before the status file as it was when libvirt asked
+   */
+  record Announcement(Wanted wanted, Optional<DomainStatus> before, Stage stage) {
+    private Announcement at(Stage next) {
+      return new Announcement(wanted, before, next);
+    }
+  }
+
+  /**
+   * Adds libvirt's request. A later shared request does not weaken an exclusive one, and a repeated
+   * request does not take back a grant.
+   */
+  void add(Wanted wanted, Optional<DomainStatus> status) {
+    Optional<Announcement> known = get(wanted.key());
+    Wanted strongest =
+        known
+            .map(Announcement::wanted)
+            .filter(it -> wanted.shared() && !it.shared())
+            .orElse(wanted);
+    boolean wasGranted = known.filter(it -> it.stage() != Stage.ASKED).isPresent();
+    put(new Announcement(strongest, status, wasGranted ? Stage.GRANTED : Stage.ASKED));
+  }
+
+  /** Puts back an announcement of the previous daemon, or one from before a refused request. */
+  void put(Announcement announcement) {
+    byKey.put(announcement.wanted().key(), announcement);
+  }
+
+  Optional<Announcement> get(Wanted.Key key) {
+    return Optional.ofNullable(byKey.get(key));
+  }
+
+  /** Records that libvirt is about to get its answer, and returns whether that changes anything. */
+  boolean grant(Wanted.Key key) {
+    Optional<Announcement> asked = get(key).filter(it -> it.stage() == Stage.ASKED);
+    asked.ifPresent(it -> put(it.at(Stage.GRANTED)));
+    return asked.isPresent();
   }
 
   /** Forgets an announcement at once, because its leases were refused. */
@@ -48,7 +85,7 @@ final class Announcements {
    * takes effect.
    */
   void withdraw(Wanted.Key key) {
-    byKey.computeIfPresent(key, (_, it) -> new Announcement(it.wanted(), it.before(), true));
+    byKey.computeIfPresent(key, (_, it) -> it.at(Stage.RELEASED));
   }
 
   /**
@@ -62,7 +99,8 @@ final class Announcements {
         status.filter(it -> it.is(Operation.SNAPSHOT) || it.is(Operation.START)).isPresent();
     byKey
         .values()
-        .removeIf(it -> (it.withdrawn() && !makesOverlays) || isListed(it, status, listed));
+        .removeIf(
+            it -> (it.stage() == Stage.RELEASED && !makesOverlays) || isListed(it, status, listed));
   }
 
   private static boolean isListed(
@@ -75,6 +113,11 @@ final class Announcements {
     return !now.shared()
         || announced.wanted().shared()
         || (now instanceof Wanted.Backing && !status.equals(announced.before()));
+  }
+
+  /** The announcements that the next daemon must know. */
+  List<Announcement> lasting() {
+    return byKey.values().stream().filter(it -> it.stage() != Stage.ASKED).toList();
   }
 
   Collection<Wanted> all() {

@@ -226,6 +226,7 @@ public final class DiskLeases implements AutoCloseable {
                   + " require_lease_for_disks = 1; set auto_disk_leases = 1, or add a <lease>");
         }
       }
+      holder.confirm(wanted);
     } finally {
       follower.wake(holder);
     }

@@ -13,11 +13,13 @@ import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.DomainStatus.Operation;
 import dev.leasehold.guests.domain.StatusFile;
+import dev.leasehold.guests.leases.Announcements.Announcement;
 import dev.leasehold.guests.leases.GuestLeases.Check;
 import dev.leasehold.guests.leases.GuestLeases.Terms;
 import dev.leasehold.guests.leases.Handover.Role;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.ondisk.LastWriter;
+import dev.leasehold.ondisk.LeaseException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -108,7 +110,7 @@ final class GuestHolder {
     this.handover = new Handover(migration::hasDestination);
     this.history = new DiskHistory(services, guest, id, process.id());
     this.memo = memo;
-    GuestMemo.decode(memo).forEach(wanted -> announcements.add(wanted, Optional.empty()));
+    GuestMemo.decode(memo).forEach(announcements::put);
   }
 
   Guest guest() {
@@ -207,7 +209,7 @@ final class GuestHolder {
   }
 
   private void rememberAnnouncements() {
-    String now = GuestMemo.encode(announcements.all());
+    String now = GuestMemo.encode(announcements.lasting());
     if (!now.equals(memo)) {
       services.manager().leases().remember(held.id(), now);
       memo = now;
@@ -360,6 +362,27 @@ final class GuestHolder {
   }
 
   /**
+   * Saves the announcement of a request for the next daemon. This is the last step before libvirt
+   * gets its answer: if the daemon dies earlier, the next daemon releases the leases.
+   *
+   * @throws LeaseFailure if it cannot be saved; the request must then be refused
+   */
+  void confirm(Wanted asked) throws LeaseFailure {
+    turn.lock();
+    try {
+      if (announcements.grant(asked.key())) {
+        memo = GuestMemo.encode(announcements.lasting());
+        services.manager().leases().rememberOrFail(held.id(), memo);
+      }
+    } catch (LeaseException e) {
+      release(asked.key());
+      throw Refusals.of(asked.described(), e);
+    } finally {
+      turn.unlock();
+    }
+  }
+
+  /**
    * Whether the process is a QEMU of libvirt. A process can make the read of its arguments hang.
    */
   private boolean isQemu() throws LeaseFailure {
@@ -379,18 +402,17 @@ final class GuestHolder {
 
   /** Records an announcement, and returns whether it is a new one. */
   private boolean announce(GuestNeeds needs, Wanted asked) throws LeaseFailure {
-    Optional<Wanted> before = announcements.get(asked.key());
+    Optional<Announcement> before = announcements.get(asked.key());
     announcements.add(asked, needs.status());
-    // Save the announcements first, so that nothing is granted that could not be saved.
     rememberAnnouncements();
-    Wanted wanted = announcements.get(asked.key()).orElseThrow();
+    Wanted wanted = announcements.get(asked.key()).orElseThrow().wanted();
     try {
       leases.take(
           List.of(wanted), waiting(this::requireNotMigrating).waitingForSameGuest(patience(needs)));
-      return !before.equals(Optional.of(wanted));
+      return !before.map(Announcement::wanted).equals(Optional.of(wanted));
     } catch (LeaseFailure e) {
       announcements.remove(asked.key());
-      before.ifPresent(known -> announcements.add(known, needs.status()));
+      before.ifPresent(announcements::put);
       rememberAnnouncements();
       throw e;
     }

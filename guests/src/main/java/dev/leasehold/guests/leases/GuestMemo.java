@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.leases;
 
+import dev.leasehold.guests.leases.Announcements.Announcement;
+import dev.leasehold.guests.leases.Announcements.Stage;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
@@ -12,21 +14,25 @@ import java.util.stream.Stream;
 
 /**
  * The {@link Announcements} of a guest as a text that survives a restart of the daemon. It has a
- * line for each announced image or lease element, whose words are escaped as in a URL.
+ * line for each announced image or lease element, whose words are escaped as in a URL. The line of
+ * a released one has a further word at its end.
  */
 final class GuestMemo {
   private static final String DISK = "disk";
   private static final String ELEMENT = "lease";
+  private static final String RELEASED = "released";
 
   private GuestMemo() {}
 
-  static String encode(Collection<Wanted> announced) {
+  static String encode(Collection<Announcement> announced) {
     return announced.stream()
         .map(
-            wanted ->
-                words(wanted).stream()
+            it ->
+                words(it.wanted()).stream()
                     .map(word -> URLEncoder.encode(word, StandardCharsets.UTF_8))
-                    .collect(Collectors.joining(" ", "", "\n")))
+                    .collect(
+                        Collectors.joining(
+                            " ", "", it.stage() == Stage.RELEASED ? " " + RELEASED + "\n" : "\n")))
         .collect(Collectors.joining());
   }
 
@@ -40,11 +46,16 @@ final class GuestMemo {
   }
 
   /** Reads a memo. Lines and words that this version does not know are skipped. */
-  static List<Wanted> decode(String text) {
+  static List<Announcement> decode(String text) {
     return text.lines().flatMap(line -> decodeLine(line).stream()).toList();
   }
 
-  private static Optional<Wanted> decodeLine(String line) {
+  private static Optional<Announcement> decodeLine(String line) {
+    Stage stage = line.endsWith(" " + RELEASED) ? Stage.RELEASED : Stage.GRANTED;
+    return decodeWanted(line).map(wanted -> new Announcement(wanted, Optional.empty(), stage));
+  }
+
+  private static Optional<Wanted> decodeWanted(String line) {
     try {
       List<String> words =
           Stream.of(line.split(" ", -1))

@@ -3,18 +3,24 @@ package dev.leasehold.guests.leases;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.guests.leases.Announcements.Announcement;
+import dev.leasehold.guests.leases.Announcements.Stage;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /** What the next daemon reads is what this one wrote. */
 class GuestMemoTest {
+  private static Announcement saved(Wanted wanted, Stage stage) {
+    return new Announcement(wanted, Optional.empty(), stage);
+  }
 
   @Test
   void disksAndLeaseElementsComeBackAsTheyWere() {
-    List<Wanted> announced =
+    List<Announcement> announced =
         List.of(
-            new Wanted.Disk("/srv/a b%\n.raw", false),
-            new Wanted.Element("/leases/e", "LS", "e", true));
+            saved(new Wanted.Disk("/srv/a b%\n.raw", false), Stage.GRANTED),
+            saved(new Wanted.Element("/leases/e", "LS", "e", true), Stage.RELEASED));
     assertThat(GuestMemo.decode(GuestMemo.encode(announced))).isEqualTo(announced);
     assertThat(GuestMemo.decode("")).isEmpty();
   }
@@ -22,6 +28,6 @@ class GuestMemoTest {
   @Test
   void linesAndWordsOfOtherVersionsAreSkipped() {
     assertThat(GuestMemo.decode("volume 17\ndisk \ndisk %zz true\ndisk %2Fa false 0 0 LS a \n"))
-        .containsExactly(new Wanted.Disk("/a", false));
+        .containsExactly(saved(new Wanted.Disk("/a", false), Stage.GRANTED));
   }
 }

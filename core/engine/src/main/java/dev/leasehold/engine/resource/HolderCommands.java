@@ -207,6 +207,12 @@ public final class HolderCommands implements Leases {
   }
 
   @Override
+  public void rememberOrFail(HolderId holder, String memo) throws LeaseException {
+    context.holders().remember(holder, memo);
+    context.journal().write();
+  }
+
+  @Override
   public void keepForSuccessor(HolderId holder, Predicate<List<GrantedLease>> hasSuccessor) {
     successors.put(holder, hasSuccessor);
     if (context.holders().get(holder).isEmpty()) {
