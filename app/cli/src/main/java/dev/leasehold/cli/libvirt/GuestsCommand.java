@@ -285,7 +285,6 @@ public final class GuestsCommand implements Command {
       rows.add(row);
       all.add(
           ReportJson.encodeGuest(row)
-              .put("uuid", record.uuid())
               .put("since", run.since())
               .put("restarts", record.restarts())
               .put("paused_until", paused));
@@ -316,11 +315,12 @@ public final class GuestsCommand implements Command {
   }
 
   /**
-   * Returns the daemon's rows, by the names of their guests and hosts. The daemon reads the records
-   * only every few seconds, so it may list a guest that has just been started under its former
-   * host, or not at all. The daemon is then asked again, for a limited time.
+   * Returns the daemon's rows, by the UUID of the guest and the name of its host. A name does not
+   * identify a guest, because a guest that is defined anew gets a second record. The daemon reads
+   * the records only every few seconds, so it may list a guest that has just been started under its
+   * former host, or not at all. The daemon is then asked again, for a limited time.
    *
-   * @param expected the names of guest and host in the records that this command has read
+   * @param expected the UUID and the host in each of the records that this command has read
    */
   static Map<List<String>, Guest> awaitRows(
       List<List<String>> expected, Supplier<Optional<List<Guest>>> daemon, Runnable pause) {
@@ -328,10 +328,12 @@ public final class GuestsCommand implements Command {
       Optional<List<Guest>> report = daemon.get();
       Map<List<String>, Guest> rows =
           report.orElse(List.of()).stream()
-              .filter(row -> row.state() != Guest.State.ACTIVE)
+              .filter(row -> row.uuid().isPresent())
               .collect(
                   Collectors.toMap(
-                      it -> List.of(it.name(), it.host()), it -> it, (first, _) -> first));
+                      it -> List.of(it.uuid().orElseThrow().toString(), it.host()),
+                      it -> it,
+                      (first, _) -> first));
       if (report.isEmpty() || rows.keySet().containsAll(expected) || asked == MOST_INQUIRIES) {
         return rows;
       }
@@ -340,7 +342,7 @@ public final class GuestsCommand implements Command {
   }
 
   private static List<String> keyOf(GuestRecord record) {
-    return List.of(record.guest().name(), record.run().host());
+    return List.of(record.uuid().toString(), record.run().host());
   }
 
   /**
@@ -351,6 +353,7 @@ public final class GuestsCommand implements Command {
     boolean isStopped = record.run().end() == GuestRecord.End.ON_PURPOSE;
     return new Guest(
         record.guest().name(),
+        Optional.of(record.uuid()),
         isStopped ? Guest.State.STOPPED : Guest.State.UNKNOWN,
         record.run().host(),
         record.isProtected(),

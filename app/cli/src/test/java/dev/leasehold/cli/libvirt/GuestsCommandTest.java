@@ -7,16 +7,22 @@ import dev.leasehold.console.report.Report.Guest;
 import dev.leasehold.console.report.Report.Guest.State;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
 class GuestsCommandTest {
-  private static final List<String> WEB_ON_KVM2 = List.of("web", "kvm2");
+  private static final UUID WEB = new UUID(0, 1);
+  private static final List<String> WEB_ON_KVM2 = List.of(WEB.toString(), "kvm2");
 
   private int pauses;
 
+  private static Guest row(UUID uuid, State state, String host) {
+    Optional<UUID> recorded = Optional.of(uuid).filter(_ -> state != State.ACTIVE);
+    return new Guest("web", recorded, state, host, true, Guest.Ha.ON, Optional.empty(), "");
+  }
+
   private static Optional<List<Guest>> report(State state, String host) {
-    return Optional.of(
-        List.of(new Guest("web", state, host, true, Guest.Ha.ON, Optional.empty(), "")));
+    return Optional.of(List.of(row(WEB, state, host)));
   }
 
   /** Returns the state of web on kvm2. The daemon gives the next report after each pause. */
@@ -40,6 +46,13 @@ class GuestsCommandTest {
                     report(State.RUNNING, "kvm2"))))
         .contains(State.RUNNING);
     assertThat(pauses).isEqualTo(2);
+  }
+
+  @Test
+  void aGuestIsNotMixedUpWithAFormerGuestOfItsName() {
+    List<Guest> rows =
+        List.of(row(new UUID(0, 2), State.STOPPED, "kvm2"), row(WEB, State.RUNNING, "kvm2"));
+    assertThat(stateAfter(List.of(Optional.of(rows)))).contains(State.RUNNING);
   }
 
   @Test

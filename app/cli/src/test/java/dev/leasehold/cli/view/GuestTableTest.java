@@ -11,7 +11,8 @@ import org.junit.jupiter.api.Test;
 
 class GuestTableTest {
   private static Guest guest(String name, Guest.State state, String cause) {
-    return new Guest(name, state, "kvm1", true, Guest.Ha.ON, Optional.empty(), cause);
+    return new Guest(
+        name, Optional.empty(), state, "kvm1", true, Guest.Ha.ON, Optional.empty(), cause);
   }
 
   @Test

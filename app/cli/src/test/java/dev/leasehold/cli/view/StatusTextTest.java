@@ -42,7 +42,8 @@ class StatusTextTest {
     LeaseDirectory directory = new LeaseDirectory(leases.toString(), false);
     Report.Builder report = new Report.Builder("kvm1");
     report.addStore(directory.address());
-    report.addGuest(new Guest("web", state, "kvm1", true, Guest.Ha.ON, Optional.empty(), ""));
+    report.addGuest(
+        new Guest("web", Optional.empty(), state, "kvm1", true, Guest.Ha.ON, Optional.empty(), ""));
     DaemonReport facts =
         new DaemonReport(
             "kvm1",

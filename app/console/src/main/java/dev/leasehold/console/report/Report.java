@@ -13,6 +13,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -101,6 +102,7 @@ public record Report(
   /**
    * A guest of the cluster. A host without high availability knows only its own guests.
    *
+   * @param uuid tells guests of one name apart; empty for a guest that has no record
    * @param host the name of the host that has the guest, or that had it last
    * @param isProtected whether leases protect all its writable disks from split brain
    * @param failoverAt when the guest is going to be started on another host, if that is known
@@ -108,6 +110,7 @@ public record Report(
    */
   public record Guest(
       String name,
+      Optional<UUID> uuid,
       State state,
       String host,
       boolean isProtected,
@@ -148,11 +151,11 @@ public record Report(
 
     /** Returns this guest with another cause. */
     public Guest because(String other) {
-      return new Guest(name, state, host, isProtected, ha, failoverAt, other);
+      return new Guest(name, uuid, state, host, isProtected, ha, failoverAt, other);
     }
 
     private Guest unprotected() {
-      return new Guest(name, state, host, false, ha, failoverAt, cause);
+      return new Guest(name, uuid, state, host, false, ha, failoverAt, cause);
     }
   }
 
@@ -277,7 +280,14 @@ public record Report(
 
     private Guest withoutRecord(String name) {
       return new Guest(
-          name, Guest.State.ACTIVE, hostName, true, Guest.Ha.OFF, Optional.empty(), "");
+          name,
+          Optional.empty(),
+          Guest.State.ACTIVE,
+          hostName,
+          true,
+          Guest.Ha.OFF,
+          Optional.empty(),
+          "");
     }
 
     /** Returns the report, with the guests sorted by name and the worst problems first. */

@@ -14,6 +14,7 @@ import java.time.format.DateTimeParseException;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.UUID;
 
 /**
  * Converts a {@link Report} to and from the JSON of docs/reference/report.md. A command may be
@@ -166,6 +167,7 @@ public final class ReportJson {
   public static Json encodeGuest(Report.Guest guest) {
     return new Json()
         .put("name", guest.name())
+        .put("uuid", guest.uuid().map(UUID::toString))
         .put("state", guest.state())
         .put("host", guest.host())
         .put("protected", guest.isProtected())
@@ -181,6 +183,7 @@ public final class ReportJson {
             state ->
                 new Report.Guest(
                     json.get("name", String.class),
+                    json.find("uuid", String.class).map(UUID::fromString),
                     state,
                     json.get("host", String.class),
                     json.find("protected", Boolean.class).orElse(true),

@@ -19,6 +19,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
@@ -35,6 +36,16 @@ class ReportJsonTest {
     report.addStore(StoreAddress.primary("/mnt/leases"));
     report.addStore(StoreAddress.additional("/dev/san", new UUID(1, 2)));
     report.addActiveGuest("db1");
+    report.addGuest(
+        new Report.Guest(
+            "web2",
+            Optional.of(new UUID(3, 4)),
+            Report.Guest.State.RUNNING,
+            "kvm2",
+            true,
+            Report.Guest.Ha.ON,
+            Optional.empty(),
+            ""));
     for (ProblemKind kind : ProblemKind.values()) {
       report.addProblem(kind.problem().with(Field.GUEST, "web1").because("a cause"));
     }

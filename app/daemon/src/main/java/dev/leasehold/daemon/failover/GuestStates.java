@@ -59,6 +59,7 @@ final class GuestStates {
   private static Guest row(GuestRecord record, Ha ha, Outlook outlook) {
     return new Guest(
         record.guest().name(),
+        Optional.of(record.uuid()),
         outlook.state(),
         record.run().host(),
         record.isProtected(),

@@ -26,7 +26,8 @@ class RecordedGuestsTest {
   private final Report.Builder report = new Report.Builder("kvm2");
 
   private void guest(String name, State state, String host, String cause) {
-    report.addGuest(new Guest(name, state, host, true, Guest.Ha.ON, Optional.empty(), cause));
+    report.addGuest(
+        new Guest(name, Optional.empty(), state, host, true, Guest.Ha.ON, Optional.empty(), cause));
   }
 
   private void down(String guest, String cause) {
