@@ -10,8 +10,10 @@ import java.util.List;
  * @param hasWatchdog whether a watchdog resets the host if its guests cannot be stopped
  * @param room the memory that it has for further guests, in MiB
  * @param addresses where it answers as a witness, each as {@code ADDRESS:PORT}
+ * @param isUnprotected whether its libvirt starts guests without leases
  */
-public record HostFacts(String version, boolean hasWatchdog, long room, List<String> addresses) {
+public record HostFacts(
+    String version, boolean hasWatchdog, long room, List<String> addresses, boolean isUnprotected) {
   /** The most addresses that a host publishes, or accepts from another host. */
   public static final int MOST_ADDRESSES = 8;
 
@@ -20,8 +22,8 @@ public record HostFacts(String version, boolean hasWatchdog, long room, List<Str
     addresses = addresses.stream().limit(MOST_ADDRESSES).toList();
   }
 
-  /** The facts of a host that does not answer as a witness. */
+  /** The facts of a protected host that does not answer as a witness. */
   public HostFacts(String version, boolean hasWatchdog, long room) {
-    this(version, hasWatchdog, room, List.of());
+    this(version, hasWatchdog, room, List.of(), false);
   }
 }

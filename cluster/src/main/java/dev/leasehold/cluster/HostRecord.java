@@ -95,7 +95,8 @@ public record HostRecord(
             fields.text("version"),
             fields.get("watchdog", Boolean::parseBoolean),
             fields.get("room", Long::parseLong),
-            fields.all("address")),
+            fields.all("address"),
+            fields.find("unprotected", Boolean::parseBoolean).orElse(false)),
         Math.clamp(fields.get("fire_timeout", Integer::parseInt), 0, LONGEST_FIRE_TIMEOUT),
         new ClusterSettings(settings),
         fields.all("dead", ExpiredRenewal::parse));
@@ -112,6 +113,9 @@ public record HostRecord(
             .putAll("address", facts.addresses())
             .put("fire_timeout", fireTimeout)
             .putAll("dead", dead.stream().map(ExpiredRenewal::text).toList());
+    if (facts.isUnprotected()) {
+      fields.put("unprotected", true);
+    }
     settings.values().forEach((key, value) -> fields.put(key.text(), value));
     records.replace(nameOf(member.hostId()), KIND.encode(fields));
   }
@@ -130,7 +134,8 @@ public record HostRecord(
     return new HostRecord(
         member,
         name,
-        new HostFacts(facts.version(), facts.hasWatchdog(), 0, facts.addresses()),
+        new HostFacts(
+            facts.version(), facts.hasWatchdog(), 0, facts.addresses(), facts.isUnprotected()),
         fireTimeout,
         settings,
         dead);

@@ -227,7 +227,12 @@ final class HostRegistry implements HostPublications {
     return new HostRecord(
         record.member(),
         shown(record.name()),
-        new HostFacts(shown(told.version()), told.hasWatchdog(), told.room()),
+        new HostFacts(
+            shown(told.version()),
+            told.hasWatchdog(),
+            told.room(),
+            List.of(),
+            told.isUnprotected()),
         record.fireTimeout(),
         record.settings());
   }

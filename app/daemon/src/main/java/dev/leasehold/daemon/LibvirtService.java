@@ -24,6 +24,7 @@ import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.daemon.witness.WitnessSocket;
+import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.guests.check.LockSocket;
 import dev.leasehold.guests.failover.GuestStore;
@@ -32,6 +33,7 @@ import dev.leasehold.guests.leases.DiskLeases;
 import dev.leasehold.guests.leases.Guest;
 import dev.leasehold.guests.leases.Log;
 import dev.leasehold.lease.HoldMode;
+import dev.leasehold.lease.Member;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.linux.LinuxPorts;
@@ -51,6 +53,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
@@ -80,6 +83,7 @@ public final class LibvirtService implements Service {
   private final Cluster cluster;
   private final OutageReporter outages;
   private final DiskLeases leases;
+  private final UnprotectedLibvirt unprotected;
   private volatile Optional<VirtlockdServer> server = Optional.empty();
   private volatile Optional<Path> made = Optional.empty();
   private volatile Optional<LastingListener> socket = Optional.empty();
@@ -106,6 +110,7 @@ public final class LibvirtService implements Service {
             ClusterKey.FILE,
             context.kept()::reservePort,
             context.log()::warn);
+    this.unprotected = new UnprotectedLibvirt(context, config);
     Supplier<HostFacts> facts =
         () ->
             new HostFacts(
@@ -113,7 +118,8 @@ public final class LibvirtService implements Service {
                 context.watchdog().protects(),
                 ThisMachine.free(List.of(), context.clock().wallTime())
                     - config.restarts().reserve(),
-                witnesses.addresses());
+                witnesses.addresses(),
+                unprotected.isConfirmed());
     SealedHaSetting sealed =
         GuestStore.of(host, context.environment().stateDirectory(), config.diskLeaseDir())
             .haSetting();
@@ -199,6 +205,14 @@ public final class LibvirtService implements Service {
     Threads.start("leasehold-directory", this::watch);
     if (context.environment().ownsState()) {
       Threads.start("leasehold-unknown-guests", this::adoptGuests);
+      Threads.start("leasehold-lock-manager", this::watchLibvirt);
+    }
+  }
+
+  private void watchLibvirt() {
+    while (!closed) {
+      unprotected.poll();
+      context.tasks().sleep(POLL_INTERVAL);
     }
   }
 
@@ -266,6 +280,8 @@ public final class LibvirtService implements Service {
         .ifPresent(report::addProblem);
     leases.troubles().forEach(trouble -> report.addProblem(problemOf(trouble)));
     cluster.faults().forEach(fault -> report.addProblem(problemOf(fault)));
+    unprotected.problem().ifPresent(report::addProblem);
+    reportUnprotectedHosts(report);
     if (context.restart().resumed().isPresent()) {
       context
           .manager()
@@ -277,6 +293,26 @@ public final class LibvirtService implements Service {
       if (found.level() != Finding.Level.OK
           && (found.topic() != Finding.Topic.SHARED || !isLocalStoreIntended())) {
         report.addProblem(problemOf(found).with(Field.STORE, config.diskLeaseDir()));
+      }
+    }
+  }
+
+  /**
+   * Reports the other hosts whose libvirt starts guests without leases. A record outlives its host,
+   * so it counts only while the host that has written it renews its lease.
+   */
+  private void reportUnprotectedHosts(Report.Builder report) {
+    Name lockspace = Name.of(LeaseholdConfig.LOCKSPACE);
+    Optional<LockspaceView> joined = context.manager().lockspaces().find(lockspace);
+    Set<Member> others =
+        context.manager().lockspaces().hostsIfKnown(lockspace).stream()
+            .filter(host -> host.state() == HostState.LIVE || host.state() == HostState.UNKNOWN)
+            .filter(host -> joined.filter(own -> own.spec().hostId() != host.hostId()).isPresent())
+            .map(host -> new Member(host.hostId(), host.generation()))
+            .collect(Collectors.toSet());
+    for (HostRecord host : cluster.hosts()) {
+      if (host.facts().isUnprotected() && others.contains(host.member())) {
+        report.addProblem(ProblemKind.HOST_UNPROTECTED.problem().with(Field.HOST, host.name()));
       }
     }
   }

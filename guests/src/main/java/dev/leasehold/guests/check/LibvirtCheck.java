@@ -5,19 +5,16 @@ import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.cluster.fault.Finding.Topic;
 import dev.leasehold.cluster.fault.Findings;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -36,23 +33,24 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
   private static final Duration INEXACT = Duration.ofSeconds(2);
 
   void check() {
-    if (!Files.exists(host.file(QEMU))) {
+    LibvirtLocking locking = LibvirtLocking.below(host.root());
+    if (!locking.hasQemuDriver()) {
       found.warning(
           Topic.LIBVIRT,
-          "there is no " + QEMU + ": libvirt's QEMU driver is not installed here",
+          "libvirt's QEMU driver is not installed here",
           "nothing, if this host has no guests of libvirt");
       return;
     }
-    Optional<ConfFile> qemu = read(QEMU);
-    if (qemu.isEmpty()) {
-      return;
+    String manager = read(QEMU).flatMap(qemu -> qemu.text("lock_manager")).orElse("");
+    if (manager.equals("lockd")) {
+      lockd();
+    } else if (manager.equals("sanlock")) {
+      sanlock();
     }
-    String manager = qemu.get().text("lock_manager").orElse("");
-    switch (manager) {
-      case "lockd" -> lockd();
-      case "sanlock" -> sanlock();
-      default -> found.add(unasked(manager));
-    }
+    locking
+        .fault(config.autoDiskLeases(), config.requireLeaseForDisks())
+        .filter(fault -> !found.all().contains(fault))
+        .ifPresent(found::add);
     host.denial().get().ifPresent(found::add);
     for (String name : outdated(host)) {
       found.warning(
@@ -60,17 +58,6 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
           name + " was changed after libvirt was started, and is not in force",
           "restart libvirt (guests keep running)");
     }
-  }
-
-  /** The finding for a libvirt that uses no lock manager that protects disks. */
-  static Finding unasked(String manager) {
-    return Finding.unsafe(
-        Topic.LIBVIRT,
-        manager.isEmpty()
-            ? "libvirt is not configured to ask for leases: " + QEMU + " sets no lock_manager"
-            : QEMU + " has lock_manager = \"" + manager + "\", which protects nothing",
-        "run \"leasehold setup DIRECTORY\", or set lock_manager = \"lockd\" there and restart"
-            + " libvirt");
   }
 
   private void lockd() {
@@ -101,10 +88,7 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
     driver("lockd", "libvirt-daemon-plugin-lockd");
     ConfFile lockd = read(LOCKD).orElse(ConfFile.empty(LOCKD));
     if (lockd.number("auto_disk_leases").equals(Optional.of(0L))) {
-      found.unsafe(
-          Topic.LIBVIRT,
-          LOCKD + " has auto_disk_leases = 0: libvirt asks for no disk",
-          "remove that line and restart libvirt");
+      found.add(LibvirtLocking.LOCKD_SKIPS_DISKS);
     }
     for (String key : List.of("file_lockspace_dir", "lvm_lockspace_dir", "scsi_lockspace_dir")) {
       if (lockd.text(key).isPresent()) {
@@ -121,10 +105,7 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
   private void lockdAnswers() {
     boolean runs = host.running(List.of("virtlockd")).isPresent();
     if (host.lockService().map(LockSocket.VIRTLOCKD::equals).orElse(runs)) {
-      found.unsafe(
-          Topic.DAEMON,
-          "libvirt's own virtlockd answers: what it locks is no lease of the lease directory",
-          LockSocket.REMEDY);
+      found.add(LibvirtLocking.VIRTLOCKD_ANSWERS);
     } else {
       config.virtlockdSocket().ifPresent(socket -> listening(socket, "libvirt's lockd driver"));
     }
@@ -141,7 +122,7 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
    * libvirt's other packages only recommend.
    */
   private void driver(String name, String packageName) {
-    for (Path modules : modules()) {
+    for (Path modules : LibvirtLocking.below(host.root()).modules()) {
       if (Files.notExists(modules.resolve("lock-driver/" + name + ".so"))) {
         found.unsafe(
             Topic.LIBVIRT,
@@ -152,33 +133,13 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
     }
   }
 
-  /** The directories of libvirt's modules, recognized by the QEMU driver in them. */
-  private List<Path> modules() {
-    List<Path> places = new ArrayList<>();
-    places.add(host.file("/usr/lib64/libvirt"));
-    places.add(host.file("/usr/lib/libvirt"));
-    try (DirectoryStream<Path> ofMachines =
-        Files.newDirectoryStream(host.file("/usr/lib"), "*-linux-*")) {
-      ofMachines.forEach(directory -> places.add(directory.resolve("libvirt")));
-    } catch (IOException e) {
-      // This host has no multiarch directories.
-    }
-    places.removeIf(
-        place -> Files.notExists(place.resolve("connection-driver/libvirt_driver_qemu.so")));
-    return places;
-  }
-
   private void sanlock() {
     found.ok(Topic.LIBVIRT, "libvirt asks through its sanlock plugin");
     driver("sanlock", "libvirt-daemon-plugin-sanlock (Debian 12: libvirt-sanlock)");
     Optional<ConfFile> plugin = read(SANLOCK);
     boolean auto = plugin.flatMap(file -> file.number("auto_disk_leases")).orElse(0L) == 1;
     if (!auto) {
-      found.unsafe(
-          Topic.LIBVIRT,
-          "the plugin takes no leases for disks: %s does not set auto_disk_leases = 1"
-              .formatted(SANLOCK),
-          "set it there and restart libvirt, or use lock_manager = \"lockd\"");
+      found.add(LibvirtLocking.PLUGIN_SKIPS_DISKS);
     } else if (plugin.flatMap(file -> file.number("host_id")).orElse(0L) == 0) {
       found.warning(
           Topic.LIBVIRT,

@@ -4,6 +4,7 @@ package dev.leasehold.guests.check;
 import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.linux.SeLinux;
 import dev.leasehold.linux.SystemProgram;
@@ -63,9 +64,21 @@ public final class LockSocket {
     return service().filter(VIRTLOCKD::equals).isPresent();
   }
 
-  /** Returns a finding if libvirt's QEMU driver is installed but does not ask for leases. */
+  /**
+   * Returns a finding if libvirt on this host starts guests without leases, or will after its next
+   * restart. This reads a few local files, and starts no process.
+   */
+  public static Optional<Finding> unasked(LeaseholdConfig config) {
+    return LibvirtLocking.here().fault(config.autoDiskLeases(), config.requireLeaseForDisks());
+  }
+
+  /** Like {@link #unasked(LeaseholdConfig)}, with the configuration in this host's files. */
   public static Optional<Finding> unasked() {
-    return manager().filter(name -> !SOCKETS.containsKey(name)).map(LibvirtCheck::unasked);
+    try {
+      return unasked(ConfigFiles.readUsual().config());
+    } catch (ConfException e) {
+      return LibvirtLocking.here().fault(/* autoDiskLeases= */ true, /* requiresLease= */ false);
+    }
   }
 
   /**

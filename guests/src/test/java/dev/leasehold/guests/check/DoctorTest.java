@@ -26,6 +26,7 @@ import java.nio.channels.ServerSocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -47,6 +48,9 @@ class DoctorTest {
   /** Seconds: a write may take a quarter of that, also on a busy machine. */
   private static final int IO_TIMEOUT = 20;
 
+  private static final String MODULES = "usr/lib/x86_64-linux-gnu/libvirt/";
+  private static final String QEMU_DRIVER = "connection-driver/libvirt_driver_qemu.so";
+
   private final List<AutoCloseable> open = new ArrayList<>();
   private Path root;
   private Path leases;
@@ -63,6 +67,8 @@ class DoctorTest {
     Files.setPosixFilePermissions(leases, PosixFilePermissions.fromString("rwx------"));
     write("etc/libvirt/qemu.conf", "# user = \"root\"\nlock_manager = \"lockd\"\n");
     write("etc/libvirt/qemu-lockd.conf", "# nothing\n");
+    write(MODULES + QEMU_DRIVER, "");
+    write(MODULES + "lock-driver/lockd.so", "");
     listen("run/v");
     listen("run/wdmd/wdmd.sock");
     Files.write(leases.resolve(LeaseholdConfig.LOCKSPACE), lockspace("kvm1", 1, IO_TIMEOUT));
@@ -177,7 +183,63 @@ class DoctorTest {
     write("etc/libvirt/qemu-sanlock.conf", "auto_disk_leases = 1\n");
     assertFound(examine(""), Level.WARNING, Topic.LIBVIRT, "needs a host_id");
     Files.delete(root.resolve("etc/libvirt/qemu.conf"));
+    assertFound(examine(""), Level.UNSAFE, Topic.LIBVIRT, "not configured to ask");
+    write("etc/libvirt/qemu.conf", "# left behind by a package that was removed\n");
+    Files.delete(root.resolve(MODULES + QEMU_DRIVER));
     assertFound(examine(""), Level.WARNING, Topic.LIBVIRT, "not installed");
+    assertThat(fault(true, false)).isEmpty();
+  }
+
+  /** Why the daemon says NOT PROTECTED, with these values of its two settings; empty if not. */
+  private String fault(boolean autoDiskLeases, boolean requiresLease) {
+    return LibvirtLocking.below(root)
+        .fault(autoDiskLeases, requiresLease)
+        .map(Finding::words)
+        .orElse("");
+  }
+
+  @Test
+  void libvirtThatWasStartedBeforeQemuConfWasRepaired() throws Exception {
+    write("run/virtqemud.pid", "42");
+    write("proc/42/maps", "/" + MODULES + QEMU_DRIVER + "\n");
+    Path pidFile = root.resolve("run/virtqemud.pid");
+    Files.setLastModifiedTime(pidFile, FileTime.from(Instant.now().plusSeconds(60)));
+    assertThat(fault(true, false)).as("it is still starting").isEmpty();
+
+    Files.setLastModifiedTime(pidFile, FileTime.from(Instant.now().minusSeconds(60)));
+    // An old copy of the file was put back.
+    Files.setLastModifiedTime(root.resolve("etc/libvirt/qemu.conf"), FileTime.fromMillis(0));
+    assertFound(examine(""), Level.UNSAFE, Topic.LIBVIRT, "virtqemud was started without");
+
+    write("proc/42/maps", "/" + MODULES + QEMU_DRIVER + "\n/" + MODULES + "lock-driver/lockd.so\n");
+    assertThat(fault(true, false)).as("another line of the file was changed").isEmpty();
+    write("proc/42/maps", "/usr/bin/sleep\n");
+    assertThat(fault(true, false)).as("the pid file is stale").isEmpty();
+  }
+
+  @Test
+  void disksWithoutAutomaticLeasesAreAFaultUnlessTheSiteHasChosenThat() throws Exception {
+    assertThat(fault(false, false)).contains("require_lease_for_disks = 0");
+    write("etc/libvirt/qemu-lockd.conf", "auto_disk_leases = 0\n");
+    assertThat(fault(true, false)).contains("asks for no disk");
+    assertThat(examine("")).containsOnlyOnce(LibvirtLocking.LOCKD_SKIPS_DISKS);
+    assertThat(fault(false, true)).as("each guest has a lease element").isEmpty();
+
+    write("etc/libvirt/qemu.conf", "lock_manager = \"sanlock\"\n");
+    assertThat(fault(true, false)).as("the plugin refuses a guest without a lease").isEmpty();
+    write("etc/libvirt/qemu-sanlock.conf", "auto_disk_leases = 0\nrequire_lease_for_disks = 0\n");
+    assertThat(fault(true, false)).contains("takes no leases for disks");
+    assertThat(fault(false, false)).as("a manager such as VDSM names the leases").isEmpty();
+  }
+
+  @Test
+  void aRunningVirtlockdIsAFaultUnlessItsSocketIsRedirected() throws Exception {
+    write("run/virtlockd.pid", "43");
+    assertThat(fault(true, false)).as("the pid file is stale").isEmpty();
+    write("proc/43/comm", "virtlockd\n");
+    assertThat(fault(true, false)).contains("virtlockd answers");
+    write("etc/systemd/system/virtlockd.socket.d/leasehold.conf", "");
+    assertThat(fault(true, false)).isEmpty();
   }
 
   @Test
@@ -212,15 +274,14 @@ class DoctorTest {
   /** Debian 13 has it in a package that is only recommended. */
   @Test
   void libvirtWithoutItsLockDriver() throws Exception {
-    String modules = "usr/lib/x86_64-linux-gnu/libvirt/";
-    write(modules + "connection-driver/libvirt_driver_qemu.so", "");
+    Files.delete(root.resolve(MODULES + "lock-driver/lockd.so"));
     assertFound(examine(""), Level.UNSAFE, Topic.LIBVIRT, "libvirt has no lockd driver");
     write("etc/libvirt/qemu.conf", "# asks nobody yet\n");
     LeaseholdConfig config = ConfigFiles.of(ConfFile.empty("l"), ConfFile.empty("q")).config();
     assertFound(
         Doctor.lockdDriver(host(), config), Level.UNSAFE, Topic.LIBVIRT, "has no lockd driver");
     write("etc/libvirt/qemu.conf", "lock_manager = \"lockd\"\n");
-    write(modules + "lock-driver/lockd.so", "");
+    write(MODULES + "lock-driver/lockd.so", "");
     assertThat(examine("")).noneMatch(finding -> finding.words().contains("has no lockd driver"));
   }
 

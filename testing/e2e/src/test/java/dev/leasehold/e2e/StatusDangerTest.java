@@ -111,23 +111,6 @@ class StatusDangerTest {
   }
 
   @Test
-  void libvirtAsksNobody() throws Exception {
-    try (Sandbox box = Sandbox.create()) {
-      GuestHost host = GuestHost.of(box, "watchdog = \"none\"");
-      host.daemon().awaitErr("event=lockspace_joined");
-      status(box, "protected");
-      Files.createDirectories(box.libvirt());
-      Files.writeString(box.libvirt().resolve("qemu.conf"), "# lock_manager = \"lockd\"\n");
-      assertThat(pollFor(box, "NOT PROTECTED", "status", "--monitor").expect(2).out())
-          .startsWith("LEASEHOLD CRITICAL - NOT PROTECTED: libvirt is not configured to ask for")
-          .contains("; run \"leasehold setup DIRECTORY\"")
-          .endsWith(" or set lock_manager = \"lockd\" there and restart libvirt\n");
-      assertThat(host.start("web1", host.process(), box.disk("a.img"))).isEmpty();
-      pollFor(box, "protected, but libvirt is not configured", "status", "--monitor").expect(1);
-    }
-  }
-
-  @Test
   void anotherLockspaceOfTheDaemonIsNotRenewed() throws Exception {
     try (Sandbox box = Sandbox.create()) {
       GuestHost.of(box, "watchdog = \"none\"").daemon().awaitErr("event=lockspace_joined");

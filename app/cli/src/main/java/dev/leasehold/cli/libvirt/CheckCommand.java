@@ -38,8 +38,12 @@ import dev.leasehold.console.report.Report;
 import dev.leasehold.guests.check.Doctor;
 import dev.leasehold.guests.check.OutageCheck;
 import dev.leasehold.guests.check.Surroundings;
+import dev.leasehold.guests.failover.QemuUser;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.run.WatchdogFire;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -95,6 +99,7 @@ public final class CheckCommand implements Command {
       soon(WatchdogFire.of(files)).ifPresent(findings::add);
     }
     findings.addAll(found);
+    plantedLink().ifPresent(findings::add);
     findings.addAll(FailoverInquiry.check(leases, files.config(), terminal));
     findings.addAll(outages(leases, files.config(), host));
     findings.replaceAll(one -> accepted.contains(one.topic()) ? one.accepted() : one);
@@ -105,6 +110,22 @@ public final class CheckCommand implements Command {
       tell(findings, arguments.flag("quiet"), terminal);
     }
     return (count(findings, Level.UNSAFE) == 0 ? ExitCode.OK : ExitCode.BAD_CONFIGURATION).number();
+  }
+
+  /** Reports a link that QEMU's user has planted in libvirt's directories (SECURITY.md). */
+  private static Optional<Finding> plantedLink() {
+    try {
+      QemuUser.requireNoPlantedLink();
+      return Optional.empty();
+    } catch (AccessDeniedException e) {
+      return Optional.empty(); // Only root can search these directories.
+    } catch (IOException e) {
+      return Optional.of(
+          Finding.unsafe(
+              Topic.PERMISSIONS,
+              Reason.of(e),
+              "until then start no guest on this host; Leasehold starts none here either"));
+    }
   }
 
   /** Whether the guests would survive an outage of each store, as this host's daemon sees it. */
@@ -172,12 +193,15 @@ public final class CheckCommand implements Command {
         ProblemText.lines(facts.map(DaemonReport::problems).orElse(List.of()))) {
       Problem problem = line.problem();
       boolean isKnown = known.stream().anyMatch(it -> it.words().equals(problem.get(Field.CAUSE)));
-      boolean isOfStore =
-          problem.kind() == ProblemKind.STORE_NOT_SHARED
+      boolean isCheckedHere =
+          problem.kind() == ProblemKind.LIBVIRT_UNPROTECTED
+              || problem.kind() == ProblemKind.STORE_NOT_SHARED
               || problem.kind() == ProblemKind.LEASES_HIDDEN;
       if (problem.kind() == ProblemKind.STORAGE_OUTAGE) {
         found.add(Finding.warning(Topic.OUTAGE, line.sentence(), ""));
-      } else if (problem.severity() == Severity.CRITICAL && !(isOfStore && isKnown)) {
+      } else if (problem.kind() == ProblemKind.HOST_UNPROTECTED) {
+        found.add(Finding.unsafe(Topic.LIBVIRT, line.labelled(), ""));
+      } else if (problem.severity() == Severity.CRITICAL && !(isCheckedHere && isKnown)) {
         found.add(Finding.unsafe(Topic.LIBVIRT, line.sentence(), ""));
       } else if (problem.severity() == Severity.UNKNOWN) {
         found.add(Finding.warning(Topic.DAEMON, line.sentence(), ""));

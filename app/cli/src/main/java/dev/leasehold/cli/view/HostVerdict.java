@@ -8,6 +8,7 @@ import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonAnswer;
+import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.daemon.verdict.DaemonStanding;
 import dev.leasehold.daemon.verdict.HostAge;
@@ -84,7 +85,7 @@ final class HostVerdict {
         boolean elsewhere = standing.disks().isElsewhere() && !isDaemons;
         yield elsewhere && (standing.others().isEmpty() || standing.othersAreWell(now))
             ? WITHOUT_DAEMON
-            : withDenial(standing.verdict(now));
+            : withDenial(withUnasked(standing, now));
       }
     };
   }
@@ -110,6 +111,24 @@ final class HostVerdict {
                 + guests.words("runs", "run")
                 + " without leases, because this host is not set up",
             "run \"leasehold setup DIRECTORY\" with a directory that all hosts share"));
+  }
+
+  /**
+   * Returns the daemon's verdict, and adds that libvirt starts guests without leases. sanlock's
+   * daemon does not report that, and neither does a daemon without the virtlockd socket. Such a
+   * daemon is taken to serve libvirt only if it has joined the lease directory.
+   */
+  private static StatusVerdict withUnasked(DaemonStanding standing, Instant now) {
+    StatusVerdict verdict = standing.verdict(now);
+    if (standing.disks().here().isEmpty()
+        || standing.problems().stream()
+            .anyMatch(problem -> problem.kind() == ProblemKind.LIBVIRT_UNPROTECTED)) {
+      return verdict;
+    }
+    return LockSocket.unasked()
+        .map(it -> StatusVerdict.critical(ProblemText.NOT_PROTECTED + it.words(), it.remedy()))
+        .map(unasked -> verdict.amid(List.of(unasked)))
+        .orElse(verdict);
   }
 
   /**

@@ -28,7 +28,6 @@ import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.guests.RunningGuest;
-import dev.leasehold.guests.check.LockSocket;
 import dev.leasehold.lease.Member;
 import java.time.Duration;
 import java.time.Instant;
@@ -235,8 +234,7 @@ public record LocalHost(
   /** The state of this host, from the daemon's report and from its files. */
   DaemonStanding standing(DaemonReport facts) {
     boolean slow = storage != Answering.SOON;
-    return DaemonStanding.of(
-        facts, slow, lockspacePath(), this::holders, losses, outcomes(), LockSocket.unasked());
+    return DaemonStanding.of(facts, slow, lockspacePath(), this::holders, losses, outcomes());
   }
 
   /** The advice for guests that this host has stopped and that were not started since. */

@@ -25,6 +25,12 @@ public enum ProblemKind {
   /** A guest runs on this host, and has never asked for its leases. */
   GUEST_WITHOUT_LEASES(Severity.CRITICAL),
 
+  /** libvirt on this host starts guests without leases, or will after its next restart. */
+  LIBVIRT_UNPROTECTED(Severity.CRITICAL),
+
+  /** Another host reports {@link #LIBVIRT_UNPROTECTED}, so it can start this host's guests, too. */
+  HOST_UNPROTECTED(Severity.CRITICAL),
+
   /** A guest runs on this host while another holder has the lease of one of its disks. */
   SPLIT_BRAIN(Severity.CRITICAL),
 

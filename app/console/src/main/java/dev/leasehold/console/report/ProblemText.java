@@ -72,6 +72,10 @@ public final class ProblemText {
     String cause = problem.get(Field.CAUSE);
     return switch (problem.kind()) {
       case GUEST_WITHOUT_LEASES -> withoutLeases(List.of(problem));
+      case HOST_UNPROTECTED ->
+          ("libvirt on host %s starts guests without leases, even guests that run on other hosts;"
+                  + " start no guest there, and fix what \"leasehold check\" finds there")
+              .formatted(problem.get(Field.HOST));
       case SPLIT_BRAIN ->
           ("SPLIT BRAIN: guest %s runs on this host, but %s. Both may be writing to the disk:"
                   + " end one of them now (here: kill -9 %s), then check the disk")
@@ -134,7 +138,7 @@ public final class ProblemText {
           cause
               + ", but disks of its guests are on storage that hosts share; set disk_lease_dir in"
               + " leasehold.conf to a directory there, the same on all hosts";
-      case STORAGE_UNSUITABLE -> cause + "; " + problem.get(Field.REMEDY);
+      case LIBVIRT_UNPROTECTED, STORAGE_UNSUITABLE -> cause + "; " + problem.get(Field.REMEDY);
       case SETTINGS_PENDING ->
           ("the cluster's %s has changed; to apply it, restart the daemon, while guests keep"
                   + " running: systemctl restart leasehold (a timeout changes only if the daemon is"

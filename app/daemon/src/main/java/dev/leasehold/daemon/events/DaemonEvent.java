@@ -24,6 +24,9 @@ public record DaemonEvent(
   /** The subject key of events about the watchdog; see {@link #about}. */
   static final String WATCHDOG = "watchdog";
 
+  /** The subject key of events about libvirt's lock manager. */
+  static final String LIBVIRT = "libvirt";
+
   private static final String EVENT = "event";
   private static final String LOCKSPACE = "lockspace";
   private static final String WORDS = "msg";
@@ -56,6 +59,7 @@ public record DaemonEvent(
       case AUTOSTART_SKIPPED -> "autostart " + facts.get("uuid");
       case NO_WATCHDOG, WATCHDOG_FOUND -> WATCHDOG;
       case CONFIGURATION_IGNORED, CONFIGURATION_USED -> "configuration " + facts.get("part");
+      case LIBVIRT_UNPROTECTED, LIBVIRT_PROTECTED -> LIBVIRT;
       case RESET_COMING -> "reset";
       // These events have a key of their own, because neither of them ends a loss of leases. Only a
       // new join does.

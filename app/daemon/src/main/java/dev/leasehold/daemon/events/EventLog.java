@@ -449,6 +449,21 @@ public final class EventLog implements LeaseListener {
     add(name, NO_LOCKSPACE, Map.of("part", part), words);
   }
 
+  /** Records that libvirt starts guests without leases, unless the last event says the same. */
+  public void libvirtUnprotected(String words) {
+    addNews(EventName.LIBVIRT_UNPROTECTED, NO_LOCKSPACE, Map.of(), words);
+  }
+
+  /** Records the end of {@link #libvirtUnprotected}, if this or an earlier daemon has begun it. */
+  public void libvirtProtected() {
+    if (isKnownBad(DaemonEvent.LIBVIRT)) {
+      add(
+          EventName.LIBVIRT_PROTECTED,
+          NO_LOCKSPACE,
+          "libvirt no longer starts guests without leases");
+    }
+  }
+
   // ---- other hosts ----
 
   /** Records a dead host only once, even across restarts, because its record may stay for years. */

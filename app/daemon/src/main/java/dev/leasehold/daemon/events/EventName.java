@@ -61,6 +61,10 @@ public enum EventName {
   HOST_BACK(System.Logger.Level.WARNING, true),
   /** {@code fence_command} has failed to fence a host. */
   FENCE_FAILED(System.Logger.Level.ERROR, false),
+  /** libvirt on this host starts guests without leases, or will after its next restart. */
+  LIBVIRT_UNPROTECTED(System.Logger.Level.ERROR, false),
+  /** libvirt asks for leases again after {@link #LIBVIRT_UNPROTECTED}. */
+  LIBVIRT_PROTECTED(System.Logger.Level.WARNING, true),
   /** A guest runs on this host without the lease of a disk. */
   GUEST_UNPROTECTED(System.Logger.Level.ERROR, false),
   /** A guest runs on this host while another holder has the lease of one of its disks. */

@@ -7,7 +7,6 @@ import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonWatchdog;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.DaemonContext;
-import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.verdict.DaemonStanding;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.StopOutcomes;
@@ -16,7 +15,6 @@ import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.RenewalRecord;
 import dev.leasehold.engine.resource.LeaseSnapshot;
-import dev.leasehold.guests.check.LockSocket;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.ondisk.LeaseException;
 import java.nio.file.Path;
@@ -115,8 +113,7 @@ record DaemonView(DaemonContext context, Path lockspace, String version) {
             context.ports().processes()::lives,
             id ->
                 state.resources().holdersOf(LeaseSnapshot::granted).stream()
-                    .anyMatch(holder -> holder.process().equals(id))),
-        context.options().text(DaemonOption.LEASE_DIRECTORY).flatMap(_ -> LockSocket.unasked()));
+                    .anyMatch(holder -> holder.process().equals(id))));
   }
 
   private DaemonWatchdog watchdog(EngineSnapshot state, List<DaemonSpace> spaces) {

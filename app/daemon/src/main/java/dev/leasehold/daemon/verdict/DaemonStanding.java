@@ -2,7 +2,6 @@
 package dev.leasehold.daemon.verdict;
 
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
@@ -26,14 +25,12 @@ import java.util.function.Function;
  * @param others the state in the other lockspaces, such as those that VDSM joins
  * @param losses the losses in all lockspaces, oldest first
  * @param problems the other problems that the daemon reports
- * @param unasked the finding that libvirt does not ask for leases, if it does not
  */
 public record DaemonStanding(
     HostStanding disks,
     List<HostStanding> others,
     List<LossReport> losses,
-    List<Problem> problems,
-    Optional<Finding> unasked) {
+    List<Problem> problems) {
 
   /**
    * Collects the state of all lockspaces.
@@ -44,7 +41,6 @@ public record DaemonStanding(
    * @param holders gives the holders of leases in the lockspace at a path
    * @param losses the losses in all lockspaces, oldest first
    * @param outcomes what became of the holders of lost leases
-   * @param unasked the finding that libvirt does not ask for leases, if it does not
    */
   public static DaemonStanding of(
       DaemonReport facts,
@@ -52,8 +48,7 @@ public record DaemonStanding(
       String path,
       Function<String, HolderNames> holders,
       List<LossReport> losses,
-      StopOutcomes outcomes,
-      Optional<Finding> unasked) {
+      StopOutcomes outcomes) {
     HostStanding disks =
         new HostStanding(
             facts.watchdog(),
@@ -90,7 +85,7 @@ public record DaemonStanding(
               LossReport.in(other.getKey(), losses),
               outcomes));
     }
-    return new DaemonStanding(disks, List.copyOf(others), losses, facts.problems(), unasked);
+    return new DaemonStanding(disks, List.copyOf(others), losses, facts.problems());
   }
 
   /** Whether the daemon reports no problem, and all other lockspaces are healthy. */
@@ -119,7 +114,11 @@ public record DaemonStanding(
     List<StatusVerdict> alarms = new ArrayList<>();
     for (ProblemText.Line line : ProblemText.lines(problems)) {
       StatusVerdict verdict = StatusVerdict.of(line);
-      (verdict.isAlarming() ? alarms : matters).add(verdict);
+      // Lost leases and a failed join are more urgent than a start that somebody may try.
+      ProblemKind kind = line.problem().kind();
+      boolean isOfFutureStarts =
+          kind == ProblemKind.LIBVIRT_UNPROTECTED || kind == ProblemKind.HOST_UNPROTECTED;
+      (verdict.isAlarming() && !isOfFutureStarts ? alarms : matters).add(verdict);
     }
     // The lockspace and the report are read one after the other, so only one may show the outage.
     if (disks.here().filter(space -> space.health() == Health.OUTAGE).isPresent()
@@ -131,15 +130,6 @@ public record DaemonStanding(
               "check the storage now"));
     }
     all.addAll(0, alarms);
-    if (unasked.isPresent() && disks.here().isPresent()) {
-      String words = unasked.get().words();
-      String remedy = unasked.get().remedy();
-      if (disks.holders().isEmpty()) { // a holder proves that libvirt asks for leases
-        all.add(StatusVerdict.critical(ProblemText.NOT_PROTECTED + words, remedy));
-      } else {
-        matters.addFirst(StatusVerdict.warning(words, remedy));
-      }
-    }
     HostStanding.unguarded(disks.watchdog()).ifPresent(matters::add);
     StatusVerdict worst = StatusVerdict.worstFirst(all);
     return worst.with(worst.also().stream().filter(one -> !one.isOk()).toList()).amid(matters);

@@ -52,8 +52,7 @@ class DaemonStandingTest {
   }
 
   private static StatusVerdict verdict(HostStanding disks, HostStanding... others) {
-    return new DaemonStanding(disks, List.of(others), List.of(), List.of(), Optional.empty())
-        .verdict(NOW);
+    return new DaemonStanding(disks, List.of(others), List.of(), List.of()).verdict(NOW);
   }
 
   @Test
@@ -77,8 +76,7 @@ class DaemonStandingTest {
   }
 
   private static boolean areWell(HostStanding disks, HostStanding others) {
-    return new DaemonStanding(disks, List.of(others), List.of(), List.of(), Optional.empty())
-        .othersAreWell(NOW);
+    return new DaemonStanding(disks, List.of(others), List.of(), List.of()).othersAreWell(NOW);
   }
 
   @Test
