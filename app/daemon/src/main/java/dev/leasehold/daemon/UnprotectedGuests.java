@@ -10,7 +10,10 @@ import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.guests.RunningGuest;
+import dev.leasehold.guests.domain.DirectoryScan;
 import dev.leasehold.guests.domain.StatusFile;
+import dev.leasehold.linux.ProcFile;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
@@ -30,11 +33,10 @@ import java.util.function.Supplier;
 final class UnprotectedGuests {
   private static final String ABOUT = "guests";
 
-  private final Path directory;
+  private final DirectoryScan<List<RunningGuest>> writers;
   private final Supplier<ResourceSnapshot> leases;
   private final Troubles troubles;
   private final EventLog events;
-  private final Map<String, StatusFile> statusFiles = new HashMap<>();
   private Set<Integer> before = Set.of();
   private Map<Integer, String> told = Map.of();
 
@@ -44,7 +46,9 @@ final class UnprotectedGuests {
   UnprotectedGuests(
       Path directory, Supplier<ResourceSnapshot> leases, Troubles troubles, EventLog events) {
     this.events = events;
-    this.directory = directory;
+    Map<String, StatusFile> statusFiles = new HashMap<>();
+    this.writers =
+        new DirectoryScan<>(directory, () -> RunningGuest.writers(directory, statusFiles));
     this.leases = leases;
     this.troubles = troubles;
   }
@@ -86,11 +90,13 @@ final class UnprotectedGuests {
   /** The names of the guests without leases, by pid. */
   private Map<Integer, String> withoutLeases() {
     Map<Integer, String> found = new TreeMap<>();
-    List<RunningGuest> guests = RunningGuest.writers(directory, statusFiles);
+    List<RunningGuest> guests = writers.current();
     if (!guests.isEmpty()) {
       List<LeaseSnapshot> held = leases.get().leases();
       guests.stream()
           .filter(guest -> !guest.hasLeases(held))
+          // A guest that ends while libvirt is down leaves the directory unchanged.
+          .filter(guest -> Files.exists(ProcFile.of(guest.pid())))
           .forEach(guest -> found.put(guest.pid(), guest.name()));
     }
     return found;

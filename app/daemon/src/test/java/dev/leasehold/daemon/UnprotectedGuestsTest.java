@@ -24,6 +24,8 @@ import dev.leasehold.linux.LinuxClock;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -157,6 +159,26 @@ class UnprotectedGuestsTest {
         .containsExactly("resumed", "same");
     assertThat(files).containsOnlyKeys("resumed", "same");
     assertThat(files.get("same").read()).containsSame(parsed);
+  }
+
+  /** libvirt is down, so it leaves the guest's status file as it is. */
+  @Test
+  void aGuestThatEndsWithoutAChangeOfTheDirectoryIsNoLongerNamed() throws Exception {
+    UnprotectedGuests guests =
+        new UnprotectedGuests(
+            libvirt, () -> new ResourceSnapshot(List.of(), List.of()), troubles, events);
+    Process qemu = new ProcessBuilder("cat").start();
+    try {
+      guest("old", "running", qemu.pid(), DISK);
+      Files.setLastModifiedTime(libvirt, FileTime.from(Instant.now().minusSeconds(60)));
+      guests.poll();
+      guests.poll();
+      assertThat(troubles.problems()).hasSize(1);
+    } finally {
+      qemu.destroyForcibly().waitFor();
+    }
+    guests.poll();
+    assertThat(troubles.problems()).isEmpty();
   }
 
   @Test

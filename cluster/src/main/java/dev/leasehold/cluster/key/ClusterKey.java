@@ -24,6 +24,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import javax.crypto.AEADBadTagException;
@@ -56,14 +57,18 @@ public final class ClusterKey {
   private static final int NONCE_BYTES = 12;
   private static final int TAG_BYTES = 16;
   private static final int OVERHEAD = ID_BYTES + NONCE_BYTES + TAG_BYTES;
+  private static final Pattern SECRET = Pattern.compile("[0-9a-f]{64}");
   private static final HexFormat HEX = HexFormat.of();
   private static final SecureRandom RANDOM = new SecureRandom();
 
   /** The keys of this host, the newest first. */
   private final List<SecretKeySpec> keys;
 
+  private final List<String> ids;
+
   private ClusterKey(List<SecretKeySpec> keys) {
     this.keys = List.copyOf(keys);
+    this.ids = keys.stream().map(ClusterKey::idOf).toList();
   }
 
   /** Creates a random key. */
@@ -86,7 +91,7 @@ public final class ClusterKey {
 
   /** The ids of the keys, the newest first. An id has 16 hexadecimal digits, and is no secret. */
   public List<String> ids() {
-    return keys.stream().map(ClusterKey::idOf).toList();
+    return ids;
   }
 
   private static String idOf(SecretKeySpec key) {
@@ -114,19 +119,18 @@ public final class ClusterKey {
    */
   public static Optional<ClusterKey> parse(String text) {
     List<SecretKeySpec> keys = new ArrayList<>();
+    List<String> ids = new ArrayList<>();
     for (String line : text.strip().lines().toList()) {
       String[] words = line.strip().split(" ", -1);
-      if (words.length != 3 || !words[0].equals(LABEL) || !words[2].matches("[0-9a-f]{64}")) {
+      if (words.length != 3 || !words[0].equals(LABEL) || !SECRET.matcher(words[2]).matches()) {
         return Optional.empty();
       }
+      ids.add(words[1]);
       keys.add(new SecretKeySpec(HEX.parseHex(words[2]), "AES"));
-      if (!idOf(keys.getLast()).equals(words[1])) {
-        return Optional.empty();
-      }
     }
     return keys.isEmpty() || keys.size() > MOST_KEYS
         ? Optional.empty()
-        : Optional.of(new ClusterKey(keys));
+        : Optional.of(new ClusterKey(keys)).filter(key -> key.ids.equals(ids));
   }
 
   /** Whether this host has a file for the key, whatever is in it. */

@@ -81,6 +81,9 @@ public record RecordKind(String name, int version) {
   }
 
   private static String unescaped(String value) {
+    if (value.indexOf('\\') < 0) {
+      return value;
+    }
     StringBuilder text = new StringBuilder();
     boolean isEscaped = false;
     for (int i = 0; i < value.length(); i++) {

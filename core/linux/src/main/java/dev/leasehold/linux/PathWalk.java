@@ -93,6 +93,14 @@ public final class PathWalk {
   }
 
   private static int open(String directory, PathWalk walk) throws IOException {
+    // Most paths have neither a link nor "..", and then one system call does the whole walk.
+    if (directory.startsWith("/") && !directory.contains("..")) {
+      int flags = OpenFlags.PATH | OpenFlags.DIRECTORY | OpenFlags.CLOSE_ON_EXEC;
+      int fd = FileSystemCalls.openWithoutLinks(directory, flags);
+      if (fd >= 0) {
+        return fd;
+      }
+    }
     try {
       int result = walk.follow(directory);
       if (result < 0) {

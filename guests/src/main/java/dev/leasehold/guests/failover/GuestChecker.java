@@ -7,7 +7,6 @@ import dev.leasehold.guests.failover.GuestStore.Kept;
 import dev.leasehold.guests.failover.Verdicts.Verdict;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -33,6 +32,9 @@ public final class GuestChecker {
 
   private static final Duration SHORTEST_REST = Duration.ofSeconds(2);
   private static final Duration LONGEST_REST = Duration.ofSeconds(20);
+
+  /** The pause between two comparisons with the inventory is at least this long for each guest. */
+  private static final Duration REST_PER_GUEST = Duration.ofMillis(5);
 
   /** A guest without an obstacle is examined again after this time, at the earliest. */
   private static final Duration AGAIN = Duration.ofSeconds(30);
@@ -70,8 +72,8 @@ public final class GuestChecker {
    */
   private record Checked(
       Kept kept, Examination examination, Verdict verdict, Object storage, long at) {
-    Checked judgedBy(HostInventory host) {
-      return new Checked(kept, examination, examination.verdict(host), storage, at);
+    Checked with(Verdict next) {
+      return new Checked(kept, examination, next, storage, at);
     }
   }
 
@@ -80,7 +82,10 @@ public final class GuestChecker {
   private Verdicts verdicts = Verdicts.NONE;
   private Object storage = List.of();
 
-  /** The records of the last round; empty if that round had a guest to examine urgently. */
+  /**
+   * The records of the last round; empty if a guest is to be examined urgently, or has a new
+   * verdict.
+   */
   private Optional<List<GuestRecord>> settled = Optional.empty();
 
   private long inventoryDue;
@@ -105,8 +110,17 @@ public final class GuestChecker {
    * @return the same object as before if no verdict has changed
    */
   public Verdicts round(List<GuestRecord> records) throws IOException {
-    if (settled.equals(Optional.of(records)) && site.nanos() - inventoryDue < 0) {
-      if (site.nanos() - routineDue >= 0 && examineOldest(site.inventory())) {
+    if (settled.equals(Optional.of(records))
+        && site.nanos() - inventoryDue < 0
+        && site.nanos() - routineDue < 0) {
+      return verdicts;
+    }
+    HostInventory host = site.inventory();
+    if (!records.isEmpty() && site.nanos() - inventoryDue >= 0) {
+      judgeAll(host);
+    }
+    if (settled.equals(Optional.of(records))) {
+      if (site.nanos() - routineDue >= 0 && examineOldest(host)) {
         collectVerdicts();
       }
       return verdicts;
@@ -117,14 +131,6 @@ public final class GuestChecker {
         .filter(it -> it.run().end() != GuestRecord.End.ON_PURPOSE)
         .forEach(guest -> guests.put(guest.uuid(), guest));
     checked.values().removeIf(it -> !isCurrent(it, guests.get(it.kept().record().uuid())));
-    HostInventory host = site.inventory();
-    long begun = site.nanos();
-    if (!guests.isEmpty() && begun - inventoryDue >= 0) {
-      Object now = site.storageVersion();
-      storage = now.equals(storage) ? storage : now;
-      checked.replaceAll((_, guest) -> guest.judgedBy(host));
-      inventoryDue = restAfter(begun);
-    }
     List<GuestRecord> urgent =
         Stream.concat(
                 guests.values().stream().filter(guest -> !checked.containsKey(guest.uuid())),
@@ -144,6 +150,24 @@ public final class GuestChecker {
     return verdicts;
   }
 
+  /** Compares all guests with the inventory, and notices a change of this host's storage. */
+  private void judgeAll(HostInventory host) {
+    long begun = site.nanos();
+    Object now = site.storageVersion();
+    if (!now.equals(storage)) {
+      storage = now;
+      settled = Optional.empty();
+    }
+    for (Map.Entry<UUID, Checked> guest : checked.entrySet()) {
+      Verdict verdict = guest.getValue().examination().verdict(host);
+      if (!verdict.equals(guest.getValue().verdict())) {
+        guest.setValue(guest.getValue().with(verdict));
+        settled = Optional.empty();
+      }
+    }
+    inventoryDue = restAfter(begun, REST_PER_GUEST.toNanos() * checked.size());
+  }
+
   private void collectVerdicts() {
     Verdicts next = Verdicts.of(checked.values().stream().map(Checked::verdict).toList());
     verdicts = next.equals(verdicts) ? verdicts : next;
@@ -153,26 +177,18 @@ public final class GuestChecker {
     return record != null && guest.verdict().fingerprint() == Verdicts.fingerprintOf(record);
   }
 
-  private long restAfter(long begun) {
+  /** Returns the end of the pause after some work. No pause exceeds {@link #LONGEST_REST}. */
+  private long restAfter(long begun, long leastNanos) {
     long now = site.nanos();
-    return now
-        + Math.clamp((now - begun) * REST_FACTOR, SHORTEST_REST.toNanos(), LONGEST_REST.toNanos());
+    long rest = Math.max(leastNanos, (now - begun) * REST_FACTOR);
+    return now + Math.clamp(rest, SHORTEST_REST.toNanos(), LONGEST_REST.toNanos());
   }
 
   /** Examines the guest whose turn it is, and returns whether its verdict has changed. */
   private boolean examineOldest(HostInventory host) throws IOException {
     long begun = site.nanos();
     isTurnOfObstacle = !isTurnOfObstacle;
-    Comparator<Checked> age = Comparator.comparingLong(guest -> begun - guest.at());
-    Optional<Checked> oldest =
-        checked.values().stream()
-            .filter(guest -> isTurnOfObstacle && guest.verdict().obstacle().isPresent())
-            .max(age)
-            .or(
-                () ->
-                    checked.values().stream()
-                        .filter(it -> begun - it.at() >= AGAIN.toNanos())
-                        .max(age));
+    Optional<Checked> oldest = nextInTurn(begun);
     boolean hasChanged = false;
     if (oldest.isPresent()) {
       GuestRecord record = oldest.get().kept().record();
@@ -180,8 +196,26 @@ public final class GuestChecker {
       hasChanged =
           !requireNonNull(checked.get(record.uuid())).verdict().equals(oldest.get().verdict());
     }
-    routineDue = restAfter(begun);
+    routineDue = restAfter(begun, 0);
     return hasChanged;
+  }
+
+  private Optional<Checked> nextInTurn(long now) {
+    Checked oldest = null;
+    Checked oldestWithObstacle = null;
+    for (Checked guest : checked.values()) {
+      if (oldest == null || guest.at() - oldest.at() < 0) {
+        oldest = guest;
+      }
+      if (isTurnOfObstacle
+          && guest.verdict().obstacle().isPresent()
+          && (oldestWithObstacle == null || guest.at() - oldestWithObstacle.at() < 0)) {
+        oldestWithObstacle = guest;
+      }
+    }
+    return oldestWithObstacle != null
+        ? Optional.of(oldestWithObstacle)
+        : Optional.ofNullable(oldest).filter(it -> now - it.at() >= AGAIN.toNanos());
   }
 
   private void examine(GuestRecord record, HostInventory host) throws IOException {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.failover;
 
+import dev.leasehold.guests.domain.DirectoryScan;
 import dev.leasehold.guests.domain.HostNeeds.Need;
 import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.linux.Mounts;
@@ -9,6 +10,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -18,6 +20,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What this host has for guests: networks, secrets, pools and the like, and the guests that it
@@ -41,8 +44,36 @@ public final class HostInventory {
   private final Map<Need, Optional<FailoverObstacle>> lacks = new HashMap<>();
   private final Map<String, List<String>> tables = new HashMap<>();
 
-  /** The UUIDs of the guests by their names, for each directory of libvirt that was read. */
-  private final Map<Path, Map<String, String>> guests = new HashMap<>();
+  private final DirectoryScan<Guests> definitions;
+  private final DirectoryScan<Guests> statusFiles;
+  private @Nullable Guests defined;
+  private @Nullable Guests running;
+
+  /** The guests that have a file in one of libvirt's directories. */
+  private record Guests(Map<String, String> uuidsByName, Set<String> uuids) {
+    static DirectoryScan<Guests> in(Path directory) {
+      return new DirectoryScan<>(directory, () -> read(directory));
+    }
+
+    private static Guests read(Path directory) {
+      Map<String, String> uuids = new HashMap<>();
+      for (String name : LibvirtFiles.names(directory)) {
+        LibvirtFiles.read(directory, name)
+            .map(UUID_ELEMENT::matcher)
+            .filter(Matcher::find)
+            .ifPresent(found -> uuids.put(name, found.group(1).strip()));
+      }
+      return new Guests(uuids, new HashSet<>(uuids.values()));
+    }
+
+    boolean has(String name) {
+      return uuidsByName.containsKey(name);
+    }
+
+    boolean conflictWith(String uuid, String name) {
+      return has(name) ? !uuid.equals(uuidsByName.get(name)) : uuids.contains(uuid);
+    }
+  }
 
   /** Creates the inventory of this host. Reads nothing yet. */
   public HostInventory() {
@@ -50,7 +81,25 @@ public final class HostInventory {
   }
 
   HostInventory(Path root) {
+    this(
+        root,
+        Guests.in(root.resolve("etc/libvirt/qemu")),
+        Guests.in(root.resolve("run/libvirt/qemu")));
+  }
+
+  private HostInventory(
+      Path root, DirectoryScan<Guests> definitions, DirectoryScan<Guests> statusFiles) {
     this.root = root;
+    this.definitions = definitions;
+    this.statusFiles = statusFiles;
+  }
+
+  /**
+   * Returns a new inventory, which reads the files of the guests again only if their directory has
+   * changed. One thread must make all checks of guests against this inventory and its successors.
+   */
+  public HostInventory next() {
+    return new HostInventory(root, definitions, statusFiles);
   }
 
   /**
@@ -224,16 +273,12 @@ public final class HostInventory {
 
   /** Whether a guest with this name has a process here. */
   boolean runs(String name) {
-    return guestsIn(running()).containsKey(name) && GuestFiles.of(name).isPresent();
+    return running().has(name) && GuestFiles.of(name).isPresent();
   }
 
   /** Whether a guest with this name is defined here. */
   boolean defines(String name) {
-    return guestsIn(root.resolve("etc/libvirt/qemu")).containsKey(name);
-  }
-
-  private Path running() {
-    return root.resolve("run/libvirt/qemu");
+    return defined().has(name);
   }
 
   /**
@@ -241,26 +286,21 @@ public final class HostInventory {
    */
   boolean conflictsWith(UUID uuid, String name) {
     String id = uuid.toString();
-    return Stream.of(root.resolve("etc/libvirt/qemu"), running())
-        .map(this::guestsIn)
-        .anyMatch(
-            known ->
-                known.containsKey(name) ? !id.equals(known.get(name)) : known.containsValue(id));
+    return defined().conflictWith(id, name) || running().conflictWith(id, name);
   }
 
-  private Map<String, String> guestsIn(Path directory) {
-    return guests.computeIfAbsent(
-        directory,
-        _ -> {
-          Map<String, String> uuids = new HashMap<>();
-          for (String name : LibvirtFiles.names(directory)) {
-            LibvirtFiles.read(directory, name)
-                .map(UUID_ELEMENT::matcher)
-                .filter(Matcher::find)
-                .ifPresent(found -> uuids.put(name, found.group(1).strip()));
-          }
-          return uuids;
-        });
+  private Guests defined() {
+    if (defined == null) {
+      defined = definitions.current();
+    }
+    return defined;
+  }
+
+  private Guests running() {
+    if (running == null) {
+      running = statusFiles.current();
+    }
+    return running;
   }
 
   /** A value that changes when file systems are mounted, or when storage pools are started. */

@@ -87,7 +87,9 @@ final class RecordCache<T> {
         refused.put(name, Reason.of(e));
       }
     }
-    return new Contents<>(accepted, List.copyOf(accepted.values()), refused);
+    // Pollers compare the list with the one that they got last, which is quick for the same object.
+    List<T> values = List.copyOf(accepted.values());
+    return new Contents<>(accepted, values.equals(last.values()) ? last.values() : values, refused);
   }
 
   private Optional<T> content(String name, Object stamp, Reader<T> reader) throws IOException {

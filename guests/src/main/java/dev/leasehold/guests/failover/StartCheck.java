@@ -12,6 +12,7 @@ import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Function;
 
 /**
  * Decides why this host cannot start a guest. The failover check and the real failover both use
@@ -98,8 +99,18 @@ public final class StartCheck {
           new FailoverObstacle(
               "another guest here has its name or its UUID", "undefine or rename the other guest"));
     }
-    return missingFile.or(
-        () -> needs.needs().stream().flatMap(need -> host.lacks(need).stream()).findFirst());
+    return missingFile.or(() -> firstUnmet(host::lacks));
+  }
+
+  private Optional<FailoverObstacle> firstUnmet(Function<Need, Optional<FailoverObstacle>> lack) {
+    // The daemon asks this for all guests every few seconds, and a loop costs less than a stream.
+    for (Need need : needs.needs()) {
+      Optional<FailoverObstacle> obstacle = lack.apply(need);
+      if (obstacle.isPresent()) {
+        return obstacle;
+      }
+    }
+    return Optional.empty();
   }
 
   /**
@@ -126,11 +137,7 @@ public final class StartCheck {
   public Optional<FailoverObstacle> forecast(HostInventory host, Hypervisor libvirt) {
     return obstacle(host, false)
         .or(() -> libvirt.lacks(needs.emulation()))
-        .or(
-            () ->
-                needs.needs().stream()
-                    .flatMap(need -> unknownToFiles(need, host, libvirt).stream())
-                    .findFirst());
+        .or(() -> firstUnmet(need -> unknownToFiles(need, host, libvirt)));
   }
 
   /** Asks libvirt about a need on which its files say nothing. */

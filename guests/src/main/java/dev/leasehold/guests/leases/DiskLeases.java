@@ -9,6 +9,7 @@ import dev.leasehold.cluster.host.TimedCalls;
 import dev.leasehold.cluster.naming.LeaseNaming;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.resource.GrantedLease;
+import dev.leasehold.guests.domain.DirectoryScan;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.DomainStatus.Operation;
 import dev.leasehold.guests.domain.LibvirtFiles;
@@ -38,6 +39,10 @@ public final class DiskLeases implements AutoCloseable {
   private final TimedCalls files = new TimedCalls(ACCESS_TIMEOUT);
   private final GuestHolders holders;
   private final GuestFollower follower;
+
+  /** The names of the guests that have a status file. Guarded by itself. */
+  private final DirectoryScan<List<String>> statusFiles;
+
   private final World world;
   private final Witness witness;
   private final Log log;
@@ -115,6 +120,8 @@ public final class DiskLeases implements AutoCloseable {
     this.cluster = cluster;
     this.planner =
         new Planner(config, new LeaseNaming(config.leaseIdentity(), config.localDisks()), files);
+    this.statusFiles =
+        new DirectoryScan<>(world.guests(), () -> LibvirtFiles.names(world.guests()));
     this.follower = new GuestFollower(world, log);
     GuestServices services =
         new GuestServices(manager, world, config, planner, cluster, witness, files, log);
@@ -156,7 +163,9 @@ public final class DiskLeases implements AutoCloseable {
   private List<String> unknownGuests() {
     Set<String> known =
         guests().stream().map(holder -> holder.guest().name()).collect(Collectors.toSet());
-    return LibvirtFiles.names(world.guests()).stream().filter(it -> !known.contains(it)).toList();
+    synchronized (statusFiles) {
+      return statusFiles.current().stream().filter(it -> !known.contains(it)).toList();
+    }
   }
 
   private void adopt(Guest guest) {

@@ -27,6 +27,7 @@ class GuestCheckerTest implements GuestChecker.Site {
   private int examinations;
   private int mounts;
   private int inventories;
+  private int comparisons;
 
   private GuestRecord runs(String name, long digest) {
     GuestRecord guest = SampleRecords.of(name, 1, "", digest);
@@ -60,6 +61,15 @@ class GuestCheckerTest implements GuestChecker.Site {
     var _ = pass(21);
     assertThat(examinations).isGreaterThan(2000);
     assertThat(reads).isEqualTo(2000);
+  }
+
+  @Test
+  void aLargeClusterIsComparedWithTheInventoryEveryTenSeconds() throws IOException {
+    manyAreChecked();
+    var _ = pass(10);
+    comparisons = 0;
+    var _ = pass(100);
+    assertThat(comparisons / records.size()).isBetween(9, 10);
   }
 
   @Test
@@ -115,11 +125,13 @@ class GuestCheckerTest implements GuestChecker.Site {
     nanos += Duration.ofMillis(10).toNanos();
     String name = guest.record().guest().name();
     boolean lacksDisk = withoutDisk.contains(name);
-    return _ ->
-        Verdict.on(
-            guest.record(),
-            Optional.of(new FailoverObstacle("no", ""))
-                .filter(_ -> lacksDisk || withoutNetwork.contains(name)));
+    return _ -> {
+      comparisons++;
+      return Verdict.on(
+          guest.record(),
+          Optional.of(new FailoverObstacle("no", ""))
+              .filter(_ -> lacksDisk || withoutNetwork.contains(name)));
+    };
   }
 
   @Override

@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -84,6 +85,16 @@ class StartCheckTest {
             List.of(),
             false,
             Optional.empty()));
+  }
+
+  @Test
+  void theNextInventoryKnowsAGuestThatWasDefinedMeanwhile() throws IOException {
+    write("etc/libvirt/qemu/db.xml", "<domain><uuid>" + SECRET + "</uuid></domain>");
+    Files.setLastModifiedTime(root.resolve("etc/libvirt/qemu"), FileTime.fromMillis(0));
+    HostInventory first = new HostInventory(root);
+    assertThat(first.conflictsWith(WEB.uuid(), "web")).isFalse();
+    write("etc/libvirt/qemu/other.xml", "<domain><uuid>" + WEB.uuid() + "</uuid></domain>");
+    assertThat(first.next().conflictsWith(WEB.uuid(), "web")).isTrue();
   }
 
   private String cause(String parts) throws IOException {

@@ -88,7 +88,7 @@ final class ClusterOverview {
 
   /**
    * Reads the guest records, and records an event for each host that has not come back from a
-   * reboot in time.
+   * reboot in time. Call {@link HaChoice#refresh} first, which reads the policies.
    */
   void update(GuestStore store, Restarter.Cluster hosts) throws IOException {
     Instant now = context.clock().wallTime();
@@ -97,7 +97,7 @@ final class ClusterOverview {
         new FailoverFacts(
             records,
             offers(store, hosts, records.size()),
-            store.policies(),
+            ha.policies(),
             member -> !hosts.life(member).isOver(),
             config.restarts()::rank,
             now);

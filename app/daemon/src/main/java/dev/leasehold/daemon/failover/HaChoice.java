@@ -56,9 +56,14 @@ final class HaChoice {
     }
   }
 
+  /** Returns all policies, as they were read last. */
+  Map<String, Policy> policies() {
+    return policies.orElse(Map.of());
+  }
+
   /** Returns the policy of a guest or a machine, as it was read last. */
   Policy policy(String guestOrMachine) {
-    return policies.orElse(Map.of()).getOrDefault(guestOrMachine, Policy.USUAL);
+    return policies().getOrDefault(guestOrMachine, Policy.USUAL);
   }
 
   /** Returns a value that changes when the cluster's default for HA or any policy changes. */

@@ -37,6 +37,7 @@ final class LocalCheck implements GuestChecker.Site {
   private final Path leases;
   private final LongSupplier nanos;
   private final Hypervisor libvirt;
+  private final HostInventory firstInventory = new HostInventory();
   private final Examinations examinations = new Examinations();
 
   LocalCheck(
@@ -92,14 +93,15 @@ final class LocalCheck implements GuestChecker.Site {
    * failover would meet that obstacle when it reads the leases.
    */
   private Optional<FailoverObstacle> missingStore(GuestRecord guest) {
-    return guest.leases().stream()
-        .filter(lease -> stores.in(lease.lockspace()).isEmpty())
-        .findFirst()
-        .map(
-            lease ->
-                new FailoverObstacle(
-                    "the lease store of its disk " + lease.disk() + " cannot be used",
-                    "run \"leasehold status\" there"));
+    for (GuestRecord.RecordedLease lease : guest.leases()) {
+      if (stores.in(lease.lockspace()).isEmpty()) {
+        return Optional.of(
+            new FailoverObstacle(
+                "the lease store of its disk " + lease.disk() + " cannot be used",
+                "run \"leasehold status\" there"));
+      }
+    }
+    return Optional.empty();
   }
 
   private static Set<String> mountsOf(GuestRecord guest) {
@@ -112,7 +114,7 @@ final class LocalCheck implements GuestChecker.Site {
 
   @Override
   public HostInventory inventory() {
-    return new HostInventory();
+    return firstInventory.next();
   }
 
   @Override

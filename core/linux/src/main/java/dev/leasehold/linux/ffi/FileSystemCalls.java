@@ -19,9 +19,13 @@ public final class FileSystemCalls {
   private static final int UMOUNT_NOFOLLOW = 8;
   private static final int AT_FDCWD = -100;
   private static final int RENAME_NOREPLACE = 1;
+  private static final int RESOLVE_NO_SYMLINKS = 4;
   private static final int LOCK_SH = 1;
   private static final int LOCK_EX = 2;
   private static final int LOCK_NB = 4;
+
+  /** The number of openat2(2), which is the same on x86_64 and aarch64. */
+  private static final long SYS_OPENAT2 = 437;
 
   /** BLKSSZGET: the logical sector size of a block device. */
   private static final long BLKSSZGET = 0x1268;
@@ -31,6 +35,15 @@ public final class FileSystemCalls {
   /** open(2). Returns the descriptor. */
   public static int open(String path, int flags, int mode) {
     return callInt("open", path, flags, mode);
+  }
+
+  /**
+   * openat2(2), which fails with ELOOP if any part of the path is a symbolic link, and with ENOSYS
+   * before Linux 5.6. Returns the descriptor.
+   */
+  public static int openWithoutLinks(String path, int flags) {
+    long[] how = {flags, 0, RESOLVE_NO_SYMLINKS};
+    return callInt("syscall", SYS_OPENAT2, AT_FDCWD, path, how, how.length * Long.BYTES);
   }
 
   /** fallocate(2) with mode 0: space for bytes 0 to {@code size}, which becomes the file's size. */

@@ -117,7 +117,7 @@ public final class LateWrites {
   }
 
   private void scanLoop() {
-    while (true) {
+    for (long tick = 0; ; tick++) {
       Threads.sleep(TICK_MILLIS);
       synchronized (this) {
         if (watched.isEmpty()) {
@@ -128,7 +128,8 @@ public final class LateWrites {
       }
       for (Writer writer : List.copyOf(watched.keySet())) {
         int age = Optional.ofNullable(watched.computeIfPresent(writer, (_, n) -> n + 1)).orElse(0);
-        if (age < YOUNG_TICKS || age % TICKS_BETWEEN_SCANS == 0) {
+        // All older processes are scanned at the same tick, which costs less than a few at each.
+        if (age < YOUNG_TICKS || tick % TICKS_BETWEEN_SCANS == 0) {
           // A scan may take its time here, because no signal to a process waits for this thread.
           writer.scan(ScanPatience.MOST, scanThreads);
         }
