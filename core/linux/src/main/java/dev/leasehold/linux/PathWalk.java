@@ -23,9 +23,9 @@ import java.util.stream.Stream;
  * give it to that very user. So a link that others can replace may lead only to shared storage, or
  * to a directory of the one user who can replace it.
  *
- * <p>The path is opened name by name, and the kernel follows no link and no "..". To compare paths
- * afterwards would prove nothing: through {@code /proc/PID/root} a user can lead the walk into a
- * private mount namespace, in which any directory has any path.
+ * <p>The kernel follows no link and no "..": a path that has one is opened name by name. To compare
+ * paths afterwards would prove nothing: through {@code /proc/PID/root} a user can lead the walk
+ * into a private mount namespace, in which any directory has any path.
  */
 public final class PathWalk {
   private static final int MOST_LINKS = 40;

@@ -58,7 +58,7 @@ class GuestCheckerTest implements GuestChecker.Site {
     var _ = pass(300);
     assertThat(examinations).isBetween(50, 100);
     mounts++;
-    var _ = pass(21);
+    var _ = pass(10 + 21); // until the change is noticed, and for the examinations
     assertThat(examinations).isGreaterThan(2000);
     assertThat(reads).isEqualTo(2000);
   }
