@@ -23,9 +23,9 @@ import java.util.stream.Stream;
  * give it to that very user. So a link that others can replace may lead only to shared storage, or
  * to a directory of the one user who can replace it.
  *
- * <p>The path is opened name by name, and the kernel follows no link and no "..". To compare paths
- * afterwards would prove nothing: through {@code /proc/PID/root} a user can lead the walk into a
- * private mount namespace, in which any directory has any path.
+ * <p>The kernel follows no link and no "..": a path that has one is opened name by name. To compare
+ * paths afterwards would prove nothing: through {@code /proc/PID/root} a user can lead the walk
+ * into a private mount namespace, in which any directory has any path.
  */
 public final class PathWalk {
   private static final int MOST_LINKS = 40;
@@ -93,6 +93,14 @@ public final class PathWalk {
   }
 
   private static int open(String directory, PathWalk walk) throws IOException {
+    // Most paths have neither a link nor "..", and then one system call does the whole walk.
+    if (directory.startsWith("/") && !directory.contains("..")) {
+      int flags = OpenFlags.PATH | OpenFlags.DIRECTORY | OpenFlags.CLOSE_ON_EXEC;
+      int fd = FileSystemCalls.openWithoutLinks(directory, flags);
+      if (fd >= 0) {
+        return fd;
+      }
+    }
     try {
       int result = walk.follow(directory);
       if (result < 0) {
