@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.interop.libvirt;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.testkit.NeedsRoot;
+import java.io.IOException;
+import java.nio.file.Files;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+
+/**
+ * A guest crashes, and its restart at home hangs. The other host must start the guest, and the
+ * start that hung must not become a second QEMU when it continues. Run by name only.
+ */
+@NeedsRoot
+@Execution(ExecutionMode.CONCURRENT)
+class HangingStartRuns {
+  /** A line of a shell script that waits for as long as the file /run/hang exists. */
+  private static final String HANG = "while [ -e /run/hang ]; do : >/run/hangs; sleep 1; done";
+
+  /** The guest has neither a process nor its leases yet. */
+  @Test
+  void aStartThatHangsInAHookIsPassedOn() throws IOException {
+    play(
+        """
+        mkdir -p /etc/libvirt/hooks
+        printf '%%s\\n' '#!/bin/sh' '[ $2 = prepare ] || exit 0' '%s' >/etc/libvirt/hooks/qemu
+        chmod +x /etc/libvirt/hooks/qemu
+        """
+            .formatted(HANG));
+  }
+
+  /** The guest's process has its leases, and does not become QEMU. */
+  @Test
+  void aStartThatHangsWithItsLeasesIsPassedOn() throws IOException {
+    play("sed -i '1a case $* in *guest=*) %s ;; esac' /var/lib/libvirt/qemu-lab".formatted(HANG));
+  }
+
+  private static void play(String trap) throws IOException {
+    try (HaCluster cluster = HaCluster.up("a", "b")) {
+      LibvirtLab lab = cluster.lab();
+      lab.sh("a", trap);
+      lab.run("stop-svc", "a", "libvirtd").succeeded(); // It looks for hooks when it starts.
+      lab.run("start-svc", "a", "libvirtd").succeeded();
+      cluster.startOnA("web");
+      cluster.awaitReport(
+          "a",
+          "that guest web would fail over",
+          report -> HaCluster.guest(report, "web").path("ha").asText().equals("on"));
+
+      lab.sh("a", ": >/run/hang");
+      cluster.kill("KILL", "web");
+      cluster.await("a", "a start that hangs", () -> Files.exists(lab.file("a", "/run/hangs")));
+
+      cluster.awaitEvent("b", "guest_restarted", "web");
+      lab.sh("a", "rm /run/hang");
+      cluster.await("a", "the end of the start", () -> lab.state("a", "web").equals("shut off"));
+      cluster.awaitState("web", "running");
+      assertThat(cluster.processes("web")).containsExactly("b");
+      assertThat(cluster.events("a", "web")).doesNotContain("guest_restarted");
+    }
+  }
+}

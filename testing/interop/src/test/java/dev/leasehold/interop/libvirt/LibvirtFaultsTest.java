@@ -1,0 +1,325 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.interop.libvirt;
+
+import static dev.leasehold.interop.libvirt.HaCluster.guest;
+import static dev.leasehold.interop.libvirt.HaCluster.problems;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.leasehold.testkit.NeedsRoot;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.util.Arrays;
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestMethodOrder;
+
+/**
+ * The hosts know why a guest has ended or is halted, and whether their libvirtd works. All tests
+ * share three hosts with high availability (HA), and each test has guests of its own on host a.
+ */
+@NeedsRoot
+@Order(1) // This class takes long, so it begins first.
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+class LibvirtFaultsTest {
+  private static final String QEMU_LOGS = "/var/log/libvirt/qemu";
+  private static final String QEMU_CONF = "/etc/libvirt/qemu.conf";
+
+  private HaCluster cluster;
+  private LibvirtLab lab;
+
+  @BeforeAll
+  void bootHosts() throws IOException {
+    cluster = HaCluster.up("a", "b", "c");
+    lab = cluster.lab();
+  }
+
+  @AfterEach
+  void destroyGuests() {
+    for (String host : cluster.hosts()) {
+      // This fails on a host whose power a test has cut.
+      lab.on(host, "sh", "-c", "for guest in $(virsh list --name); do virsh destroy $guest; done");
+    }
+  }
+
+  @AfterAll
+  void endHosts() {
+    if (cluster != null) { // It is null if the hosts did not boot.
+      cluster.close();
+    }
+  }
+
+  @Test
+  @Order(1)
+  void aSigtermIsACrashButADestroyAndAShutdownAreNot() {
+    cluster.startOnA("destroyed", "off", "terminated");
+    lab.virsh("a", "destroy destroyed; shutdown off").succeeded();
+    cluster.awaitState("destroyed", "stopped");
+    cluster.awaitState("off", "stopped");
+
+    cluster.kill("TERM", "terminated");
+
+    assertThat(awaitRestartAtHome("terminated")).contains("leasehold ha terminated off");
+    for (String guest : List.of("destroyed", "off")) {
+      assertThat(cluster.events("a", guest)).isEmpty();
+      assertThat(cluster.processes(guest)).isEmpty();
+    }
+  }
+
+  @Test
+  @Order(2)
+  void aCrashIsNoticedWhileTheLogsAreFull() {
+    lab.sh("a", "mount -t tmpfs -o size=64k tmpfs " + QEMU_LOGS);
+    try {
+      cluster.startOnA("unlogged");
+      cluster.awaitState("unlogged", "running");
+      // Writing to the guest's own log fills its last page, too.
+      assertThat(lab.on("a", "sh", "-c", "yes >>" + QEMU_LOGS + "/unlogged.log").output())
+          .contains("No space left on device");
+
+      cluster.kill("KILL", "unlogged");
+
+      awaitRestartAtHome("unlogged");
+    } finally {
+      lab.sh("a", "umount --lazy " + QEMU_LOGS);
+    }
+  }
+
+  @Test
+  @Order(3)
+  void failedWritesAreReportedAndOnlyAnHaGuestThatLackedSpaceIsResumed() throws IOException {
+    cluster.startOnA("broken", "plain", "full");
+    lab.leasehold("a", "ha", "plain", "off").succeeded();
+    try {
+      failWrites("eio");
+      cluster.writeSector("broken");
+      awaitHalt("broken", "io_error", "paused");
+      failWrites("enospc");
+      cluster.writeSector("plain");
+      awaitHalt("plain", "no_space", "paused");
+      assertThat(lab.leasehold("a", "status", "--monitor").failed().output())
+          .contains("LEASEHOLD WARNING", "broken", "plain");
+      cluster.writeSector("full");
+      awaitHalt("full", "no_space", "paused");
+    } finally {
+      failWrites("ok");
+    }
+
+    cluster.awaitEvent("a", "guest_resumed", "full");
+    cluster.await("a", "the write of guest full", () -> hasWritten("full"));
+    cluster.awaitState("full", "running");
+    cluster.awaitReport(
+        "a",
+        "the end of the problem of guest full",
+        report -> !problems(report, "guest_halted", "guest").contains("full"));
+    assertThat(cluster.events("a", "full")).doesNotContain("guest_crashed", "guest_restarted");
+    assertThat(problems(cluster.report("a"), "guest_halted", "guest"))
+        .containsExactlyInAnyOrder("broken", "plain");
+    for (String guest : List.of("broken", "plain")) {
+      assertThat(lab.state("a", guest)).isEqualTo("paused");
+      assertThat(hasWritten(guest)).isFalse();
+    }
+  }
+
+  @Test
+  @Order(4)
+  void aPreservedPanicIsReportedWithItsCause() {
+    cluster.startOnA("panicked");
+
+    lab.monitor("a", "panicked", "o /b 0x505 1");
+
+    awaitHalt("panicked", "panic", "failed");
+    assertThat(lab.state("a", "panicked")).isEqualTo("crashed");
+    assertThat(cluster.processes("panicked")).containsExactly("a");
+  }
+
+  @Test
+  @Order(5)
+  void aPauseByTheGuestsWatchdogIsReportedButAPauseByAPersonIsNot() {
+    cluster.startOnA("asleep", "hung");
+    lab.virsh("a", "suspend", "asleep").succeeded();
+    cluster.awaitState("asleep", "paused");
+
+    lab.monitor("a", "hung", "o /b 0x443 14"); // The watchdog fires after two seconds.
+
+    awaitHalt("hung", "watchdog", "paused");
+    assertThat(cluster.events("a", "asleep")).isEmpty();
+    assertThat(problems(cluster.report("a"), "guest_halted", "guest")).containsExactly("hung");
+    lab.virsh("a", "resume", "hung").succeeded();
+    cluster.awaitReport(
+        "a", "no halted guest", report -> problems(report, "guest_halted", "guest").isEmpty());
+  }
+
+  @Test
+  @Order(6)
+  void aCrashIsNoticedWhileLibvirtdIsStopped() {
+    cluster.startOnA("orphan");
+    cluster.awaitState("orphan", "running");
+    lab.run("stop-svc", "a", "libvirtd").succeeded();
+    try {
+      cluster.kill("KILL", "orphan");
+
+      cluster.awaitEvent("a", "guest_crashed", "orphan");
+      for (String host : cluster.hosts()) {
+        cluster.awaitReport(
+            host,
+            "that guest orphan no longer runs on host a",
+            report ->
+                !guest(report, "orphan").path("state").asText().equals("running")
+                    || !guest(report, "orphan").path("host").asText().equals("laba"));
+      }
+    } finally {
+      lab.run("start-svc", "a", "libvirtd").succeeded();
+    }
+
+    // Another host may have taken the guest while host a could not start it.
+    cluster.await("a", "a restart", () -> !hostsThatRestarted("orphan").isEmpty());
+    cluster.awaitState("orphan", "running");
+    assertThat(cluster.processes("orphan")).hasSize(1).isEqualTo(hostsThatRestarted("orphan"));
+    awaitUnfitHosts();
+  }
+
+  @Test
+  @Order(7)
+  void aHostWhoseLibvirtHasLostItsLockManagerIsNotProtected() {
+    check("a").succeeded();
+    long timesFit = lab.timesOfEvent("b", "host_fit");
+    long timesUnfit = lab.timesOfEvent("b", "host_unfit");
+    try {
+      editQemuConfOfB("s/^lock_manager/#lock_manager/");
+
+      LibvirtLab.Result status = lab.leasehold("b", "status", "--no-wait");
+      assertThat(status.output()).startsWith("NOT PROTECTED");
+      assertThat(status.code()).isEqualTo(1);
+      cluster.awaitAnother("b", "host_unfit", timesUnfit);
+      awaitUnfitHosts("labb");
+      // The restart of libvirtd may have made the host unfit for another cause at first.
+      cluster.await(
+          "a",
+          "a check that fails because of host b",
+          () -> {
+            LibvirtLab.Result check = check("a");
+            return check.code() == 78 && check.output().matches("(?ms).*^unsafe[^\n]*labb.*");
+          });
+    } finally {
+      editQemuConfOfB("s/^#lock_manager/lock_manager/");
+    }
+
+    cluster.awaitAnother("b", "host_fit", timesFit);
+    awaitUnfitHosts();
+    check("a").succeeded();
+  }
+
+  /** Host c is drained until host a counts as dead, so that host b is the only other candidate. */
+  @Test
+  @Order(8) // This test switches host a off.
+  void aHostWhoseLibvirtdHangsTakesNoGuest() {
+    cluster.startOnA("lost");
+    lab.leasehold("c", "drain").succeeded();
+    cluster.awaitReport(
+        "a",
+        "that guest lost would fail over to host b",
+        report ->
+            problems(report, "host_drained", "host").contains("labc")
+                && guest(report, "lost").path("ha").asText().equals("on"));
+    long timesFit = lab.timesOfEvent("b", "host_fit");
+    long timesUnfit = lab.timesOfEvent("b", "host_unfit");
+    lab.run("stop-svc", "b", "libvirtd", "STOP").succeeded();
+    try {
+      cluster.awaitAnother("b", "host_unfit", timesUnfit);
+      awaitUnfitHosts("labb");
+      assertThat(check("a").output()).contains("guest lost on laba would not fail over");
+      LibvirtLab.Result drain = lab.on("a", "timeout", "240", lab.leasehold().toString(), "drain");
+      assertThat(drain.code()).as(drain.output()).isEqualTo(1);
+      assertThat(cluster.processes("lost")).containsExactly("a");
+      lab.leasehold("a", "drain", "--end").succeeded();
+
+      lab.run("cut", "a").succeeded();
+      lab.awaitEvent("b", "host_dead");
+      lab.leasehold("c", "drain", "--end").succeeded();
+
+      cluster.awaitEvent("c", "guest_restarted", "lost");
+      JsonNode restarts = lab.json("c", "guests lost").getFirst().at("/guests/0/restarts");
+      assertThat(restarts).as("the claims of guest lost").hasSize(1);
+    } finally {
+      lab.run("stop-svc", "b", "libvirtd", "CONT").succeeded();
+    }
+
+    cluster.awaitAnother("b", "host_fit", timesFit);
+    assertThat(cluster.processes("lost")).containsExactly("c");
+  }
+
+  /** Waits until host a has restarted a crashed guest, and returns the line of that event. */
+  private String awaitRestartAtHome(String guest) {
+    String restart = cluster.awaitEvent("a", "guest_restarted", guest);
+    assertThat(cluster.events("a", guest)).containsExactly("guest_crashed", "guest_restarted");
+    assertThat(cluster.processes(guest)).containsExactly("a");
+    return restart;
+  }
+
+  private List<String> hostsThatRestarted(String guest) {
+    return cluster.hosts().stream()
+        .filter(host -> cluster.events(host, guest).contains("guest_restarted"))
+        .toList();
+  }
+
+  /** Waits for the event and the warning on host a, and for the state and a cause on all hosts. */
+  private void awaitHalt(String guest, String cause, String state) {
+    String uuid = lab.virsh("a", "domuuid", guest).succeeded().output().strip();
+    assertThat(cluster.awaitEvent("a", "guest_halted", guest))
+        .contains(" cause=\"" + cause + "\"", " uuid=\"" + uuid + "\"");
+    cluster.awaitReport(
+        "a",
+        "the problem of guest " + guest,
+        report -> problems(report, "guest_halted", "guest").contains(guest));
+    for (String host : cluster.hosts()) {
+      cluster.awaitReport(
+          host,
+          "the state %s of guest %s, with a cause".formatted(state, guest),
+          report ->
+              guest(report, guest).path("state").asText().equals(state)
+                  && !guest(report, guest).path("cause").asText().isEmpty());
+    }
+  }
+
+  /** Waits until every host reports exactly these hosts as unfit. */
+  private void awaitUnfitHosts(String... names) {
+    for (String host : cluster.hosts()) {
+      cluster.awaitReport(
+          host,
+          "the unfit hosts " + List.of(names),
+          report -> problems(report, "host_unfit", "host").equals(List.of(names)));
+    }
+  }
+
+  /** Lets the writes of host a to images end with {@code eio}, {@code enospc} or {@code ok}. */
+  private void failWrites(String how) {
+    lab.sh("a", "echo write %s >%s/.fault".formatted(how, LibvirtLab.IMAGES));
+  }
+
+  private boolean hasWritten(String guest) throws IOException {
+    byte[] pattern = new byte[512];
+    Arrays.fill(pattern, HaCluster.PATTERN);
+    byte[] image = Files.readAllBytes(lab.image(guest + ".raw"));
+    return Arrays.equals(image, 512, 1024, pattern, 0, 512);
+  }
+
+  /** Changes qemu.conf and restarts libvirtd, as an upgrade of libvirt's package does. */
+  private void editQemuConfOfB(String script) {
+    lab.on("b", "sed", "-i", script, QEMU_CONF).succeeded();
+    lab.run("stop-svc", "b", "libvirtd").succeeded();
+    lab.run("start-svc", "b", "libvirtd").succeeded();
+  }
+
+  /** The watchdogs of the lab fire sooner than {@code check} allows. */
+  private LibvirtLab.Result check(String host) {
+    return lab.leasehold(host, "check", "--accept", "watchdog");
+  }
+}
