@@ -55,11 +55,17 @@ final class LibvirtService {
             .formatted(String.join("' '", settings)));
   }
 
+  /** Makes a {@link PatternGuest} ignore a shutdown, as soon as it has booted. */
+  static void disablePowerButton(DebianHost host, String guest) throws Exception {
+    String monitor = "virsh qemu-monitor-command %s --hmp ".formatted(guest);
+    host.until(monitor + "'i /h 0x602' | grep '= 0x0100'");
+    host.ok(monitor + "'o /h 0x602 0'");
+  }
+
   /** Waits for an event of a guest on a host, and returns its line of the log. */
   static String awaitEvent(DebianHost host, String event, String guest) throws Exception {
     return host.until(
-        "journalctl -u leasehold | grep 'event=%s .*guest=\"%s\"'"
-            .formatted(event, guest));
+        "journalctl -u leasehold | grep 'event=%s .*guest=\"%s\"'".formatted(event, guest));
   }
 
   /** Waits until a host reports a guest in a state of docs/reference/report.md. */

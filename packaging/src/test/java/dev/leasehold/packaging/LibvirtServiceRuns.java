@@ -64,10 +64,7 @@ class LibvirtServiceRuns {
     replaceLibvirtGuests(
         kvm1, NO_RESTORE, "auto_shutdown_try_shutdown = \"all\"", "auto_shutdown_wait = 12");
     PatternGuest.runningOnKvm1(hosts, "deaf", PLAIN);
-    // This disables the guest's power button, once its boot sector has enabled it.
-    String monitor = "virsh qemu-monitor-command deaf --hmp ";
-    kvm1.until(monitor + "'i /h 0x602' | grep '= 0x0100'");
-    kvm1.ok(monitor + "'o /h 0x602 0'");
+    LibvirtService.disablePowerButton(kvm1, "deaf");
 
     runsAgainAfterAReboot("deaf");
   }
@@ -78,6 +75,8 @@ class LibvirtServiceRuns {
   void aGuestThatLibvirtSavesIsRestored() throws Exception {
     replaceLibvirtGuests(kvm1, NO_RESTORE, "auto_shutdown_try_save = \"persistent\"");
     PatternGuest.runningOnKvm1(hosts, "saved", PLAIN);
+    // Another program delays the shutdown, so the guest ends while systemd still says "running".
+    kvm1.ok("systemd-run systemd-inhibit --what=shutdown --mode=delay sleep infinity");
 
     runsAgainAfterAReboot("saved");
 

@@ -29,7 +29,8 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 @NeedsRoot
 @Order(2) // This class takes long, so it begins early.
 @Execution(ExecutionMode.CONCURRENT)
-@ResourceLock("libvirt-service") // The class runs beside other classes, but its methods run in turn.
+@ResourceLock(
+    "libvirt-service") // The class runs beside other classes, but its methods run in turn.
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class LibvirtServiceTest {
@@ -100,9 +101,12 @@ class LibvirtServiceTest {
   void guestsThatLibvirtStopsForARebootRunAgainUnlessTheyHaveMoved() throws Exception {
     hosts.configure("restart_guests", "all");
     LibvirtService.replaceLibvirtGuests(
-        kvm1, "auto_shutdown_try_shutdown = \"all\"", "auto_shutdown_wait = 2");
+        kvm1, "auto_shutdown_try_shutdown = \"all\"", "auto_shutdown_wait = 3");
     PatternGuest staying = PatternGuest.runningOnKvm1(hosts, "staying", PLAIN);
-    PatternGuest.runningOnKvm1(hosts, "moving", PLAIN);
+    PatternGuest.onBothHosts(hosts, "moving", PLAIN);
+    kvm1.ok("virsh start moving");
+    // This guest delays the shutdown, so the other one ends while systemd still says "running".
+    LibvirtService.disablePowerButton(kvm1, "moving");
 
     kvm1.shutDown();
 

@@ -63,10 +63,14 @@ record HaCluster(LibvirtLab lab, List<String> hosts) implements AutoCloseable {
     LibvirtLab lab =
         LibvirtLab.up(
             Map.of(
-                "LAB_HOSTS", String.join(" ", hosts),
-                "CONF_LINES", CONF,
-                "WDMD_FIRE", "10",
-                "LEASES_FS", LibvirtLab.faultFs()));
+                "LAB_HOSTS",
+                String.join(" ", hosts),
+                "CONF_LINES",
+                CONF,
+                "WDMD_FIRE",
+                "10",
+                "LEASES_FS",
+                LibvirtLab.faultFs()));
     HaCluster cluster = new HaCluster(lab, List.of(hosts));
     try {
       lab.allowDrains();
@@ -121,7 +125,8 @@ record HaCluster(LibvirtLab lab, List<String> hosts) implements AutoCloseable {
   // ---- what is true ----
 
   private List<String> qemuOn(String host, String guest) {
-    LibvirtLab.Result found = lab.on(host, "pgrep", "-f", "^[^ ]*qemu-system.*guest=" + guest + ",");
+    LibvirtLab.Result found =
+        lab.on(host, "pgrep", "-f", "^[^ ]*qemu-system.*guest=" + guest + ",");
     return found.code() == 0 ? found.output().lines().toList() : List.of();
   }
 

@@ -189,32 +189,31 @@ class LibvirtFaultsTest {
   @Test
   @Order(7)
   void aHostWhoseLibvirtHasLostItsLockManagerIsNotProtected() {
-    check("a").succeeded();
-    long timesFit = lab.timesOfEvent("b", "host_fit");
-    long timesUnfit = lab.timesOfEvent("b", "host_unfit");
+    cluster.startOnA("leased"); // This guest keeps its leases, but the next guest would get none.
+    assertThat(unsafeFindingsOfB()).isEmpty();
+    long timesFit = lab.timesOfEvent("a", "host_fit");
+    long timesUnfit = lab.timesOfEvent("a", "host_unfit");
     try {
-      editQemuConfOfB("s/^lock_manager/#lock_manager/");
+      editQemuConfOfA("s/^lock_manager/#lock_manager/");
 
-      LibvirtLab.Result status = lab.leasehold("b", "status", "--no-wait");
+      LibvirtLab.Result status = lab.leasehold("a", "status", "--no-wait");
       assertThat(status.output()).startsWith("NOT PROTECTED");
       assertThat(status.code()).isEqualTo(1);
-      cluster.awaitAnother("b", "host_unfit", timesUnfit);
-      awaitUnfitHosts("labb");
+      cluster.awaitAnother("a", "host_unfit", timesUnfit);
+      awaitUnfitHosts("laba");
       // The restart of libvirtd may have made the host unfit for another cause at first.
       cluster.await(
-          "a",
-          "a check that fails because of host b",
-          () -> {
-            LibvirtLab.Result check = check("a");
-            return check.code() == 78 && check.output().matches("(?ms).*^unsafe[^\n]*labb.*");
-          });
+          "b",
+          "a check that fails because of host a",
+          () -> unsafeFindingsOfB().stream().anyMatch(words -> words.contains("laba")));
+      check("b").failed();
     } finally {
-      editQemuConfOfB("s/^#lock_manager/lock_manager/");
+      editQemuConfOfA("s/^#lock_manager/lock_manager/");
     }
 
-    cluster.awaitAnother("b", "host_fit", timesFit);
+    cluster.awaitAnother("a", "host_fit", timesFit);
     awaitUnfitHosts();
-    check("a").succeeded();
+    assertThat(unsafeFindingsOfB()).isEmpty();
   }
 
   /** Host c is drained until host a counts as dead, so that host b is the only other candidate. */
@@ -272,6 +271,7 @@ class LibvirtFaultsTest {
 
   /** Waits for the event and the warning on host a, and for the state and a cause on all hosts. */
   private void awaitHalt(String guest, String cause, String state) {
+    cluster.await("a", "the halt of " + guest, () -> !lab.state("a", guest).equals("running"));
     String uuid = lab.virsh("a", "domuuid", guest).succeeded().output().strip();
     assertThat(cluster.awaitEvent("a", "guest_halted", guest))
         .contains(" cause=\"" + cause + "\"", " uuid=\"" + uuid + "\"");
@@ -312,10 +312,20 @@ class LibvirtFaultsTest {
   }
 
   /** Changes qemu.conf and restarts libvirtd, as an upgrade of libvirt's package does. */
-  private void editQemuConfOfB(String script) {
-    lab.on("b", "sed", "-i", script, QEMU_CONF).succeeded();
-    lab.run("stop-svc", "b", "libvirtd").succeeded();
-    lab.run("start-svc", "b", "libvirtd").succeeded();
+  private void editQemuConfOfA(String script) {
+    lab.on("a", "sed", "-i", script, QEMU_CONF).succeeded();
+    lab.run("stop-svc", "a", "libvirtd").succeeded();
+    lab.run("start-svc", "a", "libvirtd").succeeded();
+  }
+
+  private List<String> unsafeFindingsOfB() {
+    return lab.json("b", "check --accept watchdog")
+        .getFirst()
+        .path("findings")
+        .valueStream()
+        .filter(finding -> finding.path("level").asText().equals("unsafe"))
+        .map(finding -> finding.path("words").asText())
+        .toList();
   }
 
   /** The watchdogs of the lab fire sooner than {@code check} allows. */
