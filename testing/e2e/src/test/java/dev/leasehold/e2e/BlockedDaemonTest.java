@@ -53,8 +53,8 @@ class BlockedDaemonTest {
         lockspace.write(new byte[SECTOR]);
       }
       daemon.await("the end of the guest", () -> !guest.isAlive());
-      // The daemon need not leave the lockspace. It must not while a task that was writing to a
-      // lease is blocked, as the one for a holder note may be (decision 0090).
+      // The lockspace is left only after the watchdog has been disarmed.
+      daemon.awaitErr("left lockspace");
     }
   }
 }

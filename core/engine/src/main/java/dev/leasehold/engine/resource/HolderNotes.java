@@ -40,7 +40,7 @@ record HolderNotes(EngineContext context) {
 
   private void writeSoon(Resource resource) {
     context.tasks().sleep(MOMENT);
-    if (context.waits().stopped() || !resource.takeDiskIfKept()) {
+    if (context.waits().stopped() || !resource.takeDiskForNote()) {
       return;
     }
     try {

@@ -4,6 +4,7 @@ package dev.leasehold.engine.resource;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.PendingWrites;
 import dev.leasehold.engine.holder.Stopper;
+import dev.leasehold.engine.resource.Resource.DiskUse;
 import dev.leasehold.engine.spi.HolderSupervision;
 import dev.leasehold.engine.spi.KillPhase;
 import dev.leasehold.engine.spi.LateWriter;
@@ -34,8 +35,9 @@ record LeaseSupervision(
     }
     // An acquisition has its tokens from the start. A task that works on the disk may be writing a
     // leader record; such work is bounded by I/O deadlines. Releases that wait for their next
-    // attempt do not count.
-    Predicate<Resource> busy = resource -> !resource.tokens().isEmpty() || resource.diskTaken();
+    // attempt do not count. Nor does a holder note: its task is not vital, and may never run again.
+    Predicate<Resource> busy =
+        resource -> !resource.tokens().isEmpty() || resource.diskUse() == DiskUse.LEASE;
     boolean atWork = context.table().any(it -> it.member().equals(lockspace) && busy.test(it));
     // The writes of a process may still land after it has exited.
     return atWork || !context.table().in(lockspace).stream().allMatch(lateWrites::landed);
@@ -61,6 +63,8 @@ record LeaseSupervision(
   @Override
   public boolean writesInFlight(MemberLockspace lockspace) {
     return othersWrite.test(lockspace)
+        || context.table().in(lockspace).stream()
+            .anyMatch(it -> it.diskUse() == DiskUse.HOLDER_NOTE)
         || context.table().in(lockspace).stream()
             .flatMap(resource -> resource.open().stream())
             .anyMatch(OpenLease::unsettled);

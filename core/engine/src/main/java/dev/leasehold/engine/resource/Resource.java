@@ -61,6 +61,16 @@ final class Resource {
     TWO_MODES
   }
 
+  /** What the task does that has taken the lease's disks. */
+  enum DiskUse {
+    /** No task has taken the disks. */
+    NONE,
+    /** It writes a holder note, on which no lease depends. */
+    HOLDER_NOTE,
+    /** It does any other work, and may write a leader record. */
+    LEASE
+  }
+
   private final ResourceLocation where;
   private final MemberLockspace member;
   private final Optional<String> diskPath;
@@ -83,7 +93,7 @@ final class Resource {
   private volatile LeaseFiles.@Nullable Expected latePublication;
   private boolean lostOnDisk;
   private boolean toExamine;
-  private volatile boolean diskTaken;
+  private volatile DiskUse diskUse = DiskUse.NONE;
 
   /** Whether this is an orphan that is being adopted, but is not yet granted to its new holder. */
   private boolean beingAdopted;
@@ -660,7 +670,7 @@ final class Resource {
    * deadlines.
    */
   void takeDisk() {
-    boolean _ = takeDiskUnless(() -> false);
+    boolean _ = takeDiskUnless(() -> false, DiskUse.LEASE);
   }
 
   /**
@@ -670,18 +680,23 @@ final class Resource {
    * @return false if the lease is being given up; the disks are not taken then
    */
   boolean takeDiskIfKept() {
-    return takeDiskUnless(() -> state == ResourceState.RELEASING);
+    return takeDiskUnless(() -> state == ResourceState.RELEASING, DiskUse.LEASE);
   }
 
-  private boolean takeDiskUnless(BooleanSupplier pointless) {
+  /** Like {@link #takeDiskIfKept}, for the write of a holder note. */
+  boolean takeDiskForNote() {
+    return takeDiskUnless(() -> state == ResourceState.RELEASING, DiskUse.HOLDER_NOTE);
+  }
+
+  private boolean takeDiskUnless(BooleanSupplier pointless, DiskUse use) {
     while (true) {
       long seen = diskGiven.version();
       synchronized (lock) {
         if (pointless.getAsBoolean()) {
           return false;
         }
-        if (!diskTaken) {
-          diskTaken = true;
+        if (!diskTaken()) {
+          diskUse = use;
           return true;
         }
       }
@@ -692,13 +707,17 @@ final class Resource {
   /** Ends the exclusive use of the disks that {@link #takeDisk} began. */
   void giveDisk() {
     synchronized (lock) {
-      diskTaken = false;
+      diskUse = DiskUse.NONE;
     }
     diskGiven.raise();
   }
 
   boolean diskTaken() {
-    return diskTaken;
+    return diskUse != DiskUse.NONE;
+  }
+
+  DiskUse diskUse() {
+    return diskUse;
   }
 
   private void require(String what, ResourceState... allowed) {

@@ -14,6 +14,7 @@ import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.fake.Fault;
 import dev.leasehold.engine.spi.KillPhase;
 import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.Geometry;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
@@ -46,6 +47,29 @@ class SupervisionTest {
           host.supervision().lockspaceGone(host.lockspace);
           host.assertClean();
           assertThat(world.storage.openStores()).isZero();
+        });
+  }
+
+  @Test
+  void aHolderNoteThatHangsKeepsTheHostIdButNotTheWatchdog() throws Exception {
+    World.run(
+        world -> {
+          world.format("a");
+          FakeHost host = world.host(1);
+          long note = Geometry.SECTOR_512.noteOffset();
+          world.storage.always(op -> op.writes(World.path("a"), note), Fault.HANG);
+          host.granted(host.holder(10), exclusive("a"));
+          world.passMillis(100);
+          host.lockspace.kill();
+          host.supervision().lockspaceDead(host.lockspace);
+          kill(world, host, KillPhase.KILL, 400);
+
+          assertThat(host.supervision().inUse(host.lockspace)).isFalse();
+          assertThat(host.supervision().writesInFlight(host.lockspace)).isTrue();
+
+          world.storage.unhang();
+          world.pass(1);
+          assertThat(host.supervision().writesInFlight(host.lockspace)).isFalse();
         });
   }
 
