@@ -151,7 +151,7 @@ public final class PathWalk {
   }
 
   /** Whether a user is root or the user of this process, and so can do all that the process can. */
-  static boolean isRootOrSelf(int uid) {
+  public static boolean isRootOrSelf(int uid) {
     return uid == 0 || uid == AccountCalls.effectiveUser();
   }
 

@@ -34,6 +34,9 @@ public final class DomainXml {
   private static final Pattern AUTOMATIC_SOCKET =
       Pattern.compile(".*/libvirt/qemu/channel/(target/domain-)?[0-9]+-[^/]*/[^/]+");
 
+  /** The element of {@link #withWrittenFiles}. */
+  private static final String WRITTEN = "written";
+
   private final XmlElement root;
 
   /**
@@ -57,6 +60,11 @@ public final class DomainXml {
     return XmlElement.parse(new String(xml, StandardCharsets.UTF_8))
         .filter(root -> root.name().equals("domain"))
         .map(DomainXml::new);
+  }
+
+  /** Like {@link Domain#parse}, without parsing the text again. */
+  public Optional<Domain> interpret(Path guests) {
+    return Domain.of(root, new DiskSources(LibvirtFiles.poolsBeside(guests)));
   }
 
   /** The text for libvirt. */
@@ -353,6 +361,21 @@ public final class DomainXml {
                             !it.name().equals("disk") || it.attribute("type").equals("network"))));
   }
 
+  /**
+   * Adds a note of the files that QEMU had open for writing to the result of {@link #disksOnly}.
+   * libvirt never gets such a definition.
+   */
+  public DomainXml withWrittenFiles(List<String> paths) {
+    Stream<XmlElement> notes =
+        paths.stream().map(path -> new XmlElement(WRITTEN, Map.of(), path, List.of()));
+    return new DomainXml(root.withChildren(Stream.concat(root.children().stream(), notes)));
+  }
+
+  /** The paths that were given to {@link #withWrittenFiles}. */
+  public List<String> writtenFiles() {
+    return root.all(WRITTEN).map(XmlElement::text).toList();
+  }
+
   /** Whether the definition has this drive, with no medium in it. */
   public boolean hasEmpty(String drive) {
     return root.all("devices", "disk")
@@ -392,7 +415,8 @@ public final class DomainXml {
         .toList();
   }
 
-  private static Optional<String> volume(XmlElement disk) {
+  /** The volume that an image is, as {@code POOL/VOLUME}. */
+  static Optional<String> volume(XmlElement disk) {
     return disk.first("source")
         .filter(source -> !source.attribute("volume").isEmpty())
         .map(source -> source.attribute("pool") + "/" + source.attribute("volume"));

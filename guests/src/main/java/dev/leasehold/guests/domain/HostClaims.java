@@ -181,12 +181,11 @@ final class HostClaims {
   }
 
   /**
-   * Whether no attribute of an element names something of the host. libvirt ignores the prefix of
-   * an attribute, so an attribute with a prefix could stand for any other.
+   * Whether no attribute of an element names something of the host. The element must be {@linkplain
+   * XmlElement#unambiguous unambiguous}, because libvirt ignores the prefix of an attribute.
    */
   static boolean isPlain(XmlElement element) {
-    return element.attributes().keySet().stream()
-        .noneMatch(key -> HOST_ATTRIBUTES.contains(key) || key.contains(":"));
+    return element.attributes().keySet().stream().noneMatch(HOST_ATTRIBUTES::contains);
   }
 
   /**

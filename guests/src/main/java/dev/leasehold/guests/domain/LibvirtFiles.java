@@ -9,7 +9,9 @@ import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.InvalidPathException;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -75,6 +77,20 @@ public final class LibvirtFiles {
           .stream().flatMap(file -> nameOf(file, suffix).stream()).sorted().toList();
     } catch (IOException e) {
       return List.of(); // libvirt has not run yet, or only root may read the directory.
+    }
+  }
+
+  /**
+   * Counts the XML files in a directory of QEMU's user, including those that {@link #names} leaves
+   * out. A directory that is missing, or that only root may read, has none.
+   *
+   * @throws IOException if the directory is refused
+   */
+  public static int count(Path directory) throws IOException {
+    try (OpenDirectory open = OpenDirectory.byRootsLinks(directory)) {
+      return open.names(file -> file.endsWith(SUFFIX), MOST_ENTRIES).size();
+    } catch (NoSuchFileException | AccessDeniedException e) {
+      return 0;
     }
   }
 

@@ -3,12 +3,17 @@ package dev.leasehold.guests.domain;
 
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /**
  * The snapshots that {@code virsh snapshot-list} shows for a guest. Their data is in the images,
@@ -17,7 +22,7 @@ import java.util.Set;
  * @param snapshots in the order in which libvirt can take them: each one after its parent
  */
 public record SnapshotList(List<Snapshot> snapshots) {
-  /** XML cannot contain this character, so it separates the snapshots in {@link #bytes}. */
+  /** XML cannot contain this character, so it separates the snapshots in {@link #toBytes}. */
   private static final String SEPARATOR = "\0";
 
   /** No record has room for more snapshots, and ordering them takes quadratic time. */
@@ -27,12 +32,31 @@ public record SnapshotList(List<Snapshot> snapshots) {
    * One snapshot.
    *
    * @param parent the name of its parent; empty if it has none
+   * @param created when it was taken, in seconds since 1970
    * @param isCurrent whether the guest's present state descends directly from this snapshot
    * @param xml the {@code <domainsnapshot>}, for {@code virsh snapshot-create --redefine}
    */
-  public record Snapshot(String name, String parent, boolean isCurrent, String xml) {
+  public record Snapshot(String name, String parent, long created, boolean isCurrent, String xml) {
     Snapshot withXml(String other) {
-      return new Snapshot(name, parent, isCurrent, other);
+      return new Snapshot(name, parent, created, isCurrent, other);
+    }
+
+    /** This snapshot as a child of another one, or of none if that name is empty. */
+    private Snapshot withParent(String other) {
+      if (other.equals(parent)) {
+        return this;
+      }
+      XmlElement root = XmlElement.parse(xml).orElseThrow();
+      XmlElement parentsName = new XmlElement("name", Map.of(), other, List.of());
+      XmlElement changed =
+          other.isEmpty()
+              ? root.without(it -> it.name().equals("parent"))
+              : root.changing("parent", it -> it.withChildren(Stream.of(parentsName)));
+      return new Snapshot(name, other, created, isCurrent, changed.toXml());
+    }
+
+    private static long seconds(String text) {
+      return text.matches("[0-9]{1,18}") ? Long.parseLong(text) : 0;
     }
 
     private static Optional<Snapshot> parse(String xml) {
@@ -43,6 +67,7 @@ public record SnapshotList(List<Snapshot> snapshots) {
                   new Snapshot(
                       root.textOf("name"),
                       root.textOf("parent", "name"),
+                      seconds(root.textOf("creationTime").strip()),
                       root.textOf("active").strip().equals("1"),
                       xml));
     }
@@ -59,19 +84,80 @@ public record SnapshotList(List<Snapshot> snapshots) {
   }
 
   /**
-   * Returns the snapshot files of a directory in the form that {@link #parse} takes. The result is
-   * empty if there are none, or if they have more than {@code mostBytes} together.
+   * Reads the snapshots in a directory. If they have more than {@code mostCharacters} together, or
+   * are too many, only those are read that libvirt has written last.
    */
-  public static Optional<byte[]> bytes(Path directory, int mostBytes) {
-    StringBuilder all = new StringBuilder();
+  public static SnapshotList read(Path directory, int mostCharacters) {
+    Map<String, Instant> written = new TreeMap<>();
     for (String name : LibvirtFiles.names(directory)) {
-      LibvirtFiles.read(directory, name).ifPresent(xml -> all.append(xml).append(SEPARATOR));
-      if (all.length() > mostBytes) {
-        return Optional.empty();
+      LibvirtFiles.written(directory, name).ifPresent(time -> written.put(name, time));
+    }
+    List<String> newest =
+        written.entrySet().stream()
+            .sorted(Map.Entry.<String, Instant>comparingByValue().reversed())
+            .limit(MOST_SNAPSHOTS)
+            .map(Map.Entry::getKey)
+            .toList();
+    Map<String, String> texts = new TreeMap<>();
+    long sum = 0;
+    for (String name : newest) {
+      String xml = LibvirtFiles.read(directory, name).orElse("");
+      sum += xml.length();
+      if (sum > mostCharacters) {
+        break;
+      }
+      texts.put(name, xml);
+    }
+    return of(texts.values().stream());
+  }
+
+  /**
+   * Returns the current snapshot and the newest others, as far as they fit into {@code mostBytes}.
+   * libvirt refuses a snapshot whose parent it lacks. So such a snapshot gets its nearest remaining
+   * ancestor as its parent, as after {@code virsh snapshot-delete --metadata}.
+   *
+   * @param listed the list from which this list was selected, which tells the ancestors
+   */
+  public SnapshotList newest(int mostBytes, SnapshotList listed) {
+    Map<String, String> parents = new HashMap<>();
+    listed.snapshots.forEach(it -> parents.put(it.name(), it.parent()));
+    // Of the snapshots of one second, a child is newer than its parent.
+    List<Snapshot> byAge =
+        snapshots.stream()
+            .sorted(Comparator.comparing(Snapshot::isCurrent).thenComparing(Snapshot::created))
+            .toList();
+    Set<String> kept = new HashSet<>();
+    long sum = 0;
+    for (Snapshot snapshot : byAge.reversed()) {
+      sum += sizeOf(snapshot);
+      if (sum <= mostBytes) {
+        kept.add(snapshot.name());
       }
     }
-    return Optional.of(all.toString().getBytes(StandardCharsets.UTF_8))
-        .filter(bytes -> bytes.length > 0 && bytes.length <= mostBytes);
+    List<Snapshot> fitting = new ArrayList<>();
+    sum = 0;
+    for (Snapshot snapshot : snapshots) {
+      if (kept.contains(snapshot.name())) {
+        String ancestor =
+            Stream.iterate(snapshot.parent(), it -> parents.getOrDefault(it, ""))
+                .limit(MOST_SNAPSHOTS)
+                .filter(it -> it.isEmpty() || kept.contains(it))
+                .findFirst()
+                .orElse("");
+        Snapshot adopted = snapshot.withParent(ancestor);
+        // The name of the new parent may be longer, and a forged list may repeat a name.
+        sum += sizeOf(adopted);
+        if (sum > mostBytes) {
+          break;
+        }
+        fitting.add(adopted);
+      }
+    }
+    return new SnapshotList(fitting);
+  }
+
+  private static int sizeOf(Snapshot snapshot) {
+    return (snapshot.xml() + SEPARATOR).getBytes(StandardCharsets.UTF_8).length;
   }
 
   /** Returns these snapshots in the form that {@link #parse} takes. */
@@ -81,13 +167,15 @@ public record SnapshotList(List<Snapshot> snapshots) {
     return all.toString().getBytes(StandardCharsets.UTF_8);
   }
 
-  /** Parses the result of {@link #bytes}, and leaves out whatever is no snapshot. */
+  /** Parses the result of {@link #toBytes}, and leaves out whatever is no snapshot. */
   public static SnapshotList parse(byte[] bytes) {
-    List<Snapshot> waiting = new ArrayList<>();
-    for (String xml :
-        new String(bytes, StandardCharsets.UTF_8).split(SEPARATOR, MOST_SNAPSHOTS + 1)) {
-      Snapshot.parse(xml).ifPresent(waiting::add);
-    }
+    return of(
+        Stream.of(new String(bytes, StandardCharsets.UTF_8).split(SEPARATOR, MOST_SNAPSHOTS + 1)));
+  }
+
+  private static SnapshotList of(Stream<String> texts) {
+    List<Snapshot> waiting =
+        new ArrayList<>(texts.flatMap(xml -> Snapshot.parse(xml).stream()).toList());
     List<Snapshot> ordered = new ArrayList<>();
     Set<String> unplaced = new HashSet<>(waiting.stream().map(Snapshot::name).toList());
     while (!waiting.isEmpty()) {

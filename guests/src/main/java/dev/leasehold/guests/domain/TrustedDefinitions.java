@@ -55,6 +55,12 @@ public final class TrustedDefinitions {
 
   private static final Set<String> SNAPSHOT_DEFINITIONS = Set.of("domain", "inactiveDomain");
 
+  /** The character devices whose output libvirt can write to a file. */
+  private static final Set<String> PORTS = Set.of("serial", "parallel", "console", "channel");
+
+  private static final String LACKED =
+      "its persistent definition lacks it (add it there, as with \"virsh attach-device --config\")";
+
   /** The most settings and devices of a definition. Vetting them takes quadratic time. */
   private static final int MOST_PARTS = 1000;
 
@@ -374,10 +380,34 @@ public final class TrustedDefinitions {
         if (deviceClaims(device).allMatch(allowed::contains)) {
           vetted.add(device);
         } else {
-          counterpart(device, devices).ifPresentOrElse(vetted::add, () -> lose(device.name()));
+          counterpart(device, devices)
+              .or(() -> withoutLog(device, allowed))
+              .ifPresentOrElse(vetted::add, () -> lose(device.name()));
         }
       }
       return devices.withChildren(vetted.stream());
+    }
+
+    /**
+     * Returns a serial port or a similar device without the files that get its output, if it claims
+     * nothing else. libvirt would write to those files as root, and the guest runs without them.
+     */
+    private Optional<XmlElement> withoutLog(XmlElement device, Set<String> allowed) {
+      XmlElement quiet = device.without(it -> it.name().equals("log"));
+      if (device.attribute("type").equals("file")) {
+        quiet = quiet.with("type", "null").without(it -> it.name().equals("source"));
+      }
+      if (!PORTS.contains(device.name()) || !deviceClaims(quiet).allMatch(allowed::contains)) {
+        return Optional.empty();
+      }
+      leftOut.add(
+          "the log file of its <%s> was left out, because %s"
+              .formatted(
+                  device.name(),
+                  persistent.isPresent()
+                      ? LACKED
+                      : "it is transient (give it a definition with \"virsh define\")"));
+      return Optional.of(quiet);
     }
 
     /** Finds a device in the persistent definition, and gives it the address that it has now. */
@@ -426,8 +456,7 @@ public final class TrustedDefinitions {
 
     private void lose(String kind) {
       if (persistent.isPresent()) {
-        leftOut.add(
-            "its <%s> was left out, because its persistent definition lacks it".formatted(kind));
+        leftOut.add("its <%s> was left out, because %s".formatted(kind, LACKED));
       } else {
         unfit.add(
             ("it is transient, and its <%s> needs a definition that only root can write (give it"

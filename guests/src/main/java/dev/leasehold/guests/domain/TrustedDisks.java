@@ -97,14 +97,7 @@ final class TrustedDisks {
       return Optional.empty();
     }
     XmlElement located = image.changing("source", it -> located(image, it));
-    return sources
-        .path(located)
-        .or(
-            () ->
-                located
-                    .first("source")
-                    .filter(it -> !it.attribute("volume").isEmpty())
-                    .map(it -> it.attribute("pool") + "/" + it.attribute("volume")));
+    return sources.path(located).or(() -> DomainXml.volume(located));
   }
 
   /** Drops the attributes of a source that its type does not use, so that it has one meaning. */

@@ -3,8 +3,8 @@ package dev.leasehold.guests.failover;
 
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.naming.Sharing;
-import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainDisk;
+import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.DomainXml;
 import dev.leasehold.guests.domain.ImageRights;
 import dev.leasehold.guests.domain.TrustedDefinitions;
@@ -15,12 +15,17 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -39,13 +44,65 @@ public final class BackingFiles {
 
   private static final long HAS_DATA_FILE = 1 << 2;
 
+  /** The offset of the length of the header, which the header extensions follow. */
+  private static final int HEADER_LENGTH = 100;
+
+  /** The type of the header extension that has the name of the data file. */
+  private static final int DATA_FILE_NAME = 0x44415441;
+
+  /** How much of an image is searched for that extension, which QEMU writes near the start. */
+  private static final int HEADER_BYTES = 8192;
+
+  /** The most open files of a guest that {@link #lastRun} notes. */
+  private static final int MOST_WRITTEN_FILES = 256;
+
   private BackingFiles() {}
+
+  /**
+   * Notes what {@link #asInLastRun} needs to know of a running guest, as XML. Does not touch the
+   * storage of the images. libvirt gives a data file back to root when the guest ends, so only the
+   * open files of QEMU can show later that the guest has had that file.
+   *
+   * @param earlier the last result for this guest, whose open files count if QEMU has ended by now;
+   *     the empty string if there is none
+   */
+  public static Optional<String> lastRun(DomainStatus status, String earlier) {
+    Optional<QemuUser> user;
+    try {
+      user = QemuUser.ofThisHost();
+    } catch (IOException e) {
+      user = Optional.empty();
+    }
+    return lastRun(status, earlier, user);
+  }
+
+  static Optional<String> lastRun(DomainStatus status, String earlier, Optional<QemuUser> user) {
+    boolean hasDataFile =
+        status.domain().disks().stream().anyMatch(it -> !it.dataFiles().isEmpty());
+    List<String> open =
+        user.filter(_ -> hasDataFile)
+            .map(it -> it.of(status.pid()).writtenFiles())
+            .orElse(List.of());
+    List<String> written =
+        hasDataFile && open.isEmpty()
+            ? parse(earlier).map(DomainXml::writtenFiles).orElse(List.of())
+            : open.stream()
+                .filter(path -> path.chars().noneMatch(Character::isISOControl))
+                .limit(MOST_WRITTEN_FILES)
+                .toList();
+    return parse(status.domainXml())
+        .map(it -> it.disksOnly().withWrittenFiles(written).text().strip());
+  }
+
+  private static Optional<DomainXml> parse(String xml) {
+    return DomainXml.parse(xml.getBytes(StandardCharsets.UTF_8));
+  }
 
   /**
    * Returns the definition for a guest that an outage has stopped. It has the backing files that
    * the guest has just run with, so libvirt reads no header.
    *
-   * @param ran the disks in the guest's last status file; empty if they are not known
+   * @param ran the result of {@link #lastRun}; empty if the guest's last run is not known
    */
   public static Vetted asInLastRun(DomainXml persistent, Optional<DomainXml> ran)
       throws IOException {
@@ -55,12 +112,44 @@ public final class BackingFiles {
   static Vetted asInLastRun(
       DomainXml persistent, Optional<DomainXml> ran, Optional<QemuUser> user) {
     Path guests = ConfigFiles.RUNNING_GUESTS;
-    ImageRights rights = user.map(QemuUser::rights).orElse(_ -> ImageRights.Right.OWNERSHIP);
+    DomainXml wanted = ran.map(it -> persistent.withChainsOf(it, guests)).orElse(persistent);
+    List<String> written = ran.map(DomainXml::writtenFiles).orElse(List.of());
+    Set<String> dataFiles =
+        disksOf(wanted)
+            .flatMap(disk -> disk.dataFiles().stream().filter(it -> wasWritten(it, disk, written)))
+            .collect(Collectors.toSet());
+    ImageRights rights =
+        path ->
+            user.isEmpty() || dataFiles.contains(path)
+                ? ImageRights.Right.OWNERSHIP
+                : user.get().rights().to(path);
     Vetted vetted =
         new TrustedDefinitions(Optional.of(persistent), Optional.empty(), guests)
-            .vet(ran.map(it -> persistent.withChainsOf(it, guests)).orElse(persistent), rights);
+            .vet(wanted, rights);
     return new Vetted(
         vetted.xml(), vetted.leftOut(), vetted.unfit().or(() -> hiddenDataFile(vetted.xml())));
+  }
+
+  /** Whether QEMU was writing to a data file, so that libvirt may give it to QEMU's user again. */
+  private static boolean wasWritten(String dataFile, DomainDisk disk, List<String> written) {
+    Path real = QemuUser.withoutLinks(dataFile);
+    return written.contains(real.toString())
+        && (isBlockDevice(real)
+            ? !QemuUser.leadsThroughProc(dataFile)
+            : isPlainNeighbour(dataFile, disk.path()));
+  }
+
+  /**
+   * Whether a path names a regular file that lies beside an image or on shared storage, and that is
+   * no link.
+   */
+  private static boolean isPlainNeighbour(String file, String image) {
+    Path path = QemuUser.pathOf(file);
+    return path.isAbsolute()
+        && isWithinReach(file, image)
+        && isWithinReach(
+            QemuUser.withoutLinks(file).toString(), QemuUser.withoutLinks(image).toString())
+        && Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS);
   }
 
   /**
@@ -89,7 +178,7 @@ public final class BackingFiles {
             .flatMap(
                 disk ->
                     disk.below().stream()
-                        .filter(it -> !known.contains(it) && !isWithinReach(it, disk)));
+                        .filter(it -> !known.contains(it) && !isWithinReach(it, disk.path())));
     return Stream.concat(ofHost, indirect.stream())
         .findFirst()
         .map(
@@ -104,30 +193,70 @@ public final class BackingFiles {
   }
 
   /**
-   * Names an image whose header has an external data file that the definition lacks. QEMU itself
-   * opens that file, which may be the disk or the UEFI variables of another guest.
+   * Names an image whose header has an external data file that the definition lacks, as every
+   * definition does before libvirt 10.10. QEMU itself opens that file, which may be a local disk or
+   * the UEFI variables of another guest. The writer of the header gains nothing by a file on shared
+   * storage, or by one beside the image.
    */
   private static Optional<String> hiddenDataFile(DomainXml definition) {
     return definition.qcow2WithoutDataFile(ConfigFiles.RUNNING_GUESTS).stream()
-        .filter(BackingFiles::hasDataFile)
+        .filter(image -> dataFileOf(image).filter(it -> !isPlainNeighbour(it, image)).isPresent())
         .findFirst()
-        .map("the image %s keeps its data in another file, which no definition names"::formatted);
+        .map(
+            ("the image %s keeps its data in another file, which no definition names, and which"
+                    + " lies neither beside the image nor on shared storage")
+                ::formatted);
   }
 
-  private static boolean hasDataFile(String image) {
+  /**
+   * Returns the name of the data file in the header of an image, if the image has a data file. The
+   * name is the empty string unless the header has exactly one, in printable ASCII.
+   */
+  private static Optional<String> dataFileOf(String image) {
     try (FileChannel file = open(QemuUser.withoutLinks(image))) {
-      ByteBuffer header =
-          ByteBuffer.wrap(Channels.newInputStream(file).readNBytes(FEATURES + Long.BYTES));
-      return header.limit() == FEATURES + Long.BYTES
-          && header.getInt(VERSION) >= 3
-          && (header.getLong(FEATURES) & HAS_DATA_FILE) != 0;
+      ByteBuffer header = ByteBuffer.wrap(Channels.newInputStream(file).readNBytes(HEADER_BYTES));
+      boolean hasDataFile =
+          header.limit() >= FEATURES + Long.BYTES
+              && header.getInt(VERSION) >= 3
+              && (header.getLong(FEATURES) & HAS_DATA_FILE) != 0;
+      return hasDataFile ? Optional.of(dataFileNameIn(header)) : Optional.empty();
     } catch (IOException e) {
-      return false; // The image is missing, or only the guest's own user may read it.
+      return Optional.empty(); // The image is missing, or only the guest's own user may read it.
+    }
+  }
+
+  /** Reads the header extensions. Each has a type, a length, and data that is padded to 8 bytes. */
+  private static String dataFileNameIn(ByteBuffer header) {
+    List<String> names = new ArrayList<>();
+    long at =
+        header.limit() < HEADER_LENGTH + Integer.BYTES
+            ? header.limit()
+            : Integer.toUnsignedLong(header.getInt(HEADER_LENGTH));
+    while (at + Long.BYTES <= header.limit()) {
+      int type = header.getInt((int) at);
+      if (type == 0) {
+        return names.size() == 1 && names.getFirst().matches("[ -~]+") ? names.getFirst() : "";
+      }
+      long length = Integer.toUnsignedLong(header.getInt((int) at + Integer.BYTES));
+      at += Long.BYTES;
+      if (type == DATA_FILE_NAME && at + length <= header.limit()) {
+        names.add(new String(header.array(), (int) at, (int) length, StandardCharsets.ISO_8859_1));
+      }
+      at += Math.ceilDiv(length, Long.BYTES) * Long.BYTES;
+    }
+    return ""; // QEMU may find another name further on.
+  }
+
+  private static boolean isBlockDevice(Path path) {
+    try {
+      return path.startsWith("/dev") && Target.of(path) instanceof Target.Block;
+    } catch (IOException e) {
+      return false;
     }
   }
 
   private static FileChannel open(Path image) throws IOException {
-    if (image.startsWith("/dev") && Target.of(image) instanceof Target.Block) {
+    if (isBlockDevice(image)) {
       return FileChannel.open(image);
     }
     try (OpenDirectory directory = OpenDirectory.open(image.resolveSibling("."))) {
@@ -139,7 +268,7 @@ public final class BackingFiles {
   }
 
   private static Stream<DomainDisk> disksOf(DomainXml definition) {
-    return Domain.parse(definition.text(), ConfigFiles.RUNNING_GUESTS).stream()
+    return definition.interpret(ConfigFiles.RUNNING_GUESTS).stream()
         .flatMap(it -> it.disks().stream());
   }
 
@@ -148,10 +277,10 @@ public final class BackingFiles {
    * paths. libvirt drops control characters from a path when it writes a status file, so with ".."
    * the path that Leasehold sees may lead elsewhere than libvirt's.
    */
-  private static boolean isWithinReach(String image, DomainDisk disk) {
+  private static boolean isWithinReach(String image, String disk) {
     Path path = QemuUser.pathOf(image);
     boolean isBesideDisk =
-        Objects.equals(path.getParent(), QemuUser.pathOf(disk.path()).getParent())
+        Objects.equals(path.getParent(), QemuUser.pathOf(disk).getParent())
             && !path.startsWith("/dev");
     return isBesideDisk || isShared(image);
   }

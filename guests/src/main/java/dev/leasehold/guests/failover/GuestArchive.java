@@ -35,8 +35,8 @@ public final class GuestArchive {
   public static final String SNAPSHOTS = "snapshots";
 
   /**
-   * The name of the zip entry that says what {@link #RUNNING} lacks of the guest's hardware, with a
-   * clause for people in each line.
+   * The name of the zip entry that says what the archive lacks of the guest's hardware and
+   * snapshots, with a clause for people in each line.
    */
   static final String LEFT_OUT = "left-out";
 

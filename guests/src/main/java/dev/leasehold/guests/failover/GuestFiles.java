@@ -50,9 +50,6 @@ public record GuestFiles(String name, DomainStatus status) {
   /** The value of {@link #unfit} during a block copy or an active commit. */
   static final String IN_BLOCK_JOB = "a block job was changing its disks";
 
-  /** The most bytes of a guest's snapshots in its archive. A longer list is left out. */
-  private static final int MOST_SNAPSHOT_BYTES = 1 << 20;
-
   /**
    * A guest with a longer status file gets no record, because the vetting of that file needs many
    * times its size.
@@ -281,7 +278,8 @@ public record GuestFiles(String name, DomainStatus status) {
    *
    * @param fault why the archive lacks the UEFI variables or the TPM state that the guest has, if
    *     it does
-   * @param leftOut see {@link Vetted#leftOut}
+   * @param leftOut what a restart would lack of the guest's hardware and snapshots, each as a
+   *     clause for people
    * @param unfit see {@link Vetted#unfit}
    */
   public record Packed(
@@ -295,55 +293,66 @@ public record GuestFiles(String name, DomainStatus status) {
    * @param recorded the archive in the guest's sealed record; empty if it has none
    */
   public Packed pack(GuestArchive recorded) throws IOException {
-    Optional<byte[]> persistent = persistent();
-    Vetted running = new Vetted(runningXml(), List.of(), Optional.empty());
-    SnapshotList snapshots =
-        SnapshotList.parse(
-            SnapshotList.bytes(SnapshotList.directoryOf(name), GuestArchive.MOST_XML_BYTES)
-                .orElse(new byte[0]));
-    TrustedDefinitions trusted =
-        new TrustedDefinitions(
-            persistent.flatMap(DomainXml::parse),
-            recorded.xml(GuestArchive.RUNNING).flatMap(DomainXml::parse),
-            ConfigFiles.RUNNING_GUESTS);
+    Optional<Persistent> persistent = persistent();
     // libvirt 9.0 keeps the directory of status files for root, but not that of the snapshots.
     Optional<QemuUser> ofStatus = QemuUser.owning(ConfigFiles.RUNNING_GUESTS);
-    if (ofStatus.isPresent()) {
-      running = trusted.vet(running.xml(), ofStatus.get().of(pid()));
-    }
     Optional<QemuUser> ofSnapshots = QemuUser.ofThisHost();
-    if (ofSnapshots.isPresent() && !snapshots.snapshots().isEmpty()) {
-      SnapshotList earlier =
-          SnapshotList.parse(recorded.xml(GuestArchive.SNAPSHOTS).orElse(new byte[0]));
-      snapshots =
-          trusted.vet(
-              snapshots,
-              running.xml(),
-              earlier,
-              ofSnapshots.get().rights(),
-              BackingFiles::isShared);
-    }
+    Optional<byte[]> recordedXml = recorded.xml(GuestArchive.RUNNING);
+    Optional<TrustedDefinitions> trusted =
+        ofStatus.isPresent() ? Optional.of(trusting(persistent, recordedXml)) : Optional.empty();
+    DomainXml claimed = runningXml();
+    Vetted running =
+        trusted
+            .map(it -> it.vet(claimed, ofStatus.orElseThrow().of(pid())))
+            .orElse(new Vetted(claimed, List.of(), Optional.empty()));
+    Optional<byte[]> earlier = recorded.xml(GuestArchive.SNAPSHOTS);
+    RecordedSnapshots snapshots =
+        RecordedSnapshots.of(
+            SnapshotList.directoryOf(name),
+            listed ->
+                ofSnapshots.isEmpty()
+                    ? listed
+                    : trusted
+                        .orElseGet(() -> trusting(persistent, recordedXml))
+                        .vet(
+                            listed,
+                            running.xml(),
+                            SnapshotList.parse(earlier.orElse(new byte[0])),
+                            ofSnapshots.get().rights(),
+                            BackingFiles::isShared));
     String xml = running.xml().indentedText();
     Map<String, byte[]> parts = new HashMap<>();
     parts.put(GuestArchive.RUNNING, xml.getBytes(StandardCharsets.UTF_8));
-    persistent.ifPresent(defined -> parts.put(GuestArchive.DEFINED, defined));
-    byte[] listed = snapshots.toBytes();
-    if (listed.length > 0 && listed.length <= MOST_SNAPSHOT_BYTES) {
-      parts.put(GuestArchive.SNAPSHOTS, listed);
+    persistent.ifPresent(defined -> parts.put(GuestArchive.DEFINED, defined.bytes));
+    if (!snapshots.kept().snapshots().isEmpty()) {
+      parts.put(GuestArchive.SNAPSHOTS, snapshots.kept().toBytes());
     }
     List<String> leftOut =
-        running.leftOut().stream().limit(MOST_LEFT_OUT).map(GuestFiles::oneLine).toList();
+        Stream.concat(
+                running.leftOut().stream().distinct().limit(MOST_LEFT_OUT),
+                snapshots.leftOut().stream())
+            .map(GuestFiles::oneLine)
+            .toList();
     if (!leftOut.isEmpty()) {
       parts.put(GuestArchive.LEFT_OUT, String.join("\n", leftOut).getBytes(StandardCharsets.UTF_8));
     }
     Optional<String> unfit = running.unfit().map(GuestFiles::oneLine);
-    Domain vetted = Domain.parse(xml, ConfigFiles.RUNNING_GUESTS).orElseThrow(this::unreadable);
+    Domain vetted =
+        running.xml().interpret(ConfigFiles.RUNNING_GUESTS).orElseThrow(this::unreadable);
     try {
       return new Packed(FirmwareState.pack(vetted, parts), Optional.empty(), leftOut, unfit);
     } catch (IOException e) {
       Optional<String> fault = Optional.of(String.valueOf(e.getMessage()));
       return new Packed(FirmwareState.pack(List.of(), parts), fault, leftOut, unfit);
     }
+  }
+
+  private static TrustedDefinitions trusting(
+      Optional<Persistent> persistent, Optional<byte[]> recorded) {
+    return new TrustedDefinitions(
+        persistent.flatMap(it -> it.xml),
+        recorded.flatMap(DomainXml::parse),
+        ConfigFiles.RUNNING_GUESTS);
   }
 
   /**
@@ -376,10 +385,7 @@ public record GuestFiles(String name, DomainStatus status) {
     requireOrdinarySize();
     return DomainXml.parse(status.domainXml().getBytes(StandardCharsets.UTF_8))
         .filter(
-            xml ->
-                Domain.parse(xml.text(), ConfigFiles.RUNNING_GUESTS)
-                    .filter(this::isThisGuest)
-                    .isPresent())
+            xml -> xml.interpret(ConfigFiles.RUNNING_GUESTS).filter(this::isThisGuest).isPresent())
         .orElseThrow(this::unreadable);
   }
 
@@ -397,24 +403,41 @@ public record GuestFiles(String name, DomainStatus status) {
             .formatted(ConfigFiles.RUNNING_GUESTS));
   }
 
+  /** The file of a persistent definition, which is parsed once. */
+  private static final class Persistent {
+    final byte[] bytes;
+
+    /** Empty if the file is no definition. */
+    final Optional<DomainXml> xml;
+
+    Persistent(byte[] bytes) {
+      this.bytes = bytes;
+      this.xml = DomainXml.parse(bytes);
+    }
+  }
+
   /** Reads the persistent definition of this guest; empty if the guest is transient. */
-  private Optional<byte[]> persistent() throws IOException {
-    byte[] xml;
+  private Optional<Persistent> persistent() throws IOException {
+    Persistent file;
     try (InputStream in = Files.newInputStream(defined(name))) {
-      xml = in.readNBytes(GuestArchive.MOST_XML_BYTES + 1);
+      file = new Persistent(in.readNBytes(GuestArchive.MOST_XML_BYTES + 1));
     } catch (NoSuchFileException e) {
       return Optional.empty();
     }
-    if (parse(xml).filter(it -> !it.uuid().equals(uuid())).isPresent()) {
+    if (file.xml
+        .flatMap(it -> it.interpret(DEFINITIONS))
+        .filter(it -> !it.uuid().equals(uuid()))
+        .isPresent()) {
       throw unreadable();
     }
-    return Optional.of(xml);
+    return Optional.of(file);
   }
 
   /** The definitions of this guest that only root can have written, the persistent one first. */
   private List<DomainXml> trusted(GuestArchive recorded) throws IOException {
-    return Stream.concat(persistent().stream(), recorded.xml(GuestArchive.RUNNING).stream())
-        .flatMap(it -> DomainXml.parse(it).stream())
+    return Stream.concat(
+            persistent().flatMap(it -> it.xml).stream(),
+            recorded.xml(GuestArchive.RUNNING).flatMap(DomainXml::parse).stream())
         .toList();
   }
 
@@ -432,7 +455,7 @@ public record GuestFiles(String name, DomainStatus status) {
     }
     List<Domain> trusted =
         trusted(recorded).stream()
-            .flatMap(it -> Domain.parse(it.text(), ConfigFiles.RUNNING_GUESTS).stream())
+            .flatMap(it -> it.interpret(ConfigFiles.RUNNING_GUESTS).stream())
             .toList();
     List<String> images =
         trusted.stream().flatMap(it -> own(it.disks())).map(DomainDisk::path).toList();

@@ -7,7 +7,6 @@ import dev.leasehold.guests.failover.Verdicts.Verdict;
 import dev.leasehold.linux.Mounts;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.util.Optional;
 
 /** Finds what only a guest's own host can say about the failover of that guest. */
@@ -37,7 +36,7 @@ public final class OwnGuestCheck {
   private static Optional<FailoverObstacle> lastingLocks(GuestRecord record, Mounts mounts) {
     return record.guest().disks().stream()
         .filter(disk -> disk.startsWith("/"))
-        .flatMap(disk -> mounts.above(withoutLinks(disk)).stream())
+        .flatMap(disk -> mounts.above(QemuUser.withoutLinks(disk).toString()).stream())
         .filter(mount -> mount.type().equals("nfs") && mount.locksAtServer())
         .findFirst()
         .map(
@@ -47,15 +46,5 @@ public final class OwnGuestCheck {
                         .formatted(mount.point(), record.run().host()),
                     "mount it with NFS 4, or with the option nolock; the leases protect the"
                         + " disks"));
-  }
-
-  private static String withoutLinks(String path) {
-    try {
-      return Path.of(path).toRealPath().toString();
-    } catch (IOException e) {
-      // The file server denies root the access (root_squash), or the image was removed
-      // under the guest.
-      return path;
-    }
   }
 }

@@ -89,6 +89,11 @@ public record PathLinks(String path, List<String> links) {
                     .formatted(now.path(), String.join(", ", now.links())));
   }
 
+  /** The links in a path that do not belong to root, in the form of {@link #links}. */
+  static List<String> notRootsIn(String path) {
+    return trace(path, ROOT, owner -> owner != 0).links();
+  }
+
   private static Optional<PathLinks> find(String path, List<PathLinks> known) {
     return known.stream().filter(it -> it.path().equals(path)).findFirst();
   }

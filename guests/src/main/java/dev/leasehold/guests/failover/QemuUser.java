@@ -4,17 +4,17 @@ package dev.leasehold.guests.failover;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.guests.domain.ImageRights;
 import dev.leasehold.guests.domain.ImageRights.Right;
-import dev.leasehold.linux.OpenDirectory;
+import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.linux.PathWalk;
 import dev.leasehold.linux.ProcFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.LinkOption;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -35,12 +35,6 @@ public record QemuUser(int uid) {
   /** The directory that libvirt gives to QEMU's user for what outlasts a boot. */
   private static final Path HOME = Path.of("/var/lib/libvirt/qemu");
 
-  /** How far below its directories libvirt creates files, as in channel/target/domain-1-web. */
-  private static final int LINK_DEPTH = 3;
-
-  /** A start is refused if a directory that is searched for links has more entries. */
-  private static final int MOST_ENTRIES = 20_000;
-
   /** The most descriptors of a process that are examined. A process can have millions. */
   private static final int MOST_DESCRIPTORS = 20_000;
 
@@ -51,7 +45,6 @@ public record QemuUser(int uid) {
   private static final int OWNER_WRITES = 0200;
   private static final int TYPE = 0170000;
   private static final int REGULAR_FILE = 0100000;
-  private static final int LINK = 0120000;
   private static final int BLOCK_DEVICE = 0060000;
 
   /**
@@ -61,8 +54,7 @@ public record QemuUser(int uid) {
    */
   public static Optional<QemuUser> owning(Path directory) throws IOException {
     int owner = (int) Files.getAttribute(directory, "unix:uid");
-    boolean isRoot = owner == 0 || ProcFile.id(SELF, "Uid:", ProcFile.EFFECTIVE).orElse(0) == owner;
-    return isRoot ? Optional.empty() : Optional.of(new QemuUser(owner));
+    return PathWalk.isRootOrSelf(owner) ? Optional.empty() : Optional.of(new QemuUser(owner));
   }
 
   /**
@@ -74,43 +66,38 @@ public record QemuUser(int uid) {
   }
 
   /**
-   * Fails if QEMU's user has planted a link in libvirt's directories. At a start libvirt creates
-   * files and directories there under names that he can guess, follows a link of that name, and
-   * gives him what it finds. A process of his that is still alive can plant the link after this
-   * check, so only AppArmor or SELinux rule that out (SECURITY.md).
+   * Fails if QEMU's user may have planted a link in libvirt's directories that a start of this
+   * guest would follow. libvirt creates files and directories there under names that he can guess,
+   * follows a link of that name, and gives him what it finds. A process of his that is still alive
+   * can plant the link after this check, so only AppArmor or SELinux rule that out (SECURITY.md).
+   *
+   * <p>Of the paths that a definition names, only those in the persistent definition on this host
+   * are checked. {@link PathLinks#refusal} checks those in the guest's record.
+   *
+   * @param guest the name of the guest
    */
+  public static void requireNoPlantedLink(String guest) throws IOException {
+    requireNoPlantedLink(Optional.of(guest));
+  }
+
+  /** Like {@link #requireNoPlantedLink(String)}, for the start of any guest. */
   public static void requireNoPlantedLink() throws IOException {
-    if (ofThisHost().isPresent()) {
-      requireNoPlantedLink(HOME, LINK_DEPTH);
-      requireNoPlantedLink(ConfigFiles.RUNNING_GUESTS, LINK_DEPTH);
+    requireNoPlantedLink(Optional.empty());
+  }
+
+  private static void requireNoPlantedLink(Optional<String> guest) throws IOException {
+    Optional<QemuUser> user = ofThisHost();
+    if (user.isPresent()) {
+      new PlantedLinks(user.get(), guest, () -> definedPaths(guest))
+          .requireNone(HOME, ConfigFiles.RUNNING_GUESTS);
     }
   }
 
-  static void requireNoPlantedLink(Path directory, int depth) throws IOException {
-    try (OpenDirectory open = OpenDirectory.open(directory)) {
-      requireNoPlantedLink(open, depth);
-    } catch (NoSuchFileException e) {
-      // libvirt has not run since the boot.
-    }
-  }
-
-  private static void requireNoPlantedLink(OpenDirectory directory, int depth) throws IOException {
-    for (String name : directory.names(_ -> true, MOST_ENTRIES)) {
-      Optional<OpenDirectory.DirectoryEntry> entry = directory.find(name);
-      if (entry.filter(it -> (it.mode() & TYPE) == LINK && it.uid() != 0).isPresent()) {
-        throw new IOException(
-            ("%s is a symbolic link that root has not made, and libvirt may follow it at a start;"
-                 + " find out who has made it, and remove it, or give it to root with \"chown -h\"")
-                .formatted(directory.path().resolve(name)));
-      }
-      if (depth > 1 && entry.filter(OpenDirectory.DirectoryEntry::isDirectory).isPresent()) {
-        try (OpenDirectory child = directory.child(name)) {
-          requireNoPlantedLink(child, depth - 1);
-        } catch (NoSuchFileException | AccessDeniedException e) {
-          // A guest has just ended, or this is a file server on which root can follow no link.
-        }
-      }
-    }
+  private static List<String> definedPaths(Optional<String> guest) {
+    return guest.map(List::of).orElseGet(() -> LibvirtFiles.names(GuestFiles.DEFINITIONS)).stream()
+        .flatMap(name -> GuestFiles.definitionOf(name).stream())
+        .flatMap(domain -> domain.paths().stream())
+        .toList();
   }
 
   /** The rights to the images of a guest that need not run, and so has no image open. */
@@ -149,6 +136,19 @@ public record QemuUser(int uid) {
     /** Whether the process has an image open that it could also write to. */
     public boolean hasWritable(String path) {
       return openFiles().getOrDefault(withoutLinks(path), false) || to(path) == Right.OWNERSHIP;
+    }
+
+    /**
+     * The real paths of the files that the process has open for writing; none unless it runs as
+     * QEMU's user. Does not touch the storage of those files.
+     */
+    List<String> writtenFiles() {
+      boolean isHis = ProcFile.id(process, "Uid:", ProcFile.EFFECTIVE).orElse(0) == uid;
+      return openFiles().entrySet().stream()
+          .filter(it -> isHis && it.getValue() && it.getKey().isAbsolute())
+          .map(it -> it.getKey().toString())
+          .sorted()
+          .toList();
     }
 
     private Map<Path, Boolean> openFiles() {
@@ -227,7 +227,7 @@ public record QemuUser(int uid) {
   }
 
   /** A path through /proc, such as /dev/fd/3, leads somewhere else for each process. */
-  private static boolean leadsThroughProc(String path) {
+  static boolean leadsThroughProc(String path) {
     return Stream.iterate(pathOf(path), it -> it.getParent() != null, Path::getParent)
         .anyMatch(it -> withoutLinks(it.toString()).startsWith("/proc"));
   }

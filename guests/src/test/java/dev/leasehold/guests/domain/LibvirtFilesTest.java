@@ -45,12 +45,12 @@ class LibvirtFilesTest {
 
   @Test
   void aLinkToAnotherFileIsNotRead() throws IOException {
-    Path secret = Files.writeString(directory.resolve("secret"), "key");
+    Path secret = Files.writeString(directory.resolve("secret"), "<domainsnapshot/>");
     Files.createSymbolicLink(directory.resolve("symbolic.xml"), secret);
     assertThat(LibvirtFiles.read(directory, "symbolic")).isEmpty();
     Files.createLink(directory.resolve("hard.xml"), secret);
     assertThat(LibvirtFiles.read(directory, "hard")).isEmpty();
-    assertThat(SnapshotList.bytes(directory, MIB)).isEmpty();
+    assertThat(SnapshotList.read(directory, MIB).snapshots()).isEmpty();
   }
 
   @Test

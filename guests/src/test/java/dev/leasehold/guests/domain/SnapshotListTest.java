@@ -7,6 +7,7 @@ import dev.leasehold.guests.domain.SnapshotList.Snapshot;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -22,7 +23,7 @@ class SnapshotListTest {
   }
 
   private List<Snapshot> carried() {
-    return SnapshotList.parse(SnapshotList.bytes(directory, 10_000).orElseThrow()).snapshots();
+    return SnapshotList.read(directory, 10_000).snapshots();
   }
 
   @Test
@@ -43,9 +44,12 @@ class SnapshotListTest {
   }
 
   @Test
-  void aListThatIsMissingOrTooLongIsLeftOut() throws IOException {
-    assertThat(SnapshotList.bytes(directory.resolve("none"), 10_000)).isEmpty();
+  void ofAListThatIsTooLongTheFilesAreReadThatWereWrittenLast() throws IOException {
     snapshot("a", "", false);
-    assertThat(SnapshotList.bytes(directory, 10)).isEmpty();
+    snapshot("b", "", false);
+    Files.setLastModifiedTime(directory.resolve("a.xml"), FileTime.fromMillis(0));
+    assertThat(SnapshotList.read(directory, 150).snapshots())
+        .extracting(Snapshot::name)
+        .containsExactly("b");
   }
 }

@@ -134,9 +134,8 @@ class TrustedDefinitionsTest {
   @ValueSource(
       strings = {
         "<emulator>/var/lib/libvirt/qemu/dump/evil</emulator>",
-        "<serial type='file'><source path='evil'/></serial>",
+        "<serial type='dev'><source path='evil'/><log file='/etc/evil'/></serial>",
         "<channel type='unix'><target type='virtio' name='../../../evil'/></channel>",
-        "<serial type='pty'><log file='/etc/evil'/></serial>",
         "<serial type='file'><x:source path='/etc/evil'/></serial>",
         "<interface type='ethernet'><script path='/tmp/evil'/></interface>",
         "<interface type='network'><source network='n'/><rom file='/etc/evil'/></interface>",
@@ -153,6 +152,23 @@ class TrustedDefinitionsTest {
       })
   void aForgedDeviceIsRemoved(String device) {
     assertRemoved(domain("", "", device + EMULATOR + DISK));
+  }
+
+  @Test
+  void aGuestKeepsItsSerialPortsAndLosesOnlyTheirLogFiles() {
+    String ports =
+        "<serial type='pty'>%s<target port='0'/></serial>"
+            + "<console type='%s'>%s<target port='1'/></console>";
+    String running =
+        plain(ports.formatted("<log file='/etc/evil'/>", "file", "<source path='/etc/evil'/>"));
+    rights.put("/share/g.raw", Right.OWNERSHIP);
+
+    for (Vetted vetted : List.of(vet(running), vet(running, plain("")))) {
+      assertThat(vetted.unfit()).isEmpty();
+      assertThat(vetted.leftOut()).hasSize(2).allMatch(it -> it.contains("log file"));
+      assertThat(vetted.xml().root().children())
+          .isEqualTo(parse(plain(ports.formatted("", "null", ""))).root().children());
+    }
   }
 
   @Test

@@ -3,13 +3,16 @@ package dev.leasehold.guests.failover;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.DomainXml;
 import dev.leasehold.guests.domain.TrustedDefinitions.Vetted;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -93,6 +96,94 @@ class BackingFilesTest {
 
     assertThat(atBoot(on(base + ""), on(base + "")).orElseThrow()).contains("another file");
     assertThat(afterOutage(Optional.of(on(base + "")), Optional.empty()).unfit()).isPresent();
+  }
+
+  private static void writeHeader(Path image, String... dataFiles) throws IOException {
+    ByteBuffer header = ByteBuffer.allocate(4096).putInt(0, 0x514649fb).putInt(4, 3);
+    header.putLong(72, 4).putInt(100, 112).position(112);
+    for (String name : dataFiles) {
+      header.putInt(0x44415441).putInt(name.length()).put(name.getBytes(StandardCharsets.UTF_8));
+      header.position(Math.ceilDiv(header.position(), 8) * 8);
+    }
+    Files.write(image, header.array());
+  }
+
+  @Test
+  void aDataFileThatOnlyTheHeaderNamesMayLieBesideTheImage(@TempDir Path top) throws IOException {
+    Path base = Files.createDirectory(top.resolve("images")).resolve("base");
+    String data = Files.createFile(base.resolveSibling("data")).toString();
+    Path other = Files.createFile(top.resolve("other"));
+    String link = Files.createSymbolicLink(base.resolveSibling("link"), other).toString();
+    Optional<String> chain = Optional.of(on(base + ""));
+
+    writeHeader(base, data);
+    assertThat(afterOutage(chain, NOBODY).unfit()).isEmpty();
+    assertThat(atBoot(chain.get(), chain.get())).isEmpty();
+
+    for (String names : List.of(other + "", link, "nbd:unix:/s", data + " " + other)) {
+      writeHeader(base, names.split(" ", -1));
+      assertThat(afterOutage(chain, NOBODY).unfit()).as(names).isPresent();
+    }
+    // The writer of the image need not have access to the directory of a link to that image.
+    writeHeader(base, other + "");
+    Path alias = Files.createSymbolicLink(top.resolve("alias"), base);
+    assertThat(afterOutage(Optional.of(on(alias + "")), NOBODY).unfit()).isPresent();
+  }
+
+  private static String withDataFile(Path image, String dataStore) {
+    return new String(withChain("<backingStore/>"), StandardCharsets.UTF_8)
+        .replace("/share/g.qcow2'/>", image + "'>" + dataStore + "</source>");
+  }
+
+  /** Notes a run whose status file names a data file, and forges the note of open files. */
+  private static String lastRun(Path data, long pid, String earlier, QemuUser user) {
+    String domain =
+        withDataFile(
+                data.resolveSibling("g.qcow2"),
+                "<dataStore type='file'><format type='raw'/><source file='%s'/></dataStore>"
+                    .formatted(data))
+            .replace("<devices>", "<written>" + data + "</written><devices>");
+    String status =
+        "<domstatus state='running' pid='%d'>\n  %s\n</domstatus>".formatted(pid, domain);
+    return BackingFiles.lastRun(
+            DomainStatus.parse(status, data).orElseThrow(), earlier, Optional.of(user))
+        .orElseThrow();
+  }
+
+  private static boolean givesDataFile(Path data, String lastRun) {
+    String persistent = withDataFile(data.resolveSibling("g.qcow2"), "");
+    Vetted vetted =
+        BackingFiles.asInLastRun(
+            DomainXml.parse(persistent.getBytes(StandardCharsets.UTF_8)).orElseThrow(),
+            DomainXml.parse(lastRun.getBytes(StandardCharsets.UTF_8)),
+            NOBODY);
+    assertThat(vetted.unfit()).isEmpty();
+    assertThat(vetted.xml().text()).contains(data + "");
+    return !vetted.xml().text().contains("relabel");
+  }
+
+  @Test
+  void afterAnOutageLibvirtGivesQemuTheDataFileThatItWasWriting(@TempDir Path share)
+      throws IOException {
+    Path data = Files.createFile(share.toRealPath().resolve("data"));
+    QemuUser self = new QemuUser((int) Files.getAttribute(data, "unix:uid"));
+    long pid = ProcessHandle.current().pid();
+    String whileWriting;
+    try (FileChannel _ = FileChannel.open(data, StandardOpenOption.WRITE)) {
+      whileWriting = lastRun(data, pid, "", self);
+      assertThat(givesDataFile(data, lastRun(data, pid, "", new QemuUser(self.uid() + 1))))
+          .as("the status file names a process of another user")
+          .isFalse();
+    }
+    try (FileChannel _ = FileChannel.open(data)) {
+      assertThat(givesDataFile(data, lastRun(data, pid, "", self))).isFalse();
+    }
+    assertThat(givesDataFile(data, whileWriting)).isTrue();
+    assertThat(givesDataFile(data, lastRun(data, Integer.MAX_VALUE, whileWriting, self))).isTrue();
+
+    Files.delete(data);
+    Files.createSymbolicLink(data, Path.of("/etc/passwd"));
+    assertThat(givesDataFile(data, whileWriting)).isFalse();
   }
 
   @Test

@@ -2,13 +2,11 @@
 package dev.leasehold.guests.failover;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.guests.domain.ImageRights.Right;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
-import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import org.junit.jupiter.api.BeforeEach;
@@ -56,18 +54,6 @@ class QemuUserTest {
   @Test
   void aPathThroughProcIsNotForLibvirtToFollow() throws IOException {
     assertThat(whileOpen(image, "/proc/self/root" + image)).isEqualTo(Right.USE);
-  }
-
-  @Test
-  void aLinkOfHisInLibvirtsDirectoriesRefusesTheStart() throws IOException {
-    Path nvram = Files.createDirectory(directory.resolve("nvram"));
-    QemuUser.requireNoPlantedLink(directory, 2);
-
-    Path link = Files.createSymbolicLink(nvram.resolve("g_VARS.fd"), Path.of("/etc/shadow"));
-    Files.setAttribute(link, "unix:uid", user.uid(), LinkOption.NOFOLLOW_LINKS);
-
-    assertThatThrownBy(() -> QemuUser.requireNoPlantedLink(directory, 2))
-        .hasMessageContaining(link.toString());
   }
 
   @Test

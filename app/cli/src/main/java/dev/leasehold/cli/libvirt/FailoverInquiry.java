@@ -166,7 +166,10 @@ final class FailoverInquiry {
       findings.addAll(check.findings());
       findings.addAll(withoutRecord(facts, config));
       daemon.get().problems().stream()
-          .filter(problem -> problem.kind() == ProblemKind.HOST_WITHOUT_HA)
+          .filter(
+              problem ->
+                  problem.kind() == ProblemKind.HOST_WITHOUT_HA
+                      || problem.kind() == ProblemKind.RECORD_INCOMPLETE)
           .map(problem -> Finding.warning(Topic.FAILOVER, ProblemText.sentence(problem), ""))
           .forEach(findings::add);
       return findings;

@@ -61,6 +61,9 @@ public enum ProblemKind {
    */
   DEFINITION_NOT_KEPT(Severity.WARNING),
 
+  /** A guest would be restarted without a device, a log file, or some of its snapshots. */
+  RECORD_INCOMPLETE(Severity.WARNING),
+
   /** The failover record of a guest is damaged, forged, or older than one that was seen. */
   GUEST_RECORD_DAMAGED(Severity.WARNING),
 

@@ -105,6 +105,8 @@ public final class ProblemText {
       case DEFINITION_NOT_KEPT ->
           "guest %s would not fail over if this host died: its definition cannot be saved in %s: %s"
               .formatted(guest, store, cause);
+      case RECORD_INCOMPLETE ->
+          "guest %s would lose something in a failover or a restart: %s".formatted(guest, cause);
       case GUEST_RECORD_DAMAGED ->
           problem.get(Field.FILE)
               + " is refused: "

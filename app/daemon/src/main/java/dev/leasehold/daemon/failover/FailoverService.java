@@ -546,7 +546,7 @@ public final class FailoverService implements Service {
           continue;
         }
         if (verdict == Restarter.AtBoot.STARTS) {
-          ConfiguredCommand.Result result = keeper.autostart(guest.orElseThrow(), virsh);
+          ConfiguredCommand.Result result = keeper.autostart(guest.orElseThrow(), name, virsh);
           if (result.calledOff()) {
             return false; // The next daemon continues the autostart with this guest.
           }

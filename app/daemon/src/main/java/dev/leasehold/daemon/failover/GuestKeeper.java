@@ -272,8 +272,9 @@ final class GuestKeeper implements DiskLeases.Witness {
    * Runs the autostart of a guest, and checks that start for backing files that the guest has not
    * had.
    */
-  ConfiguredCommand.Result autostart(UUID guest, VirshStarts virsh) throws IOException {
-    QemuUser.requireNoPlantedLink();
+  ConfiguredCommand.Result autostart(UUID guest, String name, VirshStarts virsh)
+      throws IOException {
+    QemuUser.requireNoPlantedLink(name);
     autostarting.add(guest);
     try {
       return virsh.virsh("start", guest);
@@ -939,12 +940,7 @@ final class GuestKeeper implements DiskLeases.Witness {
               version, packed.archive().digest(), packed.fault(), packed.leftOut(), packed.unfit());
       if (!packing.leftOut().isEmpty()
           && (last == null || !last.leftOut().equals(packing.leftOut()))) {
-        context
-            .log()
-            .warn(
-                ("a restart of guest %s would change its hardware: %s. To keep a device that was"
-                        + " attached with --live, attach it with --config, too")
-                    .formatted(files.name(), String.join("; ", packing.leftOut())));
+        context.log().warn(ProblemText.sentence(incomplete(files.name(), packing)));
       }
       GuestRecord record = recordOf.apply(packing);
       if (!stored.equals(Optional.of(record))) {
@@ -1116,11 +1112,29 @@ final class GuestKeeper implements DiskLeases.Witness {
     begun.remove(record.uuid(), record);
   }
 
-  /** One problem for each guest that has no failover because its record cannot be written. */
+  /**
+   * One problem for each guest that has no failover because its record cannot be written, and one
+   * for each guest with HA whose record lacks something.
+   */
   List<Problem> problems() {
-    return faults.values().stream()
+    Stream<Problem> incomplete =
+        written.values().stream()
+            .filter(GuestRecord::wantsFailover)
+            .flatMap(
+                record ->
+                    Stream.ofNullable(packings.get(record.uuid()))
+                        .filter(packing -> !packing.leftOut().isEmpty())
+                        .map(packing -> incomplete(record.guest().name(), packing)));
+    return Stream.concat(faults.values().stream(), incomplete)
         .sorted(Comparator.comparing(it -> it.get(Field.GUEST)))
         .toList();
+  }
+
+  private static Problem incomplete(String guest, Packing packing) {
+    return ProblemKind.RECORD_INCOMPLETE
+        .problem()
+        .with(Field.GUEST, guest)
+        .because(String.join("; ", packing.leftOut()));
   }
 
   private void fault(Guest guest, Exception why) {

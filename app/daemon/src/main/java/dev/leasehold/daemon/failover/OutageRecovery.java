@@ -263,7 +263,7 @@ public final class OutageRecovery implements Service, LeaseListener {
     List<String> running = LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS);
     for (String name : running) {
       DomainStatus.read(ConfigFiles.RUNNING_GUESTS, name)
-          .flatMap(OutageRecovery::chainsIn)
+          .flatMap(this::chainsIn)
           .ifPresent(found -> chains.put(name, found));
       LocalGuests.forgetLargest(chains, String::length, LibvirtFiles.MOST_BYTES_TOGETHER);
     }
@@ -272,8 +272,8 @@ public final class OutageRecovery implements Service, LeaseListener {
     }
   }
 
-  private static Optional<String> chainsIn(DomainStatus status) {
-    return parse(status.domainXml()).map(it -> it.disksOnly().text().strip());
+  private Optional<String> chainsIn(DomainStatus status) {
+    return BackingFiles.lastRun(status, chains.getOrDefault(status.domain().name(), ""));
   }
 
   private static Optional<DomainXml> parse(String xml) {
@@ -283,8 +283,7 @@ public final class OutageRecovery implements Service, LeaseListener {
   private void save(UUID guest, Stopped lost) {
     Optional<DomainStatus> status = DomainStatus.read(ConfigFiles.RUNNING_GUESTS, lost.name());
     boolean isSuspended = status.filter(DomainStatus::isSuspended).isPresent();
-    String had =
-        status.flatMap(OutageRecovery::chainsIn).orElse(chains.getOrDefault(lost.name(), ""));
+    String had = status.flatMap(this::chainsIn).orElse(chains.getOrDefault(lost.name(), ""));
     Stopped stopped = new Stopped(lost.name(), lost.disks(), lost.leases(), had);
     try {
       if (!isSuspended && !failsOver.test(guest, stopped.name())) {
@@ -390,7 +389,8 @@ public final class OutageRecovery implements Service, LeaseListener {
         forget(guest);
         return true;
       }
-      ConfiguredCommand.Result result = virsh.create(guest, definition.orElseThrow().xml().text());
+      ConfiguredCommand.Result result =
+          virsh.create(guest, stopped.name(), definition.orElseThrow().xml().text());
       fault = result.succeeded() ? Optional.empty() : Optional.of(result.failure());
       if (fault.isPresent() && noteFailedStart(guest, stopped)) {
         // not counted as a failure, because the leases of this host's last boot have

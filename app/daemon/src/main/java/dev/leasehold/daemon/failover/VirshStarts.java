@@ -180,7 +180,7 @@ record VirshStarts(
       throws IOException {
     GuestRecord record = kept.record();
     try {
-      QemuUser.requireNoPlantedLink();
+      QemuUser.requireNoPlantedLink(record.guest().name());
     } catch (IOException e) {
       // No event names this cause if another host takes the guest, but it is a sign of a break-in.
       context
@@ -282,8 +282,8 @@ record VirshStarts(
   }
 
   /** Starts a guest by this definition, and leaves its persistent definition as it is. */
-  ConfiguredCommand.Result create(UUID guest, String xml) throws IOException {
-    QemuUser.requireNoPlantedLink();
+  ConfiguredCommand.Result create(UUID guest, String name, String xml) throws IOException {
+    QemuUser.requireNoPlantedLink(name);
     Path files = Files.createDirectories(directory.resolve(guest.toString()));
     try (ConfiguredCommand process =
         command("leasehold-create-" + guest, RESTART, guest.toString())) {
