@@ -261,7 +261,7 @@ public final class OutageRecovery implements Service, LeaseListener {
     List<String> running = LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS);
     for (String name : running) {
       DomainStatus.read(ConfigFiles.RUNNING_GUESTS, name)
-          .flatMap(OutageRecovery::chainsIn)
+          .flatMap(this::chainsIn)
           .ifPresent(found -> chains.put(name, found));
       LocalGuests.forgetLargest(chains, String::length, LibvirtFiles.MOST_BYTES_TOGETHER);
     }
@@ -270,8 +270,8 @@ public final class OutageRecovery implements Service, LeaseListener {
     }
   }
 
-  private static Optional<String> chainsIn(DomainStatus status) {
-    return parse(status.domainXml()).map(it -> it.disksOnly().text().strip());
+  private Optional<String> chainsIn(DomainStatus status) {
+    return BackingFiles.lastRun(status, chains.getOrDefault(status.domain().name(), ""));
   }
 
   private static Optional<DomainXml> parse(String xml) {
@@ -281,8 +281,7 @@ public final class OutageRecovery implements Service, LeaseListener {
   private void save(UUID guest, Stopped lost) {
     Optional<DomainStatus> status = DomainStatus.read(ConfigFiles.RUNNING_GUESTS, lost.name());
     boolean isSuspended = status.filter(DomainStatus::isSuspended).isPresent();
-    String had =
-        status.flatMap(OutageRecovery::chainsIn).orElse(chains.getOrDefault(lost.name(), ""));
+    String had = status.flatMap(this::chainsIn).orElse(chains.getOrDefault(lost.name(), ""));
     Stopped stopped = new Stopped(lost.name(), lost.disks(), lost.leases(), had);
     try {
       if (!isSuspended && !failsOver.test(guest, stopped.name())) {
