@@ -20,7 +20,7 @@ import java.util.Optional;
  * and it works while libvirt hangs. Use this only for directories that no other host writes to.
  * Thread-safe.
  */
-public final class DirectoryChanges implements AutoCloseable {
+public final class DirectoryChanges {
   /** The kernel's watch of one directory, if it has one. */
   private static final class Watched {
     private Optional<WatchKey> key = Optional.empty();
@@ -28,9 +28,13 @@ public final class DirectoryChanges implements AutoCloseable {
     private long version;
   }
 
+  /** The whole process shares one instance of inotify, because a user may have only 128. */
+  private static final DirectoryChanges OF_PROCESS = new DirectoryChanges();
+
   private final Map<Path, Watched> watched = new HashMap<>();
   private Optional<WatchService> service = Optional.empty();
-  private boolean closed;
+
+  private DirectoryChanges() {}
 
   /**
    * Returns a number that has grown if an entry of a directory may have changed since the last
@@ -39,7 +43,11 @@ public final class DirectoryChanges implements AutoCloseable {
    *
    * @param directory need not exist
    */
-  public synchronized long versionOf(Path directory) {
+  public static long versionOf(Path directory) {
+    return OF_PROCESS.version(directory);
+  }
+
+  private synchronized long version(Path directory) {
     Watched it = watched.computeIfAbsent(directory, _ -> new Watched());
     if (it.key.filter(WatchKey::isValid).isPresent()) {
       if (!it.key.get().pollEvents().isEmpty()) {
@@ -58,9 +66,6 @@ public final class DirectoryChanges implements AutoCloseable {
 
   /** The key is never reset, because it collects events all the same, and nobody waits for it. */
   private Optional<WatchKey> watch(Path directory) {
-    if (closed) {
-      return Optional.empty();
-    }
     try {
       if (service.isEmpty()) {
         service = Optional.of(directory.getFileSystem().newWatchService());
@@ -69,18 +74,6 @@ public final class DirectoryChanges implements AutoCloseable {
           directory.register(service.get(), ENTRY_CREATE, ENTRY_DELETE, ENTRY_MODIFY));
     } catch (IOException e) {
       return Optional.empty(); // The host has reached its limit of watches.
-    }
-  }
-
-  @Override
-  public synchronized void close() {
-    closed = true;
-    try {
-      if (service.isPresent()) {
-        service.get().close();
-      }
-    } catch (IOException e) {
-      // The kernel ends the watches with this process.
     }
   }
 }

@@ -8,18 +8,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import org.junit.jupiter.api.AfterEach;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class DirectoryChangesTest {
-  private final DirectoryChanges changes = new DirectoryChanges();
   @TempDir Path parent;
-
-  @AfterEach
-  void close() {
-    changes.close();
-  }
 
   @FunctionalInterface
   private interface Change {
@@ -27,17 +21,29 @@ class DirectoryChangesTest {
   }
 
   private void isNoticed(Path directory, Change change) throws IOException {
-    long before = changes.versionOf(directory);
+    long before = DirectoryChanges.versionOf(directory);
     change.make();
     Waiting.until(
-        "a new version", Duration.ofMinutes(1), () -> changes.versionOf(directory) > before);
+        "a new version",
+        Duration.ofMinutes(1),
+        () -> DirectoryChanges.versionOf(directory) > before);
   }
 
   @Test
   void aDirectoryKeepsItsVersionWhileItIsMissingOrUnchanged() {
     Path missing = parent.resolve("qemu");
-    assertThat(changes.versionOf(missing)).isEqualTo(changes.versionOf(missing));
-    assertThat(changes.versionOf(parent)).isEqualTo(changes.versionOf(parent));
+    assertThat(DirectoryChanges.versionOf(missing)).isEqualTo(DirectoryChanges.versionOf(missing));
+    assertThat(DirectoryChanges.versionOf(parent)).isEqualTo(DirectoryChanges.versionOf(parent));
+  }
+
+  @Test
+  void aScanIsRepeatedOnlyAfterAChange() throws IOException {
+    AtomicInteger scans = new AtomicInteger();
+    DirectoryScan<Integer> scan = new DirectoryScan<>(parent, scans::incrementAndGet);
+    assertThat(scan.current()).isEqualTo(1);
+    assertThat(scan.current()).isEqualTo(1);
+    isNoticed(parent, () -> Files.createFile(parent.resolve("web.xml")));
+    assertThat(scan.current()).isEqualTo(2);
   }
 
   @Test

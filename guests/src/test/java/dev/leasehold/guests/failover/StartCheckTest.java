@@ -8,6 +8,7 @@ import dev.leasehold.guests.domain.HostNeeds.Emulation;
 import dev.leasehold.guests.libvirt.Capabilities;
 import dev.leasehold.guests.libvirt.LibvirtException;
 import dev.leasehold.linux.Mounts;
+import dev.leasehold.testkit.Waiting;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -112,7 +113,8 @@ class StartCheckTest implements Capabilities {
     HostInventory first = new HostInventory(root);
     assertThat(first.conflictsWith(WEB.uuid(), "web")).isFalse();
     write("etc/libvirt/qemu/other.xml", "<domain><uuid>" + WEB.uuid() + "</uuid></domain>");
-    assertThat(first.next().conflictsWith(WEB.uuid(), "web")).isTrue();
+    Waiting.until(
+        "the conflict", Duration.ofMinutes(1), () -> first.next().conflictsWith(WEB.uuid(), "web"));
   }
 
   private String cause(String parts) throws IOException {

@@ -38,6 +38,10 @@ import java.util.Set;
 
 /** Reads what a command needs to know about the failover of the cluster's guests. */
 final class FailoverInquiry {
+  /** The problems in the daemon's report that the failover check shows, too. */
+  private static final Set<ProblemKind> OF_FAILOVER =
+      Set.of(ProblemKind.HOST_WITHOUT_HA, ProblemKind.HOST_UNFIT, ProblemKind.RECORD_INCOMPLETE);
+
   /** How long {@code check} waits for hosts that have yet to check a new guest. */
   private static final Duration PATIENCE = Duration.ofSeconds(15);
 
@@ -167,8 +171,7 @@ final class FailoverInquiry {
       findings.addAll(check.findings());
       findings.addAll(withoutRecord(facts, config));
       daemon.get().problems().stream()
-          .filter(
-              it -> Set.of(ProblemKind.HOST_WITHOUT_HA, ProblemKind.HOST_UNFIT).contains(it.kind()))
+          .filter(it -> OF_FAILOVER.contains(it.kind()))
           .map(problem -> Finding.warning(Topic.FAILOVER, ProblemText.sentence(problem), ""))
           .forEach(findings::add);
       return findings;

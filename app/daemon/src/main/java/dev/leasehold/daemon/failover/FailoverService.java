@@ -28,7 +28,6 @@ import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.check.LockSocket;
-import dev.leasehold.guests.domain.DirectoryChanges;
 import dev.leasehold.guests.failover.FailoverObstacle;
 import dev.leasehold.guests.failover.GuestArchive;
 import dev.leasehold.guests.failover.GuestFiles;
@@ -97,7 +96,6 @@ public final class FailoverService implements Service {
   private final DaemonContext context;
   private final Libvirt libvirt;
   private final GuestWatch watch;
-  private final DirectoryChanges changes = new DirectoryChanges();
   private final LeaseManager manager;
   private final LeaseholdConfig config;
   private final HostSystem host;
@@ -234,7 +232,6 @@ public final class FailoverService implements Service {
   @Override
   public void close() {
     closed = true;
-    changes.close();
   }
 
   private void fault(String thread, String why) {
@@ -334,7 +331,7 @@ public final class FailoverService implements Service {
 
     AtWork(ThisMachine machine, Path own) throws IOException {
       this.machine = machine;
-      this.local = new LocalGuests(context, own.resolve("ended"), changes, watch);
+      this.local = new LocalGuests(context, own.resolve("ended"), watch);
       this.ha = new HaChoice(config, store, context.environment().stateDirectory());
       this.autostarts =
           new Autostarts(
@@ -342,8 +339,7 @@ public final class FailoverService implements Service {
               context.environment().runDirectory().resolve("leasehold.autostart"),
               GuestFiles.AUTOSTART,
               ConfigFiles.RUNNING_GUESTS);
-      this.keeper =
-          new GuestKeeper(context, config, store, machine, local, lives, ha, autostarts, changes);
+      this.keeper = new GuestKeeper(context, config, store, machine, local, lives, ha, autostarts);
       this.starter = new GuestStarter(context, config, libvirt, () -> closed);
       this.outlook =
           new FailoverOutlook(context, config, store, hostRecords, lives, machine.id(), libvirt);
@@ -391,7 +387,7 @@ public final class FailoverService implements Service {
       if (isDue(configurationReadAt, KEY_CHECK)) {
         configurationReadAt = Optional.of(nanos());
         withoutLeases =
-            LockSocket.unasked().map(it -> new FailoverObstacle(it.words(), it.remedy()));
+            LockSocket.unasked(config).map(it -> new FailoverObstacle(it.words(), it.remedy()));
       }
       Optional<FailoverObstacle> now = withoutLeases.or(this::libvirtsObstacle);
       if (now.equals(obstacle) || local.isHostShuttingDown()) {

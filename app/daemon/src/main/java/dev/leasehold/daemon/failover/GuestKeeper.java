@@ -13,7 +13,6 @@ import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.engine.resource.LeaseSnapshot;
-import dev.leasehold.guests.domain.DirectoryChanges;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.Hardware;
@@ -125,7 +124,7 @@ final class GuestKeeper implements DiskLeases.Witness {
   private final PackingPauses pauses = new PackingPauses();
 
   /** Only the thread that calls {@link #follow} uses this cache. */
-  private final Outlines outlines;
+  private final Outlines outlines = new Outlines();
 
   /**
    * Limits how many archives are packed at once, because each takes some MiB of the heap, and many
@@ -197,8 +196,7 @@ final class GuestKeeper implements DiskLeases.Witness {
       LocalGuests local,
       StoreLives lives,
       HaChoice ha,
-      Autostarts autostarts,
-      DirectoryChanges changes) {
+      Autostarts autostarts) {
     this.context = context;
     this.config = config;
     this.store = store;
@@ -207,7 +205,6 @@ final class GuestKeeper implements DiskLeases.Witness {
     this.ha = ha;
     this.lives = lives;
     this.autostarts = autostarts;
-    this.outlines = new Outlines(changes);
     this.attempts =
         new AttemptMarks(context.environment().stateDirectory().resolve("guests/attempts"));
   }

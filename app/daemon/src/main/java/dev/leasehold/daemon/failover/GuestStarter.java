@@ -75,7 +75,7 @@ record GuestStarter(
 
   private void requireNoPlantedLink(String guest) throws IOException {
     try {
-      QemuUser.requireNoPlantedLink();
+      QemuUser.requireNoPlantedLink(guest);
     } catch (IOException e) {
       // No event names this cause if another host takes the guest, but it is a sign of a break-in.
       context.log().warn("guest %s is not restarted here: %s".formatted(guest, e.getMessage()));

@@ -58,7 +58,6 @@ final class LocalGuests {
   private final Path ended;
 
   private final SystemShutdown shutdown;
-  private final DirectoryChanges changes;
   private final GuestWatch watch;
   private final Map<String, Seen> guests = new HashMap<>();
 
@@ -92,10 +91,9 @@ final class LocalGuests {
    */
   private record Seen(GuestFiles guest, Optional<Instant> noted, boolean hasRun) {}
 
-  LocalGuests(DaemonContext context, Path ended, DirectoryChanges changes, GuestWatch watch) {
+  LocalGuests(DaemonContext context, Path ended, GuestWatch watch) {
     this.context = context;
     this.ended = ended;
-    this.changes = changes;
     this.watch = watch;
     this.shutdown = new SystemShutdown(SystemProgram.within(5), context.clock()::bootNanos);
   }
@@ -223,7 +221,7 @@ final class LocalGuests {
 
   /** Notes which guests have ended since the last call, and returns the guests that run now. */
   synchronized List<GuestFiles> poll() {
-    Optional<Long> now = Optional.of(changes.versionOf(ConfigFiles.RUNNING_GUESTS));
+    Optional<Long> now = Optional.of(DirectoryChanges.versionOf(ConfigFiles.RUNNING_GUESTS));
     if (!now.equals(version) || !exited.isEmpty()) {
       version = now;
       for (Seen seen : List.copyOf(guests.values())) {

@@ -13,15 +13,10 @@ import java.util.Set;
  * file, any definition, or any autostart link. Not thread-safe.
  */
 final class Outlines {
-  private final DirectoryChanges changes;
   private final Map<String, Cached> byName = new HashMap<>();
   private long version;
 
   private record Cached(GuestFiles files, List<Object> outline) {}
-
-  Outlines(DirectoryChanges changes) {
-    this.changes = changes;
-  }
 
   /**
    * Drops the outlines that may be stale. Call this at the beginning of each poll.
@@ -30,7 +25,9 @@ final class Outlines {
    */
   boolean refresh() {
     long before = version;
-    version = changes.versionOf(GuestFiles.DEFINITIONS) + changes.versionOf(GuestFiles.AUTOSTART);
+    version =
+        DirectoryChanges.versionOf(GuestFiles.DEFINITIONS)
+            + DirectoryChanges.versionOf(GuestFiles.AUTOSTART);
     if (version != before) {
       byName.clear();
     }
