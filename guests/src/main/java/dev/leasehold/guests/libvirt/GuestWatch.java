@@ -81,8 +81,8 @@ public final class GuestWatch implements Libvirt.Listener {
     /** Reports that a guest which was halted runs again. */
     void resumed(Guest guest, Halt cause);
 
-    /** Reports why libvirt has not resumed a guest. */
-    void notResumed(Guest guest, String why);
+    /** Writes a warning to the log. Must not block. */
+    void warn(String words);
   }
 
   /** What the events have said of the last process of a guest. */
@@ -126,6 +126,7 @@ public final class GuestWatch implements Libvirt.Listener {
   private Availability availability = Availability.DORMANT;
   private long availabilitySince;
   private boolean wasConnected;
+  private String lastRefusal = "";
 
   /** Creates the watch. The caller subscribes it to libvirt's events. */
   public GuestWatch(Libvirt libvirt, Site site) {
@@ -145,6 +146,14 @@ public final class GuestWatch implements Libvirt.Listener {
       wasConnected = true;
       readsAll = true;
       site.wake();
+    }
+  }
+
+  @Override
+  public synchronized void refused(String error) {
+    if (!error.equals(lastRefusal)) {
+      lastRefusal = error;
+      site.warn("the daemon gets no events from libvirt: " + error);
     }
   }
 
@@ -395,7 +404,7 @@ public final class GuestWatch implements Libvirt.Listener {
           libvirt.resume(guest.uuid());
         }
       } catch (LibvirtException e) {
-        site.notResumed(guest, e.words());
+        site.warn("guest " + guest.name() + " cannot be resumed: " + e.words());
       }
       synchronized (this) {
         long dueAt = site.nanos() + pause.toNanos();

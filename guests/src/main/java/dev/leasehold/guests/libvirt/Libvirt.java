@@ -22,6 +22,9 @@ public interface Libvirt extends Capabilities {
     /** The connection has changed. Events are lost while it is not {@code CONNECTED}. */
     void availability(Availability now);
 
+    /** An attempt to listen to an unresponsive libvirt has failed with this error. */
+    void refused(String error);
+
     /** libvirt has sent an event about the guest with this name. */
     void event(String guest, LifecycleEvent event);
   }

@@ -79,6 +79,11 @@ public final class Virsh implements Libvirt {
           }
 
           @Override
+          public void refused(String error) {
+            listener.refused(error);
+          }
+
+          @Override
           public void event(String guest, LifecycleEvent event) {
             listener.event(guest, event);
           }

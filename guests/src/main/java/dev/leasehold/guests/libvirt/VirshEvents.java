@@ -34,7 +34,8 @@ final class VirshEvents implements Libvirt.Subscription {
    * keepalive messages.
    */
   private static final List<String> LISTEN =
-      List.of("--keepalive-interval=4", "--keepalive-count=3", "uri; event lifecycle --loop");
+      List.of(
+          "--keepalive-interval=4", "--keepalive-count=3", "uri; event --event lifecycle --loop");
 
   /** The name of a guest may have any character but a line feed, so the last quote ends it. */
   private static final Pattern EVENT =
@@ -121,6 +122,7 @@ final class VirshEvents implements Libvirt.Subscription {
    * @param since since when a connection should have been possible, by {@link System#nanoTime}
    */
   private boolean listen(long since) {
+    Optional<LibvirtException> fault = Optional.empty();
     try {
       VirshProcess virsh = new VirshProcess(command, "", this::take);
       process = Optional.of(virsh);
@@ -129,14 +131,22 @@ final class VirshEvents implements Libvirt.Subscription {
           virsh.kill();
         }
       }
-      if (is(Availability.CONNECTED)) {
-        tell(virsh.hasTimedOut() ? Availability.UNRESPONSIVE : Availability.STOPPED);
-        return true;
-      }
+      virsh.requireSuccess();
     } catch (LibvirtException e) {
-      // virsh cannot be run, which counts as a libvirt that does not answer.
+      fault = Optional.of(e);
     }
-    boolean _ = mayStillConnect(since);
+    boolean wasListening = is(Availability.CONNECTED);
+    if (wasListening && fault.filter(LibvirtException::isRefusal).isEmpty()) {
+      boolean hangs = process.filter(VirshProcess::hasTimedOut).isPresent();
+      tell(hangs ? Availability.UNRESPONSIVE : Availability.STOPPED);
+      return true;
+    }
+    if (wasListening) {
+      tell(Availability.UNRESPONSIVE); // libvirt has accepted the connection, but sends no events.
+    }
+    if (mayStillConnect(since) && is(Availability.UNRESPONSIVE)) {
+      fault.map(LibvirtException::words).ifPresent(listener::refused);
+    }
     return false;
   }
 

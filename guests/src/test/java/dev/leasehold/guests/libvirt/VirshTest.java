@@ -53,6 +53,11 @@ class VirshTest implements Libvirt.Listener {
   }
 
   @Override
+  public void refused(String error) {
+    heard.add(error);
+  }
+
+  @Override
   public void event(String guest, LifecycleEvent event) {
     heard.add(guest + " " + event);
   }
@@ -153,7 +158,9 @@ class VirshTest implements Libvirt.Listener {
 
   @Test
   void aLibvirtThatWasStoppedIsNotCalledByThisDaemonOrTheNext() throws IOException {
-    String script = "echo test:///; until [ -e stopped ]; do sleep 0.1; done; exit 1";
+    String script =
+        "echo test:///; until [ -e stopped ]; do sleep 0.1; done; echo 'error: Disconnected from x'"
+            + " >&2; exit 1";
     Virsh first = virsh(script);
     try (var _ = first.subscribe(this)) {
       awaitLast("CONNECTED");
@@ -183,6 +190,14 @@ class VirshTest implements Libvirt.Listener {
       virsh.ping();
     }
     assertThat(heard).containsExactly("DORMANT");
+  }
+
+  @Test
+  void aLibvirtThatRefusesToSendEventsIsUnresponsiveAndItsErrorIsTold() throws IOException {
+    try (var _ = virsh("echo test:///; echo 'error: no events' >&2; exit 1").subscribe(this)) {
+      Waiting.until("the error", PATIENCE, () -> heard.contains("no events"));
+    }
+    assertThat(heard).contains("UNRESPONSIVE").doesNotContain("STOPPED");
   }
 
   @Test

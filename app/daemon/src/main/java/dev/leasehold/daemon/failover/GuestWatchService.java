@@ -195,8 +195,8 @@ public final class GuestWatchService implements Service, LeaseListener {
     }
 
     @Override
-    public void notResumed(Guest guest, String why) {
-      context.log().warn("guest " + guest.name() + " cannot be resumed: " + why);
+    public void warn(String words) {
+      context.log().warn(words);
     }
 
     private void tell(EventName event, Guest guest, Halt cause, String words) {

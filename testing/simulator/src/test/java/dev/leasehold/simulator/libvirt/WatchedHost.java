@@ -122,7 +122,7 @@ final class WatchedHost implements GuestWatch.Site {
   }
 
   @Override
-  public void notResumed(Guest guest, String why) {
-    told.add("not resumed: " + why);
+  public void warn(String words) {
+    told.add(words);
   }
 }
