@@ -28,6 +28,7 @@ class ForgedHeaderRuns {
           qemu-img create -q -f qcow2 -b /etc/secret -F raw /root/forged.qcow2
           cd /mnt/share/images; qemu-img create -q -f qcow2 base.qcow2 1M
           qemu-img create -q -f qcow2 -b base.qcow2 -F qcow2 stopped.qcow2
+          qemu-img create -q -f qcow2 -o data_file=$PWD/split.raw split.qcow2 1M
           cp /root/forged.qcow2 booted.qcow2
           # XML does not allow this character, so libvirt writes a status file that cannot be parsed.
           spoiler=$(printf '\\357\\277\\277'); mkdir $spoiler
@@ -39,18 +40,23 @@ class ForgedHeaderRuns {
       new PatternGuest("stopped", IMAGES + "stopped.qcow2").define(host, "");
       new PatternGuest("booted", IMAGES + "booted.qcow2").define(host, "");
       new PatternGuest("spoilt", IMAGES + "spoilt.qcow2").define(host, "");
+      new PatternGuest("split", IMAGES + "split.qcow2").define(host, "");
       host.until("virsh start stopped");
+      host.ok("virsh start split");
 
       host.ok("dd if=/root/forged.qcow2 of=" + IMAGES + "stopped.qcow2 conv=notrunc");
       host.ok("cp %1$s /root/lockspace && truncate -s 0 %1$s".formatted(LOCKSPACE));
       host.until("virsh domstate stopped | grep 'shut off'");
+      host.until("virsh domstate split | grep 'shut off'");
       host.ok("dd if=/root/lockspace of=" + LOCKSPACE + " conv=notrunc");
       host.until("virsh domstate stopped | grep running");
+      host.until("virsh domstate split | grep running"); // An honest data file is no obstacle.
 
       assertThat(host.ok("stat -c %U /etc/secret").strip()).isEqualTo("root");
       assertThat(host.ok("virsh dumpxml stopped")).contains("base.qcow2").doesNotContain("secret");
 
-      host.ok("virsh destroy stopped && virsh autostart booted && virsh autostart spoilt");
+      host.ok("virsh destroy stopped && virsh destroy split");
+      host.ok("virsh autostart booted && virsh autostart spoilt");
       host.reboot();
 
       assertThat(host.until("leasehold events --json | grep -z 'autostart_skipped.*spoilt'"))

@@ -94,6 +94,19 @@ public final class BackingFiles {
         .map(it -> it.disksOnly().withWrittenFiles(written).text().strip());
   }
 
+  /**
+   * Returns the disks among the files for which a guest had leases. A data file has a lease too.
+   *
+   * @param lastRun the result of {@link #lastRun}; the empty string if there is none
+   */
+  public static Set<String> withoutDataFiles(List<String> leased, String lastRun) {
+    Set<String> disks = new HashSet<>(leased);
+    parse(lastRun).stream()
+        .flatMap(run -> run.dataFiles(ConfigFiles.RUNNING_GUESTS).stream())
+        .forEach(disks::remove);
+    return disks;
+  }
+
   private static Optional<DomainXml> parse(String xml) {
     return DomainXml.parse(xml.getBytes(StandardCharsets.UTF_8));
   }

@@ -179,6 +179,8 @@ class BackingFilesTest {
       assertThat(givesDataFile(data, lastRun(data, pid, "", self))).isFalse();
     }
     assertThat(givesDataFile(data, whileWriting)).isTrue();
+    assertThat(BackingFiles.withoutDataFiles(List.of("/disk", data + ""), whileWriting))
+        .containsExactly("/disk");
     assertThat(givesDataFile(data, lastRun(data, Integer.MAX_VALUE, whileWriting, self))).isTrue();
 
     Files.delete(data);

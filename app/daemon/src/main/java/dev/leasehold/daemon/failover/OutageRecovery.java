@@ -487,7 +487,7 @@ public final class OutageRecovery implements Service, LeaseListener {
     }
     if (!GuestFiles.uuidOf(stopped.name()).equals(Optional.of(guest))
         || !Set.copyOf(GuestFiles.definedDisks(stopped.name()))
-            .equals(Set.copyOf(stopped.disks()))) {
+            .equals(BackingFiles.withoutDataFiles(stopped.disks(), stopped.chains()))) {
       return Optional.of("it is not defined on this host with the disks that it had");
     }
     for (Held lease : stopped.leases()) {
