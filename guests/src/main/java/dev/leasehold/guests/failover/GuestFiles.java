@@ -156,6 +156,11 @@ public record GuestFiles(String name, DomainStatus status) {
     return disksIn(domain());
   }
 
+  /** Whether a path is the external data file of one of the guest's disks. */
+  public boolean isDataFile(String path) {
+    return domain().disks().stream().anyMatch(disk -> disk.dataFiles().contains(path));
+  }
+
   /** The backing files of the {@link #disks}. */
   public List<String> below() {
     return belowIn(domain());

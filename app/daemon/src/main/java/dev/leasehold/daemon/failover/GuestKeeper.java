@@ -840,9 +840,11 @@ final class GuestKeeper implements DiskLeases.Witness {
         return stored;
       }
       // A backup changes no disk, so a failover does not need the leases of its files.
+      // The lease of a data file follows that of its image, and is no sign of a new disk.
       List<RecordedLease> leases =
           StoreLives.held(leases(), guest.pid()).stream()
               .filter(lease -> !files.status().backupFiles().contains(lease.disk()))
+              .filter(lease -> !files.isDataFile(lease.disk()))
               .toList();
       boolean hasAll =
           !leases.isEmpty()
