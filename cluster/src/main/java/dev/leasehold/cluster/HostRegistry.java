@@ -87,6 +87,18 @@ final class HostRegistry implements HostPublications {
     }
   }
 
+  /**
+   * What the read of one host's record has found.
+   *
+   * @param dead the present records of members that the host with this id has found dead
+   * @param fault why the record could not be read
+   */
+  private record Found(
+      long hostId,
+      Optional<HostRecord> record,
+      List<ExpiredRenewal> dead,
+      Optional<String> fault) {}
+
   private record Published(HostRecord record, long at) {}
 
   /**
@@ -189,24 +201,31 @@ final class HostRegistry implements HostPublications {
     Map<Long, Optional<HostRecord>> records = new TreeMap<>();
     Set<ExpiredRenewal> dead = new HashSet<>();
     Optional<String> unreadable = Optional.empty();
-    for (long hostId : hostIds) {
-      try {
-        Optional<HostRecord> record =
-            reads.get("the records in " + store.path(), () -> read(hostId));
-        records.put(hostId, record.map(this::kept));
-        record.stream()
-            .flatMap(it -> it.dead().stream())
-            .filter(present::contains)
-            .forEach(dead::add);
-      } catch (LeaseFailure e) {
-        if (e.kind() == LeaseFailure.Kind.HANGS) {
-          throw e;
-        }
-        unreadable = Optional.of(e.words());
+    List<BoundedCalls.Query<Found>> queries =
+        hostIds.stream().<BoundedCalls.Query<Found>>map(id -> () -> find(id, present)).toList();
+    for (Found found : reads.getAll("the records in " + store.path(), queries)) {
+      if (found.fault().isPresent()) {
+        unreadable = found.fault();
+      } else {
+        records.put(found.hostId(), found.record());
+        dead.addAll(found.dead());
       }
     }
     last = new Reading(begun, records, members, dead);
     return unreadable;
+  }
+
+  private Found find(long hostId, Set<ExpiredRenewal> present) {
+    try {
+      Optional<HostRecord> record = read(hostId);
+      List<ExpiredRenewal> dead =
+          record.map(HostRecord::dead).orElse(List.of()).stream()
+              .filter(present::contains)
+              .toList();
+      return new Found(hostId, record.map(this::kept), dead, Optional.empty());
+    } catch (LeaseFailure e) {
+      return new Found(hostId, Optional.empty(), List.of(), Optional.of(e.words()));
+    }
   }
 
   private Name lockspace() {

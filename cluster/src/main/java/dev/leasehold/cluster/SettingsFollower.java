@@ -17,7 +17,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
-import java.util.stream.IntStream;
 
 /**
  * Follows the {@link ClusterSettings} for one daemon. New settings take effect when the daemon is
@@ -55,8 +54,11 @@ final class SettingsFollower {
    */
   OptionalInt fireTimeout() {
     Following now = following;
-    return IntStream.concat(now.wanted().fireTimeout().stream(), now.copy().fireTimeout().stream())
-        .max();
+    OptionalInt wanted = now.wanted().fireTimeout();
+    OptionalInt copy = now.copy().fireTimeout();
+    return copy.isEmpty() || (wanted.isPresent() && wanted.getAsInt() > copy.getAsInt())
+        ? wanted
+        : copy;
   }
 
   /** Reads the settings, and replaces this host's copy as soon as that is safe. */

@@ -42,6 +42,7 @@ import dev.leasehold.linux.VirtualTasks;
 import dev.leasehold.linux.io.LinuxStorage;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Name;
+import java.io.IOException;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -495,6 +496,47 @@ class StoreMembershipTest {
     HostRecord published = HostRecord.read(records, 3).orElseThrow();
     assertThat(published.member()).isEqualTo(new Member(3, 0));
     assertThat(published.dead()).isEqualTo(dead);
+  }
+
+  @Test
+  void anUnreadableRecordAffectsOnlyItsOwnHost() throws Exception {
+    LeaseholdConfig config = config("disk_lease_dir = \"" + directory + "\"\n");
+    List<HostView> hosts =
+        List.of(seen(1, HostState.LIVE), seen(2, HostState.LIVE), seen(3, HostState.LIVE));
+    Lockspaces lockspaces = proxy(Lockspaces.class, Map.of("hostsIfKnown", () -> hosts));
+    LeaseManager manager = proxy(LeaseManager.class, Map.of("lockspaces", () -> lockspaces));
+    Object records =
+        Proxy.newProxyInstance(
+            Records.class.getClassLoader(),
+            new Class<?>[] {Records.class},
+            (_, _, arguments) -> {
+              if (arguments[0].equals(HostRecord.nameOf(2))) {
+                throw new IOException("Input/output error");
+              }
+              return Optional.empty();
+            });
+    HostSystem real = host();
+    HostSystem failing =
+        (HostSystem)
+            Proxy.newProxyInstance(
+                HostSystem.class.getClassLoader(),
+                new Class<?>[] {HostSystem.class},
+                (_, method, arguments) ->
+                    method.getName().equals("records") ? records : method.invoke(real, arguments));
+    Tasks tasks = proxy(Tasks.class, Map.of());
+    HostRegistry registry =
+        new HostRegistry(
+            new ClusterServices(manager, real, tasks, config, PromiseNetwork.NONE, (_, _) -> {}),
+            LeaseStore.at(failing, config.primary()),
+            () -> new HostFacts("test", false, 0),
+            OptionalInt::empty);
+
+    registry.refresh(Optional.empty());
+
+    assertThat(List.of(1L, 2L, 3L))
+        .filteredOn(id -> registry.isReadSince(id, 0))
+        .containsExactly(1L, 3L);
+    assertThat(registry.fault().orElseThrow()).contains("host id 2");
   }
 
   private static HostView seen(long hostId, HostState state) {

@@ -2,6 +2,8 @@
 package dev.leasehold.cluster.host;
 
 import dev.leasehold.cluster.fault.LeaseFailure;
+import java.util.ArrayList;
+import java.util.List;
 
 /**
  * Runs calls that may hang in a file system, and waits for each only up to a time limit.
@@ -31,6 +33,19 @@ public interface BoundedCalls {
    *     takes too long, in which case it may still take effect later
    */
   <T> T get(String what, Query<T> query) throws LeaseFailure;
+
+  /**
+   * Makes several calls one after the other, each with the time limit, and returns their results.
+   *
+   * @throws LeaseFailure as {@link #get} does, for the first call that fails
+   */
+  default <T> List<T> getAll(String what, List<Query<T>> queries) throws LeaseFailure {
+    List<T> results = new ArrayList<>();
+    for (Query<T> query : queries) {
+      results.add(get(what, query));
+    }
+    return results;
+  }
 
   /** Like {@link #get}, for a call without a result. */
   default void run(String what, Work work) throws LeaseFailure {

@@ -3,6 +3,8 @@ package dev.leasehold.cluster.host;
 
 import dev.leasehold.cluster.fault.LeaseFailure;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.FutureTask;
@@ -76,6 +78,27 @@ public final class TimedCalls implements BoundedCalls {
       }
       throw new IllegalStateException(what, e.getCause());
     }
+  }
+
+  /** Makes quick calls on one thread, because a change of threads can cost more than a call. */
+  @Override
+  public <T> List<T> getAll(String what, List<Query<T>> calls) throws LeaseFailure {
+    List<T> results = new ArrayList<>();
+    while (results.size() < calls.size()) {
+      List<Query<T>> rest = calls.subList(results.size(), calls.size());
+      results.addAll(get(what, () -> firstOf(rest)));
+    }
+    return results;
+  }
+
+  /** Makes the first call, and further calls as long as nearly all of the time limit is left. */
+  private <T> List<T> firstOf(List<Query<T>> calls) throws LeaseFailure {
+    long end = System.nanoTime() + limit.toNanos() / 500;
+    List<T> results = new ArrayList<>();
+    do {
+      results.add(calls.get(results.size()).get());
+    } while (results.size() < calls.size() && System.nanoTime() - end < 0);
+    return results;
   }
 
   private <T> FutureTask<T> begun(String what, Query<T> call) throws LeaseFailure {

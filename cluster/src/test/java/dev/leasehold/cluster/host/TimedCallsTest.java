@@ -5,11 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.linux.Threads;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** A latch stands for storage that hangs. */
@@ -19,6 +22,28 @@ class TimedCallsTest {
   @Test
   void aCallIsOnAThreadOfTheSystem() throws Exception {
     assertThat(new TimedCalls(LONG).get("it", () -> Thread.currentThread().isVirtual())).isFalse();
+  }
+
+  @Test
+  void quickCallsShareAThread() throws Exception {
+    BoundedCalls.Query<Thread> call = Thread::currentThread;
+    List<Thread> threads =
+        new TimedCalls(Duration.ofDays(1)).getAll("it", Collections.nCopies(1000, call));
+    assertThat(threads).hasSize(1000).containsOnly(threads.getFirst());
+  }
+
+  @Test
+  void slowCallsMayTogetherTakeLongerThanTheLimit() throws Exception {
+    List<Integer> numbers = IntStream.range(0, 25).boxed().toList();
+    List<BoundedCalls.Query<Integer>> calls = new ArrayList<>();
+    for (int number : numbers) {
+      calls.add(
+          () -> {
+            Threads.sleep(100);
+            return number;
+          });
+    }
+    assertThat(new TimedCalls(Duration.ofSeconds(2)).getAll("it", calls)).isEqualTo(numbers);
   }
 
   @Test
