@@ -71,6 +71,14 @@ final class HostClaims {
   private static final Set<String> HOST_ATTRIBUTES =
       words("file path dev dir socket source rendernode xauth display rawio sgio tty");
 
+  /**
+   * The actions after a panic or a timeout of the watchdog that dump no memory. libvirt writes a
+   * dump as root, into a directory of QEMU's user, and follows a link there.
+   */
+  private static final Set<String> QUIET_ACTIONS =
+      words(
+          "destroy restart rename-restart preserve reset shutdown poweroff pause none inject-nmi");
+
   private static final Set<String> RANDOM_SOURCES = words("/dev/urandom /dev/random");
 
   private HostClaims() {}
@@ -89,6 +97,10 @@ final class HostClaims {
    * arguments for QEMU. The children {@code <os>} and {@code <devices>} have methods of their own.
    */
   static Stream<String> ofSetting(XmlElement setting) {
+    if (setting.name().equals("on_crash")) {
+      boolean isQuiet = QUIET_ACTIONS.contains(setting.text()) && setting.children().isEmpty();
+      return isQuiet ? Stream.empty() : Stream.of(canonical(setting));
+    }
     if (SETTINGS.contains(setting.name())) {
       return setting.children().stream()
           .filter(it -> !setting.name().equals("metadata") && PRIVILEGES.contains(it.name()))
@@ -131,6 +143,9 @@ final class HostClaims {
       case "interface" -> !Set.of("network", "bridge", "direct", "user").contains(type);
       case "graphics" -> !Set.of("vnc", "spice").contains(type);
       case "audio" -> !Set.of("none", "spice").contains(type);
+      case "watchdog" ->
+          !device.attribute("action").isEmpty()
+              && !QUIET_ACTIONS.contains(device.attribute("action"));
       default -> false;
     };
   }

@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Collectors;
 
 /**
  * Follows the guests of this host by libvirt's events. It says why a process has ended, reports the
@@ -123,6 +124,14 @@ public final class GuestWatch implements Libvirt.Listener {
   private final Map<String, Halted> halted = new HashMap<>();
   private final Set<String> toRead = new LinkedHashSet<>();
   private boolean readsAll;
+  private boolean hasLibvirtStarted;
+
+  /**
+   * The processes that were alive when libvirt was last started. A {@code destroy} that overtakes
+   * libvirt's reconnect to such a process sends no event, and libvirt calls it a crash.
+   */
+  private Set<Guest> survivors = Set.of();
+
   private Availability availability = Availability.DORMANT;
   private long availabilitySince;
   private boolean wasConnected;
@@ -139,6 +148,10 @@ public final class GuestWatch implements Libvirt.Listener {
 
   @Override
   public synchronized void availability(Availability now) {
+    if (availability == Availability.STOPPED && now != Availability.STOPPED) {
+      hasLibvirtStarted = true;
+      site.wake();
+    }
     availability = now;
     availabilitySince = site.nanos();
     if (now == Availability.CONNECTED) {
@@ -231,7 +244,8 @@ public final class GuestWatch implements Libvirt.Listener {
     if (course == Course.CRASHED || course == Course.ENDED_AS_INTENDED) {
       ending = Optional.of(course == Course.CRASHED ? Ending.CRASHED : Ending.INTENDED);
     } else if (isCleanedUp) {
-      ending = course == Course.POWERED_OFF ? Optional.of(Ending.INTENDED) : byState(inquiry);
+      ending =
+          course == Course.POWERED_OFF ? Optional.of(Ending.INTENDED) : byState(process, inquiry);
     } else {
       // Without libvirt nobody can destroy a guest, and a guest that powers off keeps its process.
       boolean staysAway =
@@ -245,7 +259,7 @@ public final class GuestWatch implements Libvirt.Listener {
     return ending;
   }
 
-  private Optional<Ending> byState(Inquiry inquiry) {
+  private Optional<Ending> byState(Guest process, Inquiry inquiry) {
     boolean isEventOverdue = isOver(inquiry.since, LATE_EVENT);
     if (inquiry.answer.isEmpty()) {
       inquiry.isWanted = true;
@@ -256,7 +270,10 @@ public final class GuestWatch implements Libvirt.Listener {
       return Optional.of(Ending.UNKNOWN).filter(_ -> hasExited && isEventOverdue);
     }
     return switch (inquiry.answer.get()) {
-      case CRASHED -> Optional.of(Ending.CRASHED);
+      case CRASHED ->
+          survivors.contains(process)
+              ? Optional.of(Ending.UNKNOWN).filter(_ -> isEventOverdue)
+              : Optional.of(Ending.CRASHED);
       case SHUT_DOWN -> Optional.of(Ending.INTENDED).filter(_ -> isEventOverdue);
       case UNKNOWN -> Optional.of(Ending.UNKNOWN).filter(_ -> isEventOverdue);
       default -> Optional.of(Ending.INTENDED); // or somebody has started the guest again
@@ -288,6 +305,7 @@ public final class GuestWatch implements Libvirt.Listener {
    * @return whether this must be called again in about a second, even if nobody wakes the caller
    */
   public boolean work() {
+    noteSurvivors();
     forgetEnded();
     if (availability() == Availability.CONNECTED) {
       answerInquiries();
@@ -296,6 +314,20 @@ public final class GuestWatch implements Libvirt.Listener {
     }
     synchronized (this) {
       return !halted.isEmpty() || !toRead.isEmpty();
+    }
+  }
+
+  private void noteSurvivors() {
+    synchronized (this) {
+      if (!hasLibvirtStarted) {
+        return;
+      }
+      hasLibvirtStarted = false;
+    }
+    Set<Guest> alive =
+        site.names().stream().flatMap(name -> site.find(name).stream()).collect(Collectors.toSet());
+    synchronized (this) {
+      survivors = alive;
     }
   }
 

@@ -14,7 +14,7 @@ public enum Halt {
   IO_ERROR,
   /** The guest's own watchdog has fired, and its action is {@code pause}. */
   WATCHDOG,
-  /** The guest's kernel has panicked, and its {@code on_crash} is {@code preserve}. */
+  /** The guest's kernel has panicked, and libvirt preserves the guest or dumps its memory. */
   PANIC;
 
   /** Returns the name as events and records have it, such as {@code no_space}. */
@@ -45,7 +45,7 @@ public enum Halt {
           "its own watchdog has fired; examine the guest, and run: virsh reset %1$s; virsh resume %1$s"
               .formatted(name);
       case PANIC ->
-          "its kernel has panicked, and on_crash preserves it; when you have examined it, run: virsh destroy %1$s; virsh start %1$s"
+          "its kernel has panicked; unless its on_crash restarts it, examine it, and run: virsh destroy %1$s; virsh start %1$s"
               .formatted(name);
     };
   }

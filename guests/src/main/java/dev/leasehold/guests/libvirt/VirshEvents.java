@@ -21,6 +21,10 @@ import java.util.stream.Stream;
  */
 final class VirshEvents implements Libvirt.Subscription {
   private static final Duration POLL = Duration.ofMillis(500);
+
+  /** The start of a libvirt that was stopped is noticed before that libvirt answers anybody. */
+  private static final Duration POLL_WHILE_STOPPED = Duration.ofMillis(100);
+
   private static final Duration LONGEST_PAUSE = Duration.ofSeconds(8);
 
   /** After this long without a connection, a daemon that runs counts as unresponsive. */
@@ -84,7 +88,7 @@ final class VirshEvents implements Libvirt.Subscription {
       tell(presence);
       if (presence != Presence.RUNNING || listen(absentAt)) {
         absentAt = System.nanoTime();
-        pause = POLL;
+        pause = is(Availability.STOPPED) ? POLL_WHILE_STOPPED : POLL;
       } else if (pause.compareTo(LONGEST_PAUSE) < 0) {
         pause = pause.multipliedBy(2);
       }

@@ -79,6 +79,18 @@ class TrustedDefinitionsTest {
     assertThat(vetted.xml().root().children()).isEqualTo(parse(running).root().children());
   }
 
+  @Test
+  void onlyATrustedDefinitionLetsLibvirtDumpTheMemoryOfAGuest() {
+    String dumping =
+        domain(
+            "<on_crash>coredump-restart</on_crash>",
+            "",
+            EMULATOR + DISK + "<watchdog model='ib700' action='dump'/>");
+    assertThat(vet(dumping, plain("")).xml().text()).doesNotContain("dump");
+    assertUnchanged(dumping, dumping);
+    assertUnchanged(plain("<watchdog model='ib700' action='pause'/>"), plain(""));
+  }
+
   /** A persistent guest is restarted without the forgery, and a transient one is not restarted. */
   private void assertRemoved(String forged) {
     Vetted persistent = vet(forged, plain(""));
@@ -107,6 +119,7 @@ class TrustedDefinitionsTest {
         "<sysinfo type='fwcfg'><entry name='opt/a' file='evil'/></sysinfo>",
         "<cputune><vcpusched vcpus='0' scheduler='evil'/></cputune>",
         "<resource><partition>/evil</partition></resource>",
+        "<on_crash a='evil'>coredump-restart</on_crash>",
         "<futureElement>evil</futureElement>"
       })
   void aForgedSettingIsRemoved(String setting) {

@@ -76,6 +76,21 @@ class GuestWatchTest {
   }
 
   @Test
+  void aDestroyThatOvertakesTheReconnectOfLibvirtIsNoCrash() {
+    libvirt.leave(Availability.STOPPED);
+    libvirt.beginToStart();
+    host.tick(true);
+    assertThat(after(libvirt::destroyDuringReconnect)).contains(Ending.UNKNOWN);
+  }
+
+  @Test
+  void aCrashJustBeforeLibvirtIsBackIsACrash() {
+    libvirt.leave(Availability.STOPPED);
+    libvirt.sigkill();
+    assertThat(after(libvirt::restart)).contains(Ending.CRASHED);
+  }
+
+  @Test
   void aRestartedDaemonAsksWhyAGuestHasEnded() {
     assertThat(after(() -> host.whileTheDaemonIsDown(libvirt::sigkill))).contains(Ending.CRASHED);
   }

@@ -187,6 +187,17 @@ final class ModelLibvirt implements Libvirt {
     become(Availability.CONNECTED);
   }
 
+  /** libvirt has been started, but has not yet reconnected to its guest, and answers nobody. */
+  void beginToStart() {
+    become(Availability.CONNECTING);
+  }
+
+  /** A destroy overtakes libvirt's reconnect to the guest. */
+  void destroyDuringReconnect() {
+    hasProcess = false;
+    restart();
+  }
+
   private void become(Availability now) {
     availability = now;
     listener.ifPresent(it -> it.availability(now));
