@@ -114,8 +114,7 @@ record GuestStarter(
       define(record, plan, edited.isPresent());
       listSnapshots(kept).ifPresent(context.log()::warn);
     }
-    StartDeadline deadline =
-        new StartDeadline(context.clock()::bootNanos, () -> usedTicks(record.uuid()));
+    StartDeadline deadline = new StartDeadline(context.clock()::bootNanos, () -> usedTicks(record));
     BooleanSupplier isGivenUp = () -> isCalledOff.getAsBoolean() || deadline.isOver();
     if (how == RebootStart.CREATE) {
       libvirt.create(plan.xml(), isGivenUp);
@@ -169,14 +168,15 @@ record GuestStarter(
   }
 
   /** The processes that libvirt has registered for a guest. No file of QEMU's user names them. */
-  private List<ProcessId> processesOf(UUID guest) {
+  private List<ProcessId> processesOf(GuestRecord guest) {
     return context.manager().leases().snapshot().holders().stream()
-        .filter(holder -> !holder.ended() && holder.label().guestUuid().equals(Optional.of(guest)))
+        .filter(holder -> !holder.ended() && holder.label().name().equals(guest.guest().name()))
+        .filter(holder -> holder.label().guestUuid().equals(Optional.of(guest.uuid())))
         .map(HolderSnapshot::process)
         .toList();
   }
 
-  private long usedTicks(UUID guest) {
+  private long usedTicks(GuestRecord guest) {
     long ticks = 0;
     for (ProcessId process : processesOf(guest)) {
       try {
@@ -199,7 +199,7 @@ record GuestStarter(
     if (GuestFiles.of(name).filter(it -> !it.status().isStarting()).isPresent()) {
       return false;
     }
-    List<ProcessId> processes = processesOf(guest.uuid());
+    List<ProcessId> processes = processesOf(guest);
     for (ProcessId process : processes) {
       context.log().warn("guest %s is killed, because its start hangs".formatted(name));
       Optional<Processes.Handle> found = context.ports().processes().find(process);

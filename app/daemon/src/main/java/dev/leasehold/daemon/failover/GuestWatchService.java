@@ -39,7 +39,10 @@ import java.util.function.BiPredicate;
  * reports the guests that are halted. Thread-safe.
  */
 public final class GuestWatchService implements Service, LeaseListener {
-  private static final Duration WHILE_BUSY = Duration.ofSeconds(1);
+  /** The least pause between two rounds, because a hostile QEMU can send events at any rate. */
+  private static final Duration REST = Duration.ofMillis(500);
+
+  private static final Duration WHILE_BUSY = Duration.ofMillis(500);
   private static final Duration WHILE_IDLE = Duration.ofHours(1);
 
   /**
@@ -102,6 +105,7 @@ public final class GuestWatchService implements Service, LeaseListener {
       } catch (RuntimeException e) {
         context.log().warn("the states of guests cannot be read: " + Reason.of(e));
       }
+      context.tasks().sleep(REST);
       boolean _ = woken.await(seen, isBusy ? WHILE_BUSY : WHILE_IDLE);
     }
   }
