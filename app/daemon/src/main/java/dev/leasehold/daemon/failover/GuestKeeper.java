@@ -83,6 +83,12 @@ final class GuestKeeper implements DiskLeases.Witness {
   /** No guest goes longer without a comparison, which also finds a change of its snapshots. */
   private static final Duration COMPARE_ALL = Duration.ofSeconds(10);
 
+  /**
+   * How often the leases are searched for one that a guest has got without libvirt, as when it is
+   * adopted. A lease that libvirt asks for is recorded at once.
+   */
+  private static final Duration READ_LVERS = Duration.ofSeconds(3);
+
   /** For this long after this daemon has given up, libvirt may still carry out its start. */
   private static final Duration LATE_START = Duration.ofMinutes(10);
 
@@ -152,10 +158,24 @@ final class GuestKeeper implements DiskLeases.Witness {
    */
   private final Map<UUID, Followed> followed = new HashMap<>();
 
-  // The next four fields belong to dueForComparison(), which only the polling thread calls.
+  /** The guests at the last poll. Only the thread that calls {@link #follow} uses this field. */
+  private Listed listed = Listed.of(List.of());
+
+  private record Listed(List<GuestFiles> guests, Set<UUID> uuids, Set<Integer> pids) {
+    static Listed of(List<GuestFiles> guests) {
+      return new Listed(
+          guests,
+          guests.stream().map(GuestFiles::uuid).collect(Collectors.toSet()),
+          guests.stream().map(GuestFiles::pid).collect(Collectors.toSet()));
+    }
+  }
+
+  // The following fields belong to dueForComparison(), which only the polling thread calls.
   private List<Object> hostState = List.of();
   private long hostChangedAt;
   private long comparedAllAt;
+  private List<Long> lvers = List.of();
+  private long lversReadAt;
   private List<GuestFiles> withFirmwareState = List.of();
 
   /**
@@ -514,10 +534,13 @@ final class GuestKeeper implements DiskLeases.Witness {
    */
   void follow(List<String> keys) {
     List<GuestFiles> guests = local.poll();
-    Set<UUID> all = guests.stream().map(GuestFiles::uuid).collect(Collectors.toSet());
+    if (!guests.equals(listed.guests())) {
+      listed = Listed.of(guests);
+    }
+    Set<UUID> all = listed.uuids();
+    Set<Integer> pids = listed.pids();
     List<GuestRecord> gone =
         written.values().stream().filter(record -> !all.contains(record.uuid())).toList();
-    Set<Integer> pids = guests.stream().map(GuestFiles::pid).collect(Collectors.toSet());
     startedWith
         .keySet()
         .removeIf(guest -> !pids.contains(guest.pid()) && ProcessHandle.of(guest.pid()).isEmpty());
@@ -561,8 +584,10 @@ final class GuestKeeper implements DiskLeases.Witness {
    */
   private List<GuestFiles> dueForComparison(List<GuestFiles> guests, List<String> keys) {
     long now = context.clock().bootNanos();
-    List<Long> lvers =
-        leases().stream().filter(LeaseSnapshot::granted).map(LeaseSnapshot::lver).toList();
+    if (now - lversReadAt >= READ_LVERS.toNanos()) {
+      lversReadAt = now;
+      lvers = leases().stream().filter(LeaseSnapshot::granted).map(LeaseSnapshot::lver).toList();
+    }
     List<Object> state =
         List.of(guests, lvers, keys, ha.version(), context.watchdog().protects(), local.halts());
     if (!state.equals(hostState)) {
