@@ -124,7 +124,7 @@ public record SnapshotList(List<Snapshot> snapshots) {
     // Of the snapshots of one second, a child is newer than its parent.
     List<Snapshot> byAge =
         snapshots.stream()
-            .sorted(Comparator.comparing(Snapshot::isCurrent).thenComparing(Snapshot::created))
+            .sorted(Comparator.comparing(Snapshot::isCurrent).thenComparingLong(Snapshot::created))
             .toList();
     Set<String> kept = new HashSet<>();
     long sum = 0;

@@ -241,43 +241,53 @@ public final class GuestWatch implements Libvirt.Listener {
     forgetOldest(inquiries.keySet());
     Course course = courses.get(process.name());
     Optional<Ending> ending;
-    if (course == Course.CRASHED || course == Course.ENDED_AS_INTENDED) {
-      ending = Optional.of(course == Course.CRASHED ? Ending.CRASHED : Ending.INTENDED);
+    if (course == Course.ENDED_AS_INTENDED || (course == Course.POWERED_OFF && isCleanedUp)) {
+      ending = Optional.of(Ending.INTENDED);
     } else if (isCleanedUp) {
-      ending =
-          course == Course.POWERED_OFF ? Optional.of(Ending.INTENDED) : byState(process, inquiry);
+      ending = byState(process, inquiry, course == Course.CRASHED);
     } else {
       // Without libvirt nobody can destroy a guest, and a guest that powers off keeps its process.
       boolean staysAway =
           availability.isAway()
               && isOver(availabilitySince, STAYS_AWAY)
               && isOver(inquiry.since, STAYS_AWAY)
-              && course == null;
+              && (course == null || course == Course.CRASHED);
       ending = Optional.of(Ending.CRASHED).filter(_ -> staysAway);
     }
     ending.ifPresent(_ -> inquiries.remove(process));
     return ending;
   }
 
-  private Optional<Ending> byState(Guest process, Inquiry inquiry) {
+  /**
+   * Judges an end by libvirt's state, and by the events where that state is ambiguous. The state
+   * comes first, because QEMU's user can forge an event by the name of a guest (SECURITY.md).
+   */
+  private Optional<Ending> byState(Guest process, Inquiry inquiry, boolean hasCrashEvents) {
     boolean isEventOverdue = isOver(inquiry.since, LATE_EVENT);
-    if (inquiry.answer.isEmpty()) {
+    // libvirt may still be cleaning up, or somebody may have started the guest again.
+    Optional<DomainState> state = inquiry.answer.filter(it -> !it.hasProcess() || isEventOverdue);
+    if (state.isEmpty()) {
+      inquiry.answer = Optional.empty();
       inquiry.isWanted = true;
       site.wake();
       // A libvirt that is started again will have forgotten the reason.
       boolean hasExited =
           availability == Availability.STOPPED || availability == Availability.DORMANT;
-      return Optional.of(Ending.UNKNOWN).filter(_ -> hasExited && isEventOverdue);
+      return hasCrashEvents
+          ? Optional.of(Ending.CRASHED).filter(_ -> availability.isAway() || isEventOverdue)
+          : Optional.of(Ending.UNKNOWN).filter(_ -> hasExited && isEventOverdue);
     }
-    return switch (inquiry.answer.get()) {
-      case CRASHED ->
-          survivors.contains(process)
-              ? Optional.of(Ending.UNKNOWN).filter(_ -> isEventOverdue)
-              : Optional.of(Ending.CRASHED);
-      case SHUT_DOWN -> Optional.of(Ending.INTENDED).filter(_ -> isEventOverdue);
-      case UNKNOWN -> Optional.of(Ending.UNKNOWN).filter(_ -> isEventOverdue);
-      default -> Optional.of(Ending.INTENDED); // or somebody has started the guest again
-    };
+    Ending withoutEvents =
+        switch (state.get()) {
+          case CRASHED -> survivors.contains(process) ? Ending.UNKNOWN : Ending.CRASHED;
+          case UNKNOWN -> Ending.UNKNOWN;
+          default -> Ending.INTENDED;
+        };
+    boolean isAmbiguous = withoutEvents == Ending.UNKNOWN || state.get() == DomainState.SHUT_DOWN;
+    if (isAmbiguous && hasCrashEvents) {
+      return Optional.of(Ending.CRASHED);
+    }
+    return Optional.of(withoutEvents).filter(_ -> !isAmbiguous || isEventOverdue);
   }
 
   /** Forgets how the last process of a guest has ended, because the guest has a new one. */

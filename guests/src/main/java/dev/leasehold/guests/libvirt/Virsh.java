@@ -34,8 +34,9 @@ public final class Virsh implements Libvirt {
   private static final int MOST_OUTPUT_CHARS = 4 << 20;
   private static final String INPUT = "/dev/stdin";
 
+  /** Only the end of the output counts, because it begins with the guest's name. */
   private static final Pattern STATE =
-      Pattern.compile("(?m)^ +state\\.state=(\\d{1,4})\\n +state\\.reason=(\\d{1,4})$");
+      Pattern.compile("state\\.state=(\\d{1,4})\\n +state\\.reason=(\\d{1,4})\\n{1,3}\\z");
 
   private final String uri;
   private final List<String> virsh;

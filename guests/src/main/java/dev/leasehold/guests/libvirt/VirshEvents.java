@@ -41,7 +41,7 @@ final class VirshEvents implements Libvirt.Subscription {
       List.of(
           "--keepalive-interval=4", "--keepalive-count=3", "uri; event --event lifecycle --loop");
 
-  /** The name of a guest may have any character but a line feed, so the last quote ends it. */
+  /** The name of a guest may have quotes, so the last quote ends it. */
   private static final Pattern EVENT =
       Pattern.compile("(?s)event 'lifecycle' for domain '(.*)': (\\w+) ([^']*)");
 

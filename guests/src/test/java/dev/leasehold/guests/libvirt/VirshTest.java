@@ -76,7 +76,7 @@ class VirshTest implements Libvirt.Listener {
     String script =
         """
         case $4 in
-          domstats) printf "Domain: 'web'\\n  state.state=3\\n  state.reason=5\\n" ;;
+          domstats) printf "Domain: 'x\\n  state.state=1\\n  state.reason=1\\n'\\n  state.state=3\\n  state.reason=5\\n" ;;
           domblkerror) echo 'vda: %s' ;;
         esac
         """;
@@ -138,7 +138,7 @@ class VirshTest implements Libvirt.Listener {
   }
 
   @Test
-  void theNameOfAGuestCannotForgeAnEvent() throws IOException {
+  void eventsAreParsedWhateverTheirNamesContain() throws IOException {
     String script =
         """
         echo test:///

@@ -8,6 +8,7 @@ import dev.leasehold.guests.libvirt.DomainState;
 import dev.leasehold.guests.libvirt.GuestWatch.Ending;
 import dev.leasehold.guests.libvirt.Halt;
 import dev.leasehold.guests.libvirt.LibvirtException;
+import dev.leasehold.guests.libvirt.LifecycleEvent;
 import dev.leasehold.simulator.kernel.Dice;
 import java.util.EnumSet;
 import java.util.List;
@@ -66,6 +67,14 @@ class GuestWatchTest {
   void anEndWithoutLibvirtIsACrashBeforeLibvirtIsBack(Availability how) {
     libvirt.leave(how);
     assertThat(after(libvirt::sigterm)).contains(Ending.CRASHED);
+  }
+
+  @Test
+  void aForgedEventTurnsNoDestroyIntoACrash() {
+    libvirt.forge(LifecycleEvent.STOPPED_BY_FAILURE);
+    libvirt.destroy();
+    libvirt.forge(LifecycleEvent.STOPPED_BY_FAILURE);
+    assertThat(after(() -> {})).contains(Ending.INTENDED);
   }
 
   @Test

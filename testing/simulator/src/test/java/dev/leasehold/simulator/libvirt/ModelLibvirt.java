@@ -127,6 +127,11 @@ final class ModelLibvirt implements Libvirt {
     }
   }
 
+  /** QEMU's user has given another guest a name that contains this event. */
+  void forge(LifecycleEvent event) {
+    send(event);
+  }
+
   void halt(DomainState cause) {
     state = cause;
     send(LifecycleEvent.HALTED);
