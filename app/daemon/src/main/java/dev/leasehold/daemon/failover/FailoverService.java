@@ -378,6 +378,7 @@ public final class FailoverService implements Service {
     /** Does the work that must go on while the storage hangs. */
     private boolean followHost() {
       keeper.endLeftOvers();
+      keeper.noteEnds();
       judgeFitness();
       return true;
     }

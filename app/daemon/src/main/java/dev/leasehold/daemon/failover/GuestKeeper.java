@@ -728,8 +728,8 @@ final class GuestKeeper implements DiskLeases.Witness {
       tell(
           EventName.GUEST_DOWN,
           record,
-          ("guest %s has ended on host %s while the daemon had no connection to libvirt, which no"
-                  + " longer knows why, so it is not restarted; if it should run, %s")
+          ("guest %s has ended on host %s, and libvirt cannot say whether somebody has stopped it,"
+                  + " so it is not restarted; if it should run, %s")
               .formatted(name, machine.name(), start));
     }
   }
@@ -820,6 +820,16 @@ final class GuestKeeper implements DiskLeases.Witness {
       fault(guest, e);
     }
     followed.put(guest.uuid(), new Followed(outline, version, record, isStale, now));
+  }
+
+  /**
+   * Has the causes of ends noted on this host before libvirt forgets them. Does not touch the
+   * storage, which may keep {@link #follow} from recording them.
+   */
+  void noteEnds() {
+    for (GuestRecord record : written.values()) {
+      boolean _ = !local.isListed(record) && isEndExplained(record);
+    }
   }
 
   /**

@@ -76,9 +76,6 @@ final class LocalGuests {
   /** Processes that were killed here, and have not ended yet. */
   private final Set<Integer> killed = new HashSet<>();
 
-  /** The processes that have ended, and for which libvirt has yet to say why. */
-  private final Set<Guest> unexplained = new HashSet<>();
-
   /** The causes of ends that could not be written to {@link #ended}, as on a full disk. */
   private final Map<Guest, Ending> unwritten = new HashMap<>();
 
@@ -235,8 +232,13 @@ final class LocalGuests {
       readStatusFiles();
       watchProcesses();
     }
-    unexplained.removeIf(process -> endingOf(process).isPresent());
     return listed;
+  }
+
+  /** Whether the last {@link #poll} has found the process of a record. */
+  synchronized boolean isListed(GuestRecord record) {
+    Seen seen = guests.get(record.guest().name());
+    return seen != null && seen.guest().pid() == record.run().pid();
   }
 
   private void readStatusFiles() {
@@ -338,14 +340,12 @@ final class LocalGuests {
         || lossesOf(guest.pid())
             .anyMatch(
                 loss -> loss.over().isEmpty() && StoreAddress.isAdditional(loss.lockspace()))) {
-      Guest process = new Guest(guest.uuid(), guest.name(), guest.pid());
       try {
         if (!wasLost && isHostShuttingDown()) {
           write(shutdownMark(guest.uuid(), guest.pid()), "\n");
-        } else if (!wasLost) {
-          unexplained.add(process);
-        } else if (isOwnEnd) {
-          note(process, Ending.INTENDED); // Our own signal is no crash.
+        } else if (wasLost && isOwnEnd) {
+          // Our own signal is no crash.
+          note(new Guest(guest.uuid(), guest.name(), guest.pid()), Ending.INTENDED);
         }
         write(
             isOwnEnd ? mark(guest.uuid(), guest.pid()) : storeMark(guest.uuid(), guest.pid()),
@@ -381,7 +381,6 @@ final class LocalGuests {
   synchronized void runs(GuestFiles guest) throws IOException {
     guests.put(guest.name(), new Seen(guest, Optional.empty(), true));
     version = Optional.empty(); // libvirt may have written the file since the caller has read it.
-    unexplained.removeIf(process -> process.uuid().equals(guest.uuid()));
     unwritten.keySet().removeIf(process -> process.uuid().equals(guest.uuid()));
     if (guest.status().isStarting()) {
       watch.hasNewProcess(guest.name());
