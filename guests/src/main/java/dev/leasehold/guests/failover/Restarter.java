@@ -71,6 +71,12 @@ public final class Restarter {
    */
   static final Duration APART = Duration.ofSeconds(30);
 
+  /**
+   * How long after its join a host waits for libvirt to say why a guest has ended. Afterwards that
+   * end counts as one on purpose, because the other hosts wait only for {@link #HOME_FIRST}.
+   */
+  private static final Duration CAUSE_OF_END = Duration.ofSeconds(30);
+
   private static final Duration AGAIN = Duration.ofSeconds(3);
   private static final Duration LONGEST_PAUSE = Duration.ofMinutes(5);
   private static final Duration READ_ALL = Duration.ofSeconds(2);
@@ -208,6 +214,11 @@ public final class Restarter {
      * changed, after its record was written.
      */
     boolean endedOnPurpose(GuestRecord guest) throws IOException;
+
+    /** Whether {@link #endedOnPurpose} is true only because the cause is not known yet. */
+    default boolean awaitsCauseOfEnd(GuestRecord guest) {
+      return false;
+    }
 
     /** Says why this host can start no guest at all, such as a libvirt that hangs. */
     default Optional<FailoverObstacle> obstacle() {
@@ -450,11 +461,15 @@ public final class Restarter {
 
   /** Whether this host has only just joined the primary store, or a store of the guest. */
   private boolean hasJustJoined(GuestRecord record, long now) {
+    return hasJoinedWithin(HOME_FIRST, record, now);
+  }
+
+  private boolean hasJoinedWithin(Duration time, GuestRecord record, long now) {
     return Stream.concat(
             Stream.of(LeaseholdConfig.LOCKSPACE),
             record.leases().stream().map(RecordedLease::lockspace))
         .flatMap(lockspace -> Stream.ofNullable(joined.get(lockspace)))
-        .anyMatch(join -> now - join.at() < HOME_FIRST.toNanos());
+        .anyMatch(join -> now - join.at() < time.toNanos());
   }
 
   /**
@@ -540,6 +555,11 @@ public final class Restarter {
       return false;
     }
     if (isOfThisMachine(record) && site.endedOnPurpose(record)) {
+      // The cause may have become known just now, so the first question is asked once more.
+      if ((site.awaitsCauseOfEnd(record) && hasJoinedWithin(CAUSE_OF_END, record, now))
+          || !site.endedOnPurpose(record)) {
+        return false;
+      }
       // The guest's leases could not be released, so its record must tell the other hosts.
       return !site.replace(record, with(record, List.of(), record.restarts(), Optional.empty()));
     }

@@ -28,6 +28,9 @@ public final class GuestWatch implements Libvirt.Listener {
   /** How long the event of an end is awaited if libvirt's state does not say enough. */
   private static final Duration LATE_EVENT = Duration.ofSeconds(10);
 
+  /** How long the state of a guest that has ended is awaited from a libvirt that still runs. */
+  private static final Duration LATE_ANSWER = Duration.ofMinutes(3);
+
   /**
    * How long libvirt must stay away after the end of a process before that end counts as a crash. A
    * libvirt that has just been started may have ended the process, before we are connected again.
@@ -101,6 +104,9 @@ public final class GuestWatch implements Libvirt.Listener {
     private Optional<DomainState> answer = Optional.empty();
     private boolean isWanted;
 
+    /** Whether a {@code destroy} may have been under way, which a restarted libvirt forgets. */
+    private boolean wasSignalled;
+
     Inquiry(long since) {
       this.since = since;
     }
@@ -124,6 +130,7 @@ public final class GuestWatch implements Libvirt.Listener {
   private final Map<String, Halted> halted = new HashMap<>();
   private final Set<String> toRead = new LinkedHashSet<>();
   private boolean readsAll;
+  private long errorsReadAt;
   private boolean hasLibvirtStarted;
 
   /**
@@ -240,8 +247,9 @@ public final class GuestWatch implements Libvirt.Listener {
     Inquiry inquiry = inquiries.computeIfAbsent(process, _ -> new Inquiry(site.nanos()));
     forgetOldest(inquiries.keySet());
     Course course = courses.get(process.name());
+    inquiry.wasSignalled |= course == Course.SIGNALLED;
     Optional<Ending> ending;
-    if (course == Course.ENDED_AS_INTENDED || (course == Course.POWERED_OFF && isCleanedUp)) {
+    if (course == Course.ENDED_AS_INTENDED || course == Course.POWERED_OFF) {
       ending = Optional.of(Ending.INTENDED);
     } else if (isCleanedUp) {
       ending = byState(process, inquiry, course == Course.CRASHED);
@@ -251,7 +259,7 @@ public final class GuestWatch implements Libvirt.Listener {
           availability.isAway()
               && isOver(availabilitySince, STAYS_AWAY)
               && isOver(inquiry.since, STAYS_AWAY)
-              && (course == null || course == Course.CRASHED);
+              && (course == Course.CRASHED || (course == null && !inquiry.wasSignalled));
       ending = Optional.of(Ending.CRASHED).filter(_ -> staysAway);
     }
     ending.ifPresent(_ -> inquiries.remove(process));
@@ -273,13 +281,15 @@ public final class GuestWatch implements Libvirt.Listener {
       // A libvirt that is started again will have forgotten the reason.
       boolean hasExited =
           availability == Availability.STOPPED || availability == Availability.DORMANT;
+      boolean isHopeless = isOver(inquiry.since, hasExited ? LATE_EVENT : LATE_ANSWER);
       return hasCrashEvents
-          ? Optional.of(Ending.CRASHED).filter(_ -> availability.isAway() || isEventOverdue)
-          : Optional.of(Ending.UNKNOWN).filter(_ -> hasExited && isEventOverdue);
+          ? Optional.of(Ending.CRASHED).filter(_ -> availability.isAway() || isHopeless)
+          : Optional.of(Ending.UNKNOWN).filter(_ -> isHopeless);
     }
     Ending withoutEvents =
         switch (state.get()) {
-          case CRASHED -> survivors.contains(process) ? Ending.UNKNOWN : Ending.CRASHED;
+          case CRASHED ->
+              inquiry.wasSignalled || survivors.contains(process) ? Ending.UNKNOWN : Ending.CRASHED;
           case UNKNOWN -> Ending.UNKNOWN;
           default -> Ending.INTENDED;
         };
@@ -318,9 +328,16 @@ public final class GuestWatch implements Libvirt.Listener {
     noteSurvivors();
     forgetEnded();
     if (availability() == Availability.CONNECTED) {
+      // A call about a halted guest may hang with its storage, so the ends are served in between.
       answerInquiries();
-      takeNames().forEach(this::read);
-      halted().forEach(this::recover);
+      for (String name : takeNames()) {
+        read(name);
+        answerInquiries();
+      }
+      for (Halted guest : halted()) {
+        recover(guest);
+        answerInquiries();
+      }
     }
     synchronized (this) {
       return !halted.isEmpty() || !toRead.isEmpty();
@@ -388,6 +405,13 @@ public final class GuestWatch implements Libvirt.Listener {
     boolean all;
     Set<String> names;
     synchronized (this) {
+      // The cause of an I/O error is not known if QEMU's monitor did not answer the last time.
+      if (isOver(errorsReadAt, LONGEST_PAUSE)) {
+        errorsReadAt = site.nanos();
+        halted.values().stream()
+            .filter(it -> it.cause() == Halt.IO_ERROR)
+            .forEach(it -> toRead.add(it.guest().name()));
+      }
       all = readsAll;
       readsAll = false;
       names = new LinkedHashSet<>(toRead);

@@ -360,8 +360,8 @@ public final class Virsh implements Libvirt {
   }
 
   /**
-   * Starts virsh in a session of its own, because a Ctrl-C that reached it and its ssh would cut a
-   * migration off at any point. As a consequence, ssh cannot ask for a password.
+   * Starts virsh. A daemon's call ends with that daemon: a start that still waited for its
+   * connection would otherwise reach the next daemon, which would take it for a person's start.
    */
   private VirshProcess launch(List<String> command, String input, StringBuffer output)
       throws LibvirtException {
@@ -370,8 +370,9 @@ public final class Virsh implements Libvirt {
       throw LibvirtException.unanswered(
           now == Availability.STOPPED ? "libvirt is stopped" : "libvirt does not answer");
     }
+    List<String> prefix = mark.isPresent() ? VirshProcess.BOUND_TO_THREAD : VirshProcess.DETACHED;
     return new VirshProcess(
-        Stream.of(List.of("setsid"), virsh, command).flatMap(List::stream).toList(),
+        Stream.of(prefix, virsh, command).flatMap(List::stream).toList(),
         input,
         line -> {
           if (output.length() <= MOST_OUTPUT_CHARS) {

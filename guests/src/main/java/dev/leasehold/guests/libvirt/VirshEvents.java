@@ -3,6 +3,7 @@ package dev.leasehold.guests.libvirt;
 
 import dev.leasehold.guests.libvirt.LibvirtDaemon.Presence;
 import dev.leasehold.linux.Threads;
+import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,9 +31,6 @@ final class VirshEvents implements Libvirt.Subscription {
   /** After this long without a connection, a daemon that runs counts as unresponsive. */
   private static final Duration PATIENCE = Duration.ofSeconds(20);
 
-  /** The kernel kills virsh when the thread that has started it ends, as in a crash of ours. */
-  private static final List<String> BOUND_TO_THREAD = List.of("setpriv", "--pdeathsig=KILL");
-
   /**
    * virsh prints the URI when it is connected. It exits 16 s after libvirt's last answer to its
    * keepalive messages.
@@ -59,7 +57,8 @@ final class VirshEvents implements Libvirt.Subscription {
 
   private VirshEvents(
       List<String> virsh, LibvirtDaemon daemon, Optional<Path> mark, Libvirt.Listener listener) {
-    this.command = Stream.of(BOUND_TO_THREAD, virsh, LISTEN).flatMap(List::stream).toList();
+    this.command =
+        Stream.of(VirshProcess.BOUND_TO_THREAD, virsh, LISTEN).flatMap(List::stream).toList();
     this.daemon = daemon;
     this.mark = mark;
     this.listener = listener;
@@ -138,6 +137,9 @@ final class VirshEvents implements Libvirt.Subscription {
       virsh.requireSuccess();
     } catch (LibvirtException e) {
       fault = Optional.of(e);
+    } catch (RuntimeException e) {
+      process.ifPresent(VirshProcess::kill);
+      fault = Optional.of(LibvirtException.refused(Reason.of(e)));
     }
     boolean wasListening = is(Availability.CONNECTED);
     if (wasListening && fault.filter(LibvirtException::isRefusal).isEmpty()) {

@@ -19,6 +19,18 @@ import java.util.stream.Stream;
 
 /** One child process that runs {@code virsh}. No method blocks for long. Thread-safe. */
 final class VirshProcess {
+  /**
+   * The prefix of a command that the kernel kills when the thread that has started it ends, as in a
+   * crash of this process.
+   */
+  static final List<String> BOUND_TO_THREAD = List.of("setpriv", "--pdeathsig=KILL");
+
+  /**
+   * The prefix of a command that gets a session of its own. A Ctrl-C that reached virsh and its ssh
+   * would cut a migration off at any point. As a consequence, ssh cannot ask for a password.
+   */
+  static final List<String> DETACHED = List.of("setsid");
+
   /** A longer line is cut, because QEMU's user can influence what libvirt says. */
   private static final int LONGEST_LINE = 64 << 10;
 

@@ -44,6 +44,7 @@ class RestarterTest implements Restarter.Site {
   private final Restarter restarter = new Restarter(this, "m2", policy::rank);
   private Optional<String> failure = Optional.empty();
   private Optional<FailoverObstacle> obstacle = Optional.empty();
+  private boolean awaitsCause;
   private Member kvm1IsNow = KVM1;
   private Runnable duringStart = () -> {};
   private long second;
@@ -184,6 +185,21 @@ class RestarterTest implements Restarter.Site {
     policies.clear();
     pass(5, Life.OFF);
     assertThat(told).endsWith("web runs");
+  }
+
+  @Test
+  void aHostThatHasRejoinedWaitsUntilLibvirtHasSaidWhyItsGuestHasEnded() throws IOException {
+    ran(SampleRecords.of("web"));
+    Member again = new Member(1, 2);
+    Restarter.Cluster hosts = new Restarter.Cluster(again, Map.of(again, Life.LIVES));
+    Restarter home = new Restarter(this, "m1", _ -> 0);
+    awaitsCause = true;
+    assertThat(home.poll(hosts)).isEmpty();
+
+    awaitsCause = false;
+    second += 3;
+    home.poll(hosts).forEach(home::attempt);
+    assertThat(told).containsExactly("web runs");
   }
 
   @Test
@@ -697,7 +713,12 @@ class RestarterTest implements Restarter.Site {
 
   @Override
   public boolean endedOnPurpose(GuestRecord guest) {
-    return false;
+    return awaitsCause || false;
+  }
+
+  @Override
+  public boolean awaitsCauseOfEnd(GuestRecord guest) {
+    return awaitsCause;
   }
 
   @Override

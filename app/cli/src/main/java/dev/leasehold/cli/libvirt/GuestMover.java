@@ -203,14 +203,19 @@ final class GuestMover {
   }
 
   private Optional<String> shutDown() throws IOException {
-    Optional<String> failure = failureOf(() -> here.shutdown(uuid));
-    if (failure.isEmpty()
-        && !await("the shutdown of " + name, SHUTDOWN, () -> process().isEmpty())) {
+    try {
+      here.shutdown(uuid);
+    } catch (LibvirtException e) {
+      if (e.isRefusal()) { // A libvirt that has not answered may still shut the guest down.
+        return Optional.of(e.words());
+      }
+    }
+    if (!await("the shutdown of " + name, SHUTDOWN, () -> process().isEmpty())) {
       return Optional.of(
           "it has not shut down within %d minutes; if it does so later, it stays off"
               .formatted(SHUTDOWN.toMinutes()));
     }
-    return failure;
+    return Optional.empty();
   }
 
   /**

@@ -13,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -26,8 +27,9 @@ import java.util.stream.Stream;
  * that the rules of failover restart. libvirt answers nobody until its autostart has ended, so a
  * start that arrives before libvirt's first answer is an autostart.
  *
- * <p>libvirt tries each guest once, and waits only briefly for the storage here. The guests that
- * have not got that far are started by {@link #catchUp}. Thread-safe.
+ * <p>libvirt tries each guest once, and waits only briefly for the storage here. The guests that it
+ * has failed to start are tried once more by {@link #catchUp}, which reports a failure.
+ * Thread-safe.
  */
 final class Autostarts {
   /**
@@ -53,6 +55,9 @@ final class Autostarts {
     /** Whether libvirt has answered this daemon at least once. */
     boolean hasLibvirtAnswered();
 
+    /** Ranks a guest as {@code restart_first} does; the lowest rank is started first. */
+    int rank(String guest);
+
     /** Decides what to do with a defined guest, and reports it if the guest has moved. */
     AtBoot judge(String guest) throws IOException;
 
@@ -69,7 +74,9 @@ final class Autostarts {
   private final Path links;
   private final long createdAt;
 
-  /** The names of libvirt's autostart links whose guests have not been judged in this boot. */
+  /**
+   * The names of libvirt's autostart links whose guests have neither run nor been refused for good.
+   */
   private final Set<String> pending = new ConcurrentSkipListSet<>();
 
   /** The processes of libvirt's autostart. */
@@ -114,22 +121,31 @@ final class Autostarts {
     return name.endsWith(ALWAYS) || name.endsWith(ONCE);
   }
 
-  private synchronized void save() throws IOException {
+  private static String guestOf(String link) {
+    return link.substring(0, link.length() - (link.endsWith(ONCE) ? ONCE : ALWAYS).length());
+  }
+
+  private synchronized void save() {
     String lines = pending.stream().map(link -> link + "\n").collect(Collectors.joining());
-    AtomicFile.replace(file, lines.getBytes(StandardCharsets.UTF_8), 0600);
+    try {
+      AtomicFile.replace(file, lines.getBytes(StandardCharsets.UTF_8), 0600);
+    } catch (IOException e) {
+      // Only the next daemon needs the file, and a full /run must not end the failover.
+    }
   }
 
   private boolean isPending(String guest) {
     return Stream.of(ALWAYS, ONCE).anyMatch(suffix -> pending.contains(guest + suffix));
   }
 
+  /** Notes that a guest is about to run, so that it is not started again if it ends soon. */
+  void hasRun(String guest) {
+    forget(guest);
+  }
+
   private void forget(String guest) {
-    try {
-      if (pending.removeAll(Set.of(guest + ALWAYS, guest + ONCE))) {
-        save();
-      }
-    } catch (IOException e) {
-      // If this daemon is restarted, the next one judges the guest once more.
+    if (pending.removeAll(Set.of(guest + ALWAYS, guest + ONCE))) {
+      save();
     }
   }
 
@@ -137,7 +153,9 @@ final class Autostarts {
   boolean admits(Guest guest) throws LeaseFailure {
     String name = guest.name();
     if (!isPending(name) || site.hasLibvirtAnswered()) {
-      forget(name);
+      if (!isAutostart(guest)) {
+        forget(name); // A person or a failover has taken charge of the guest.
+      }
       return true;
     }
     long askedAt = firstAskedAt.orElseGet(site::nanos);
@@ -148,12 +166,12 @@ final class Autostarts {
     } catch (IOException e) {
       verdict = AtBoot.LATER; // If the fault lasts, catchUp() reports it.
     }
-    if (verdict != AtBoot.LATER) {
-      forget(name);
-    }
     if (verdict == AtBoot.STARTS) {
       admitted.add(guest);
       return true;
+    }
+    if (verdict != AtBoot.LATER) {
+      forget(name);
     }
     if (verdict == AtBoot.LATER && site.nanos() - askedAt < WAIT.toNanos()) {
       return false;
@@ -193,10 +211,15 @@ final class Autostarts {
    */
   boolean catchUp() throws IOException {
     Optional<IOException> fault = Optional.empty();
-    for (String link : site.hasLibvirtAnswered() ? List.copyOf(pending) : List.<String>of()) {
+    List<String> due =
+        pending.stream()
+            .filter(_ -> site.hasLibvirtAnswered())
+            .sorted(Comparator.comparingInt(link -> site.rank(guestOf(link))))
+            .toList();
+    for (String link : due) {
       // libvirt removes the link of "autostart --once" even if the start has failed.
       boolean isOnce = link.endsWith(ONCE);
-      String name = link.substring(0, link.length() - (isOnce ? ONCE : ALWAYS).length());
+      String name = guestOf(link);
       try {
         boolean isWanted = isPending(name) && (isOnce || Files.exists(links.resolve(link)));
         if (!isWanted || catchUp(name)) {

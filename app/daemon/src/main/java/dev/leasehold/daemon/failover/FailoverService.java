@@ -584,6 +584,11 @@ public final class FailoverService implements Service {
     }
 
     @Override
+    public int rank(String name) {
+      return config.restarts().rank(name);
+    }
+
+    @Override
     public Restarter.AtBoot judge(String name) throws IOException {
       Optional<UUID> guest = GuestFiles.uuidOf(name);
       try {
@@ -752,6 +757,11 @@ public final class FailoverService implements Service {
     }
 
     @Override
+    public boolean awaitsCauseOfEnd(GuestRecord guest) {
+      return keeper.awaitsCauseOfEnd(guest);
+    }
+
+    @Override
     public Optional<FailoverObstacle> obstacle() {
       return obstacle;
     }
@@ -823,7 +833,7 @@ public final class FailoverService implements Service {
           return Optional.empty();
         } catch (LibvirtException e) {
           mayContinue = !e.isRefusal(); // libvirt continues a start that nobody waits for.
-          if (e.isRefusal() || (!closed && starter.abandon(guest))) {
+          if (e.isRefusal() || (!closed && starter.abandon(guest, local::abandons))) {
             keeper.putBack(kept);
           }
           return Optional.of(e.words());

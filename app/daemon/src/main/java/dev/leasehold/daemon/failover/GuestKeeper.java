@@ -423,6 +423,7 @@ final class GuestKeeper implements DiskLeases.Witness {
 
   @Override
   public void got(Guest guest, String disk) throws LeaseFailure {
+    autostarts.hasRun(guest.name());
     Optional<GuestRecord> restart =
         Optional.ofNullable(begun.get(guest.uuid()))
             .filter(_ -> files(guest).filter(it -> it.status().migrates()).isEmpty());
@@ -751,13 +752,19 @@ final class GuestKeeper implements DiskLeases.Witness {
 
   /**
    * Whether a person has ended or suspended a guest of this host, although its record does not say
-   * so yet. Does not touch the storage.
+   * so yet. An end counts as such while its cause is not known. Does not touch the storage.
    */
   boolean endedOnPurpose(GuestRecord record) {
     return record.run().end() == End.NONE
         && local.endedOnPurpose(record.uuid(), record.run().pid())
         && (DomainStatus.isQemuOf(record.uuid(), record.run().pid())
             || local.causeOfEnd(record).map(it -> it.end() == End.ON_PURPOSE).orElse(true));
+  }
+
+  /** Whether the process of a record has exited, and libvirt has yet to say why. */
+  boolean awaitsCauseOfEnd(GuestRecord record) {
+    return !DomainStatus.isQemuOf(record.uuid(), record.run().pid())
+        && local.causeOfEnd(record).isEmpty();
   }
 
   /**

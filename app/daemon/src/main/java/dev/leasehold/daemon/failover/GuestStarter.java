@@ -22,6 +22,7 @@ import dev.leasehold.guests.failover.ReplacedFile;
 import dev.leasehold.guests.failover.StartCheck;
 import dev.leasehold.guests.failover.StartDeadline;
 import dev.leasehold.guests.failover.StartPlan;
+import dev.leasehold.guests.leases.Guest;
 import dev.leasehold.guests.libvirt.Libvirt;
 import dev.leasehold.guests.libvirt.LibvirtException;
 import dev.leasehold.linux.ProcFile;
@@ -37,6 +38,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 
 /**
  * Makes every start of a guest that this daemon decides on. It first saves a copy of any
@@ -192,9 +194,10 @@ record GuestStarter(
    * Kills the process of a start that libvirt has not answered, because its leases would keep every
    * other host from starting the guest.
    *
+   * @param killing is told of each process before it is killed
    * @return false if the guest runs after all, or if its process is still there
    */
-  boolean abandon(GuestRecord guest) {
+  boolean abandon(GuestRecord guest, Consumer<Guest> killing) {
     String name = guest.guest().name();
     if (GuestFiles.of(name).filter(it -> !it.status().isStarting()).isPresent()) {
       return false;
@@ -202,6 +205,7 @@ record GuestStarter(
     List<ProcessId> processes = processesOf(guest);
     for (ProcessId process : processes) {
       context.log().warn("guest %s is killed, because its start hangs".formatted(name));
+      killing.accept(new Guest(guest.uuid(), name, process.pid()));
       Optional<Processes.Handle> found = context.ports().processes().find(process);
       if (found.isPresent()) {
         try (Processes.Handle handle = found.get()) {

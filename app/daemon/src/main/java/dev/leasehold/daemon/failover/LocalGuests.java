@@ -163,6 +163,14 @@ final class LocalGuests {
     return told;
   }
 
+  /**
+   * Notes that this daemon kills the process of a start that hangs. libvirt calls that a failed
+   * start, but the guest is to be restarted, however late its process exits.
+   */
+  synchronized void abandons(Guest process) {
+    note(process, Ending.CRASHED);
+  }
+
   /** Keeps the cause of an end, which libvirt forgets, until the storage takes the record. */
   private void note(Guest process, Ending ending) {
     try {

@@ -51,10 +51,11 @@ class AutostartsTest implements Autostarts.Site {
     assertThat(autostarts.admits(WEB)).isTrue();
     assertThat(autostarts.admits(ONCE)).isTrue();
     assertThat(autostarts.isAutostart(WEB)).isTrue();
+    autostarts.hasRun("web");
 
     hasAnswered = true;
     assertThat(autostarts.catchUp()).isFalse();
-    assertThat(started).isEmpty();
+    assertThat(started).as("the guests whose start has failed").containsExactly("once");
     assertThat(directory.resolve("autostarted")).doesNotExist();
   }
 
@@ -80,7 +81,7 @@ class AutostartsTest implements Autostarts.Site {
     assertThat(next.catchUp()).isTrue();
     verdicts.putAll(Map.of("web", AtBoot.STARTS, "once", AtBoot.STARTS));
     assertThat(next.catchUp()).isFalse();
-    assertThat(started).containsExactly("once", "web");
+    assertThat(started).containsExactly("web", "once");
   }
 
   @Test
@@ -110,6 +111,11 @@ class AutostartsTest implements Autostarts.Site {
   @Override
   public boolean hasLibvirtAnswered() {
     return hasAnswered;
+  }
+
+  @Override
+  public int rank(String guest) {
+    return guest.equals("web") ? 0 : 1;
   }
 
   @Override

@@ -77,6 +77,33 @@ class GuestWatchTest {
     assertThat(after(() -> {})).contains(Ending.INTENDED);
   }
 
+  @ParameterizedTest
+  @EnumSource(names = {"SHUTDOWN_BY_GUEST", "SHUTDOWN_BY_HOST"})
+  void aRestartOfLibvirtDuringItsCleanupMakesNoCrash(LifecycleEvent event) {
+    libvirt.endWithoutCleanup(event);
+    host.pass(20);
+    libvirt.leave(Availability.STOPPED);
+    host.pass(20);
+    assertThat(after(libvirt::restart)).isPresent().get().isNotEqualTo(Ending.CRASHED);
+  }
+
+  @Test
+  void anEndThatLibvirtNeverExplainsIsReportedAtLast() {
+    libvirt.sigkill();
+    libvirt.leave(Availability.UNRESPONSIVE);
+    host.pass(200);
+    assertThat(host.ending()).contains(Ending.UNKNOWN);
+  }
+
+  @Test
+  void theCauseOfAnIoErrorIsAskedForAgain() {
+    libvirt.halt(DomainState.PAUSED_BY_IO_ERROR);
+    host.pass(5);
+    libvirt.learnOfLackOfSpace();
+    host.pass(70);
+    assertThat(host.told).containsExactly("halted: io_error", "halted: no_space", "resumed");
+  }
+
   @Test
   void aPowerOffWithoutLibvirtIsNoCrash() {
     libvirt.leave(Availability.STOPPED);

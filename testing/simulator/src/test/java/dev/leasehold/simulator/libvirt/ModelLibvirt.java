@@ -107,6 +107,17 @@ final class ModelLibvirt implements Libvirt {
         LifecycleEvent.STOPPED_BY_COMMAND);
   }
 
+  /** The process ends after this event, but libvirt hangs before it has cleaned up. */
+  void endWithoutCleanup(LifecycleEvent event) {
+    hasProcess = false;
+    send(event);
+  }
+
+  /** libvirt finds out that the I/O error of the guest is a lack of space, and sends no event. */
+  void learnOfLackOfSpace() {
+    state = DomainState.PAUSED_BY_LACK_OF_SPACE;
+  }
+
   void sigterm() {
     end(
         DomainState.SHUT_DOWN,
