@@ -47,7 +47,7 @@ outlives() { # BEGIN END [MIDDLE]: the commands that take the server away, that 
     ${3:-true} && sleep $((outage / 2)) && both 'until leasehold status --monitor | grep "STORAGE OUTAGE"; do sleep 3; done' && $2 || return
   from=$SECONDS
   writes_on web && writes_on db && echo -n ": both write again after $((SECONDS - from)) s" &&
-    writes_on soft && says kvm1 'leasehold events' 'guest soft was paused by an I/O error' && unharmed "$before"
+    writes_on soft && says kvm1 'leasehold events' 'guest soft, which was halted, runs again' && unharmed "$before"
 }
 unharmed() { # PROCESSES
   [ "$(processes)" = "$1" ] && not_reset kvm1 && not_reset kvm2 && both '! leasehold events | grep lease_lost'

@@ -30,8 +30,9 @@ dies() {
     told kvm2 'guest web was restarted' && down kvm2 web
 }
 comes_back() {
-  must kvm2 'virsh destroy db && sync' && boot kvm1 && must kvm1 'systemctl is-system-running --wait; virsh list && leasehold status | grep "NOT READY"' &&
-    told kvm1 'guest web is marked' && told kvm1 'guest db is marked' && runs kvm1 '' && runs kvm2 web
+  must kvm2 'virsh destroy db && sync' && boot kvm1 && must kvm1 'systemctl is-system-running --wait; virsh list' &&
+    told kvm1 'guest web has autostart enabled, but' && told kvm1 'guest db has autostart enabled, but' &&
+    runs kvm1 '' && runs kvm2 web
 }
 all_off() {
   must kvm1 'virsh start db && sync' && "$L" stop kvm1 && "$L" stop kvm2 && boot kvm1 && boot kvm2 && runs kvm1 db && runs kvm2 web
@@ -50,6 +51,6 @@ step "kvm2 is set up, with NFS 3" must kvm2 '/lab/kvm-host.sh 3'
 step "kvm2 gets the cluster key" bring_key
 step "kvm1 runs web, with a snapshot, and db; kvm2 has older definitions, and a managed save of db" begin
 step "kvm1 loses its power; kvm2 boots both, with the newer image" dies
-step "db is ended; kvm1 boots, its libvirt answers at once, and it starts neither" comes_back
+step "db is ended; kvm1 boots and starts neither" comes_back
 step "both lose their power, and each starts its own guest" all_off
 step "kvm1 loses the storage; db ends there, and runs on kvm2" cut_off

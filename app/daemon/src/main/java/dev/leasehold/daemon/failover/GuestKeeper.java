@@ -434,6 +434,12 @@ final class GuestKeeper implements DiskLeases.Witness {
           "somebody else has had disk %s since guest %s was lost; start it by hand if it should run"
               .formatted(disk, guest.name()));
     }
+    if (restart.isPresent() && isForgotten(guest)) {
+      begun.remove(guest.uuid());
+      throw LeaseFailure.unavailable(
+          "guest %s was forgotten while it was being restarted; start it by hand if it should run"
+              .formatted(guest.name()));
+    }
     boolean isUnrecorded = lives.isPrimaryAway() && mayRunUnrecorded(guest, disk);
     if (!isUnrecorded) {
       record(guest, disk);
@@ -443,6 +449,16 @@ final class GuestKeeper implements DiskLeases.Witness {
             "disk %s cannot be recorded for the other hosts, because this host has lost the primary store %s; try again when it has joined there"
                 .formatted(disk, config.diskLeaseDir()));
       }
+    }
+  }
+
+  /** Whether an administrator has run {@code leasehold guests --forget} for a guest. */
+  private boolean isForgotten(Guest guest) {
+    try {
+      return !lives.isPrimaryAway()
+          && store.record(guest.uuid()).filter(GuestRecord::isForgotten).isPresent();
+    } catch (IOException e) {
+      return false; // The record is read again when it is written, and that reports the failure.
     }
   }
 
