@@ -119,7 +119,8 @@ class LibvirtServiceRuns {
           sed "s/libvirtd/virtqemud/g; s|/libvirt-\\(.*sock\\)|/virtqemud-\\1|; s|^ExecStart=.*|& --pid-file /run/virtqemud.pid|
             s/^ListenStream.*/&\\nFileDescriptorName=$unit/" $unit >/etc/systemd/system/virtqemud${unit#libvirtd}
         done
-        systemctl mask $units; echo 'remote_mode = "direct"' >>/etc/libvirt/libvirt.conf
+        systemctl mask $units
+        printf '%s\\n' 'remote_mode = "direct"' 'uri_default = "qemu:///system"' >>/etc/libvirt/libvirt.conf
         systemctl start virtqemud; virsh uri
         """);
 
