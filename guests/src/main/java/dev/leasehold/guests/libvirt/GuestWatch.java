@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Collectors;
 
 /**
  * Follows the guests of this host by libvirt's events. It says why a process has ended, reports the
@@ -81,8 +82,8 @@ public final class GuestWatch implements Libvirt.Listener {
     /** Reports that a guest which was halted runs again. */
     void resumed(Guest guest, Halt cause);
 
-    /** Reports why libvirt has not resumed a guest. */
-    void notResumed(Guest guest, String why);
+    /** Writes a warning to the log. Must not block. */
+    void warn(String words);
   }
 
   /** What the events have said of the last process of a guest. */
@@ -123,9 +124,18 @@ public final class GuestWatch implements Libvirt.Listener {
   private final Map<String, Halted> halted = new HashMap<>();
   private final Set<String> toRead = new LinkedHashSet<>();
   private boolean readsAll;
+  private boolean hasLibvirtStarted;
+
+  /**
+   * The processes that were alive when libvirt was last started. A {@code destroy} that overtakes
+   * libvirt's reconnect to such a process sends no event, and libvirt calls it a crash.
+   */
+  private Set<Guest> survivors = Set.of();
+
   private Availability availability = Availability.DORMANT;
   private long availabilitySince;
   private boolean wasConnected;
+  private String lastRefusal = "";
 
   /** Creates the watch. The caller subscribes it to libvirt's events. */
   public GuestWatch(Libvirt libvirt, Site site) {
@@ -138,6 +148,10 @@ public final class GuestWatch implements Libvirt.Listener {
 
   @Override
   public synchronized void availability(Availability now) {
+    if (availability == Availability.STOPPED && now != Availability.STOPPED) {
+      hasLibvirtStarted = true;
+      site.wake();
+    }
     availability = now;
     availabilitySince = site.nanos();
     if (now == Availability.CONNECTED) {
@@ -145,6 +159,14 @@ public final class GuestWatch implements Libvirt.Listener {
       wasConnected = true;
       readsAll = true;
       site.wake();
+    }
+  }
+
+  @Override
+  public synchronized void refused(String error) {
+    if (!error.equals(lastRefusal)) {
+      lastRefusal = error;
+      site.warn("the daemon gets no events from libvirt: " + error);
     }
   }
 
@@ -219,39 +241,53 @@ public final class GuestWatch implements Libvirt.Listener {
     forgetOldest(inquiries.keySet());
     Course course = courses.get(process.name());
     Optional<Ending> ending;
-    if (course == Course.CRASHED || course == Course.ENDED_AS_INTENDED) {
-      ending = Optional.of(course == Course.CRASHED ? Ending.CRASHED : Ending.INTENDED);
+    if (course == Course.ENDED_AS_INTENDED || (course == Course.POWERED_OFF && isCleanedUp)) {
+      ending = Optional.of(Ending.INTENDED);
     } else if (isCleanedUp) {
-      ending = course == Course.POWERED_OFF ? Optional.of(Ending.INTENDED) : byState(inquiry);
+      ending = byState(process, inquiry, course == Course.CRASHED);
     } else {
       // Without libvirt nobody can destroy a guest, and a guest that powers off keeps its process.
       boolean staysAway =
           availability.isAway()
               && isOver(availabilitySince, STAYS_AWAY)
               && isOver(inquiry.since, STAYS_AWAY)
-              && course == null;
+              && (course == null || course == Course.CRASHED);
       ending = Optional.of(Ending.CRASHED).filter(_ -> staysAway);
     }
     ending.ifPresent(_ -> inquiries.remove(process));
     return ending;
   }
 
-  private Optional<Ending> byState(Inquiry inquiry) {
+  /**
+   * Judges an end by libvirt's state, and by the events where that state is ambiguous. The state
+   * comes first, because QEMU's user can forge an event by the name of a guest (SECURITY.md).
+   */
+  private Optional<Ending> byState(Guest process, Inquiry inquiry, boolean hasCrashEvents) {
     boolean isEventOverdue = isOver(inquiry.since, LATE_EVENT);
-    if (inquiry.answer.isEmpty()) {
+    // libvirt may still be cleaning up, or somebody may have started the guest again.
+    Optional<DomainState> state = inquiry.answer.filter(it -> !it.hasProcess() || isEventOverdue);
+    if (state.isEmpty()) {
+      inquiry.answer = Optional.empty();
       inquiry.isWanted = true;
       site.wake();
       // A libvirt that is started again will have forgotten the reason.
       boolean hasExited =
           availability == Availability.STOPPED || availability == Availability.DORMANT;
-      return Optional.of(Ending.UNKNOWN).filter(_ -> hasExited && isEventOverdue);
+      return hasCrashEvents
+          ? Optional.of(Ending.CRASHED).filter(_ -> availability.isAway() || isEventOverdue)
+          : Optional.of(Ending.UNKNOWN).filter(_ -> hasExited && isEventOverdue);
     }
-    return switch (inquiry.answer.get()) {
-      case CRASHED -> Optional.of(Ending.CRASHED);
-      case SHUT_DOWN -> Optional.of(Ending.INTENDED).filter(_ -> isEventOverdue);
-      case UNKNOWN -> Optional.of(Ending.UNKNOWN).filter(_ -> isEventOverdue);
-      default -> Optional.of(Ending.INTENDED); // or somebody has started the guest again
-    };
+    Ending withoutEvents =
+        switch (state.get()) {
+          case CRASHED -> survivors.contains(process) ? Ending.UNKNOWN : Ending.CRASHED;
+          case UNKNOWN -> Ending.UNKNOWN;
+          default -> Ending.INTENDED;
+        };
+    boolean isAmbiguous = withoutEvents == Ending.UNKNOWN || state.get() == DomainState.SHUT_DOWN;
+    if (isAmbiguous && hasCrashEvents) {
+      return Optional.of(Ending.CRASHED);
+    }
+    return Optional.of(withoutEvents).filter(_ -> !isAmbiguous || isEventOverdue);
   }
 
   /** Forgets how the last process of a guest has ended, because the guest has a new one. */
@@ -279,6 +315,7 @@ public final class GuestWatch implements Libvirt.Listener {
    * @return whether this must be called again in about a second, even if nobody wakes the caller
    */
   public boolean work() {
+    noteSurvivors();
     forgetEnded();
     if (availability() == Availability.CONNECTED) {
       answerInquiries();
@@ -287,6 +324,20 @@ public final class GuestWatch implements Libvirt.Listener {
     }
     synchronized (this) {
       return !halted.isEmpty() || !toRead.isEmpty();
+    }
+  }
+
+  private void noteSurvivors() {
+    synchronized (this) {
+      if (!hasLibvirtStarted) {
+        return;
+      }
+      hasLibvirtStarted = false;
+    }
+    Set<Guest> alive =
+        site.names().stream().flatMap(name -> site.find(name).stream()).collect(Collectors.toSet());
+    synchronized (this) {
+      survivors = alive;
     }
   }
 
@@ -395,7 +446,7 @@ public final class GuestWatch implements Libvirt.Listener {
           libvirt.resume(guest.uuid());
         }
       } catch (LibvirtException e) {
-        site.notResumed(guest, e.words());
+        site.warn("guest " + guest.name() + " cannot be resumed: " + e.words());
       }
       synchronized (this) {
         long dueAt = site.nanos() + pause.toNanos();

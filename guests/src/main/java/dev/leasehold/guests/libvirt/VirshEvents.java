@@ -21,6 +21,10 @@ import java.util.stream.Stream;
  */
 final class VirshEvents implements Libvirt.Subscription {
   private static final Duration POLL = Duration.ofMillis(500);
+
+  /** The start of a libvirt that was stopped is noticed before that libvirt answers anybody. */
+  private static final Duration POLL_WHILE_STOPPED = Duration.ofMillis(100);
+
   private static final Duration LONGEST_PAUSE = Duration.ofSeconds(8);
 
   /** After this long without a connection, a daemon that runs counts as unresponsive. */
@@ -34,9 +38,10 @@ final class VirshEvents implements Libvirt.Subscription {
    * keepalive messages.
    */
   private static final List<String> LISTEN =
-      List.of("--keepalive-interval=4", "--keepalive-count=3", "uri; event lifecycle --loop");
+      List.of(
+          "--keepalive-interval=4", "--keepalive-count=3", "uri; event --event lifecycle --loop");
 
-  /** The name of a guest may have any character but a line feed, so the last quote ends it. */
+  /** The name of a guest may have quotes, so the last quote ends it. */
   private static final Pattern EVENT =
       Pattern.compile("(?s)event 'lifecycle' for domain '(.*)': (\\w+) ([^']*)");
 
@@ -83,7 +88,7 @@ final class VirshEvents implements Libvirt.Subscription {
       tell(presence);
       if (presence != Presence.RUNNING || listen(absentAt)) {
         absentAt = System.nanoTime();
-        pause = POLL;
+        pause = is(Availability.STOPPED) ? POLL_WHILE_STOPPED : POLL;
       } else if (pause.compareTo(LONGEST_PAUSE) < 0) {
         pause = pause.multipliedBy(2);
       }
@@ -121,6 +126,7 @@ final class VirshEvents implements Libvirt.Subscription {
    * @param since since when a connection should have been possible, by {@link System#nanoTime}
    */
   private boolean listen(long since) {
+    Optional<LibvirtException> fault = Optional.empty();
     try {
       VirshProcess virsh = new VirshProcess(command, "", this::take);
       process = Optional.of(virsh);
@@ -129,14 +135,22 @@ final class VirshEvents implements Libvirt.Subscription {
           virsh.kill();
         }
       }
-      if (is(Availability.CONNECTED)) {
-        tell(virsh.hasTimedOut() ? Availability.UNRESPONSIVE : Availability.STOPPED);
-        return true;
-      }
+      virsh.requireSuccess();
     } catch (LibvirtException e) {
-      // virsh cannot be run, which counts as a libvirt that does not answer.
+      fault = Optional.of(e);
     }
-    boolean _ = mayStillConnect(since);
+    boolean wasListening = is(Availability.CONNECTED);
+    if (wasListening && fault.filter(LibvirtException::isRefusal).isEmpty()) {
+      boolean hangs = process.filter(VirshProcess::hasTimedOut).isPresent();
+      tell(hangs ? Availability.UNRESPONSIVE : Availability.STOPPED);
+      return true;
+    }
+    if (wasListening) {
+      tell(Availability.UNRESPONSIVE); // libvirt has accepted the connection, but sends no events.
+    }
+    if (mayStillConnect(since) && is(Availability.UNRESPONSIVE)) {
+      fault.map(LibvirtException::words).ifPresent(listener::refused);
+    }
     return false;
   }
 

@@ -8,6 +8,7 @@ import dev.leasehold.guests.libvirt.DomainState;
 import dev.leasehold.guests.libvirt.GuestWatch.Ending;
 import dev.leasehold.guests.libvirt.Halt;
 import dev.leasehold.guests.libvirt.LibvirtException;
+import dev.leasehold.guests.libvirt.LifecycleEvent;
 import dev.leasehold.simulator.kernel.Dice;
 import java.util.EnumSet;
 import java.util.List;
@@ -69,10 +70,33 @@ class GuestWatchTest {
   }
 
   @Test
+  void aForgedEventTurnsNoDestroyIntoACrash() {
+    libvirt.forge(LifecycleEvent.STOPPED_BY_FAILURE);
+    libvirt.destroy();
+    libvirt.forge(LifecycleEvent.STOPPED_BY_FAILURE);
+    assertThat(after(() -> {})).contains(Ending.INTENDED);
+  }
+
+  @Test
   void aPowerOffWithoutLibvirtIsNoCrash() {
     libvirt.leave(Availability.STOPPED);
     assertThat(after(libvirt::powerOff)).isEmpty();
     assertThat(after(libvirt::restart)).contains(Ending.INTENDED);
+  }
+
+  @Test
+  void aDestroyThatOvertakesTheReconnectOfLibvirtIsNoCrash() {
+    libvirt.leave(Availability.STOPPED);
+    libvirt.beginToStart();
+    host.tick(true);
+    assertThat(after(libvirt::destroyDuringReconnect)).contains(Ending.UNKNOWN);
+  }
+
+  @Test
+  void aCrashJustBeforeLibvirtIsBackIsACrash() {
+    libvirt.leave(Availability.STOPPED);
+    libvirt.sigkill();
+    assertThat(after(libvirt::restart)).contains(Ending.CRASHED);
   }
 
   @Test

@@ -127,6 +127,11 @@ final class ModelLibvirt implements Libvirt {
     }
   }
 
+  /** QEMU's user has given another guest a name that contains this event. */
+  void forge(LifecycleEvent event) {
+    send(event);
+  }
+
   void halt(DomainState cause) {
     state = cause;
     send(LifecycleEvent.HALTED);
@@ -185,6 +190,17 @@ final class ModelLibvirt implements Libvirt {
       state = DomainState.UNKNOWN;
     }
     become(Availability.CONNECTED);
+  }
+
+  /** libvirt has been started, but has not yet reconnected to its guest, and answers nobody. */
+  void beginToStart() {
+    become(Availability.CONNECTING);
+  }
+
+  /** A destroy overtakes libvirt's reconnect to the guest. */
+  void destroyDuringReconnect() {
+    hasProcess = false;
+    restart();
   }
 
   private void become(Availability now) {
