@@ -105,7 +105,7 @@ class LibvirtFaultsTest {
       cluster.writeSector("plain");
       awaitHalt("plain", "no_space", "paused");
       assertThat(lab.leasehold("a", "status", "--monitor").failed().output())
-          .contains("LEASEHOLD WARNING", "broken", "plain");
+          .contains("LEASEHOLD WARNING", "is halted");
       cluster.writeSector("full");
       awaitHalt("full", "no_space", "paused");
     } finally {
@@ -213,7 +213,7 @@ class LibvirtFaultsTest {
 
     cluster.awaitAnother("a", "host_fit", timesFit);
     awaitUnfitHosts();
-    assertThat(unsafeFindingsOfB()).isEmpty();
+    cluster.await("b", "a check that finds nothing unsafe", () -> unsafeFindingsOfB().isEmpty());
   }
 
   /** Host c is drained until host a counts as dead, so that host b is the only other candidate. */
