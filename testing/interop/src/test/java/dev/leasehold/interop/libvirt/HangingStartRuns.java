@@ -20,16 +20,34 @@ class HangingStartRuns {
   /** A line of a shell script that waits for as long as the file /run/hang exists. */
   private static final String HANG = "while [ -e /run/hang ]; do : >/run/hangs; sleep 1; done";
 
+  private static final String IN_A_HOOK =
+      """
+      mkdir -p /etc/libvirt/hooks
+      printf '%%s\\n' '#!/bin/sh' '[ $2 = prepare ] || exit 0' '%s' >/etc/libvirt/hooks/qemu
+      chmod +x /etc/libvirt/hooks/qemu
+      """
+          .formatted(HANG);
+
   /** The guest has neither a process nor its leases yet. */
   @Test
   void aStartThatHangsInAHookIsPassedOn() throws IOException {
-    play(
-        """
-        mkdir -p /etc/libvirt/hooks
-        printf '%%s\\n' '#!/bin/sh' '[ $2 = prepare ] || exit 0' '%s' >/etc/libvirt/hooks/qemu
-        chmod +x /etc/libvirt/hooks/qemu
-        """
-            .formatted(HANG));
+    play(IN_A_HOOK);
+  }
+
+  /** An administrator forgets a guest in order to repair its images. */
+  @Test
+  void aGuestThatIsForgottenDuringItsRestartStaysDown() throws IOException {
+    try (HaCluster cluster = HaCluster.up("a", "b")) {
+      LibvirtLab lab = cluster.lab();
+      crashIntoHangingStart(cluster, IN_A_HOOK);
+
+      lab.leasehold("b", "guests", "web", "--forget").succeeded();
+      lab.sh("a", "rm /run/hang");
+
+      cluster.await("a", "a refusal", () -> lab.log("a").contains("web was forgotten while"));
+      cluster.await("a", "the end of the start", () -> lab.state("a", "web").equals("shut off"));
+      assertThat(cluster.processes("web")).isEmpty();
+    }
   }
 
   /** The guest's process has its leases, and does not become QEMU. */
@@ -41,18 +59,7 @@ class HangingStartRuns {
   private static void play(String trap) throws IOException {
     try (HaCluster cluster = HaCluster.up("a", "b")) {
       LibvirtLab lab = cluster.lab();
-      lab.sh("a", trap);
-      lab.run("stop-svc", "a", "libvirtd").succeeded(); // It looks for hooks when it starts.
-      lab.run("start-svc", "a", "libvirtd").succeeded();
-      cluster.startOnA("web");
-      cluster.awaitReport(
-          "a",
-          "that guest web would fail over",
-          report -> HaCluster.guest(report, "web").path("ha").asText().equals("on"));
-
-      lab.sh("a", ": >/run/hang");
-      cluster.kill("KILL", "web");
-      cluster.await("a", "a start that hangs", () -> Files.exists(lab.file("a", "/run/hangs")));
+      crashIntoHangingStart(cluster, trap);
 
       cluster.awaitEvent("b", "guest_restarted", "web");
       lab.sh("a", "rm /run/hang");
@@ -61,5 +68,21 @@ class HangingStartRuns {
       assertThat(cluster.processes("web")).containsExactly("b");
       assertThat(cluster.events("a", "web")).doesNotContain("guest_restarted");
     }
+  }
+
+  private static void crashIntoHangingStart(HaCluster cluster, String trap) {
+    LibvirtLab lab = cluster.lab();
+    lab.sh("a", trap);
+    lab.run("stop-svc", "a", "libvirtd").succeeded(); // It looks for hooks when it starts.
+    lab.run("start-svc", "a", "libvirtd").succeeded();
+    cluster.startOnA("web");
+    cluster.awaitReport(
+        "a",
+        "that guest web would fail over",
+        report -> HaCluster.guest(report, "web").path("ha").asText().equals("on"));
+
+    lab.sh("a", ": >/run/hang");
+    cluster.kill("KILL", "web");
+    cluster.await("a", "a start that hangs", () -> Files.exists(lab.file("a", "/run/hangs")));
   }
 }
