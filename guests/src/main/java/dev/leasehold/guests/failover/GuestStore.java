@@ -402,6 +402,16 @@ public final class GuestStore {
     }
   }
 
+  /** Returns the bytes of a record without seal and archive, for a file that only root can read. */
+  public static byte[] encode(GuestRecord record) {
+    return GUEST_KIND.encode(fields(record));
+  }
+
+  /** Parses the result of {@link #encode}. */
+  public static GuestRecord decode(byte[] bytes) throws DamagedRecordException {
+    return parse(GUEST_KIND.decode(bytes));
+  }
+
   private static Fields fields(GuestRecord record) {
     Traits guest = record.guest();
     Run run = record.run();

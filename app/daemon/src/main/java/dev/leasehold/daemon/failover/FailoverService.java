@@ -285,6 +285,7 @@ public final class FailoverService implements Service {
     private final GuestKeeper keeper;
     private final GuestStarter starter;
     private final Autostarts autostarts;
+    private final BegunRestarts restarts;
     private final Restarter restarter;
     private final FailoverOutlook outlook;
     private final ClusterOverview overview;
@@ -339,7 +340,13 @@ public final class FailoverService implements Service {
               context.environment().runDirectory().resolve("leasehold.autostart"),
               GuestFiles.AUTOSTART,
               ConfigFiles.RUNNING_GUESTS);
-      this.keeper = new GuestKeeper(context, config, store, machine, local, lives, ha, autostarts);
+      this.restarts =
+          new BegunRestarts(
+              context.environment().runDirectory().resolve("leasehold.restarts"),
+              context.clock()::bootNanos,
+              context.log()::warn);
+      this.keeper =
+          new GuestKeeper(context, config, store, machine, local, lives, ha, autostarts, restarts);
       this.starter = new GuestStarter(context, config, libvirt, () -> closed);
       this.outlook =
           new FailoverOutlook(context, config, store, hostRecords, lives, machine.id(), libvirt);
@@ -825,14 +832,17 @@ public final class FailoverService implements Service {
                 .kept(guest.uuid())
                 .filter(it -> it.record().equals(guest))
                 .orElseThrow(() -> new IOException("its record was changed meanwhile"));
-        keeper.expect(guest);
-        boolean mayContinue = false;
         try {
           boolean isHome = guest.isAtHome(machine.id(), guest.starter().orElseThrow());
-          leftOut.put(guest.uuid(), starter.restart(kept, how, isHome, lostAt(guest)));
+          leftOut.put(
+              guest.uuid(),
+              starter.restart(kept, how, isHome, lostAt(guest), () -> restarts.add(guest)));
+          restarts.remove(guest.uuid());
           return Optional.empty();
         } catch (LibvirtException e) {
-          mayContinue = !e.isRefusal(); // libvirt continues a start that nobody waits for.
+          if (e.isRefusal()) {
+            restarts.refused(guest.uuid());
+          }
           if (e.isRefusal() || (!closed && starter.abandon(guest, local::abandons))) {
             keeper.putBack(kept);
           }
@@ -840,11 +850,7 @@ public final class FailoverService implements Service {
         } catch (IOException e) {
           return Optional.of(String.valueOf(e.getMessage()));
         } finally {
-          if (mayContinue) {
-            keeper.expectForAWhile(guest);
-          } else {
-            keeper.expectNoMore(guest);
-          }
+          restarts.giveUp(guest.uuid()); // libvirt continues a start that nobody waits for.
         }
       }
 

@@ -89,9 +89,6 @@ final class GuestKeeper implements DiskLeases.Witness {
    */
   private static final Duration READ_LVERS = Duration.ofSeconds(3);
 
-  /** For this long after this daemon has given up, libvirt may still carry out its start. */
-  private static final Duration LATE_START = Duration.ofMinutes(10);
-
   private final DaemonContext context;
   private final LeaseholdConfig config;
   private final GuestStore store;
@@ -100,14 +97,9 @@ final class GuestKeeper implements DiskLeases.Witness {
   private final HaChoice ha;
   private final StoreLives lives;
   private final Autostarts autostarts;
+  private final BegunRestarts begun;
   private final AttemptMarks attempts;
   private final Map<UUID, Object> locks = new ConcurrentHashMap<>();
-
-  /** The records of the failovers that this host has begun, by the UUID of the guest. */
-  private final Map<UUID, GuestRecord> begun = new ConcurrentHashMap<>();
-
-  /** When this daemon gave up on each failover that it has begun, by the boot-time clock. */
-  private final Map<GuestRecord, Long> givenUp = new ConcurrentHashMap<>();
 
   /** Whether each guest had HA when this daemon last wrote its record. */
   private final Map<UUID, Boolean> wasWanted = new ConcurrentHashMap<>();
@@ -216,7 +208,8 @@ final class GuestKeeper implements DiskLeases.Witness {
       LocalGuests local,
       StoreLives lives,
       HaChoice ha,
-      Autostarts autostarts) {
+      Autostarts autostarts,
+      BegunRestarts begun) {
     this.context = context;
     this.config = config;
     this.store = store;
@@ -225,6 +218,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     this.ha = ha;
     this.lives = lives;
     this.autostarts = autostarts;
+    this.begun = begun;
     this.attempts =
         new AttemptMarks(context.environment().stateDirectory().resolve("guests/attempts"));
   }
@@ -273,7 +267,7 @@ final class GuestKeeper implements DiskLeases.Witness {
 
   /** Whether no person has asked for this start. */
   private boolean isUnattended(Guest guest) {
-    return begun.containsKey(guest.uuid()) || autostarts.isAutostart(guest);
+    return begun.has(guest.uuid()) || autostarts.isAutostart(guest);
   }
 
   /**
@@ -330,7 +324,7 @@ final class GuestKeeper implements DiskLeases.Witness {
    */
   @Override
   public boolean mayMoveLeases(Guest guest) {
-    return !begun.containsKey(guest.uuid());
+    return !begun.has(guest.uuid());
   }
 
   /**
@@ -339,7 +333,7 @@ final class GuestKeeper implements DiskLeases.Witness {
    * the record's hardware, for example by {@code virsh create}.
    */
   private Optional<String> olderHardware(GuestRecord last, Guest guest, DomainStatus status) {
-    return begun.containsKey(guest.uuid())
+    return begun.has(guest.uuid())
             || Hardware.of(status.domainXml()).equals(last.guest().definition().hardware())
         ? Optional.empty()
         : last.olderHardware(guest.name());
@@ -351,11 +345,12 @@ final class GuestKeeper implements DiskLeases.Witness {
    * libvirt changes the owners of the files.
    */
   private void noteLinks(Guest guest, Domain domain) throws LeaseFailure {
-    GuestRecord lost = begun.get(guest.uuid());
-    if (lost == null) {
+    Optional<GuestRecord> restart = begun.of(guest.uuid());
+    if (restart.isEmpty()) {
       startedWith.put(guest, PathLinks.of(domain, List.of(), leaseDirectory()));
       return;
     }
+    GuestRecord lost = restart.get();
     Optional<String> refusal = PathLinks.refusal(domain, lost.guest().paths(), leaseDirectory());
     if (refusal.isPresent()) {
       throw LeaseFailure.unavailable(refusal.get());
@@ -386,7 +381,7 @@ final class GuestKeeper implements DiskLeases.Witness {
   @Override
   public void beforeExec(Guest guest, DomainStatus status) throws LeaseFailure {
     Domain domain = status.domain();
-    if (begun.containsKey(guest.uuid()) || !FirmwareState.isUsedBy(domain)) {
+    if (begun.has(guest.uuid()) || !FirmwareState.isUsedBy(domain)) {
       return; // A failover has restored that state before it called libvirt.
     }
     if (isWithoutPrimary(guest)
@@ -425,7 +420,8 @@ final class GuestKeeper implements DiskLeases.Witness {
   public void got(Guest guest, String disk) throws LeaseFailure {
     autostarts.hasRun(guest.name());
     Optional<GuestRecord> restart =
-        Optional.ofNullable(begun.get(guest.uuid()))
+        begun
+            .of(guest.uuid())
             .filter(_ -> files(guest).filter(it -> it.status().migrates()).isEmpty());
     if (restart.isPresent()
         && !Restarter.follows(restart.get(), StoreLives.held(leases(), guest.pid()))) {
@@ -561,7 +557,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     startedWith
         .keySet()
         .removeIf(guest -> !pids.contains(guest.pid()) && ProcessHandle.of(guest.pid()).isEmpty());
-    forgetLateStarts();
+    begun.removeOld();
     followed.keySet().retainAll(all);
     faults.keySet().retainAll(all);
     List<GuestRecord> settled = gone.stream().filter(this::isEndExplained).toList();
@@ -1151,27 +1147,6 @@ final class GuestKeeper implements DiskLeases.Witness {
     }
   }
 
-  /** Notes that the next start of the guest is a failover from this record. */
-  void expect(GuestRecord record) {
-    begun.put(record.uuid(), record);
-  }
-
-  /** Limits {@link #expect} to {@link #LATE_START} from now, because libvirt has not answered. */
-  void expectForAWhile(GuestRecord record) {
-    givenUp.put(record, context.clock().bootNanos());
-  }
-
-  private void forgetLateStarts() {
-    long now = context.clock().bootNanos();
-    List<GuestRecord> over =
-        givenUp.entrySet().stream()
-            .filter(start -> now - start.getValue() > LATE_START.toNanos())
-            .map(Map.Entry::getKey)
-            .toList();
-    over.forEach(this::expectNoMore);
-    over.forEach(givenUp::remove);
-  }
-
   /** Whether failover takes care of a guest of this host. Does not touch the storage. */
   boolean failsOver(UUID guest, String name) {
     return Optional.ofNullable(wasWanted.get(guest))
@@ -1187,11 +1162,6 @@ final class GuestKeeper implements DiskLeases.Witness {
         .filter(it -> it.guest().autostart() && !it.guest().definition().hasAutostartThere())
         .filter(it -> Files.exists(GuestFiles.defined(it.guest().name())))
         .toList();
-  }
-
-  /** Cancels {@link #expect}, because libvirt has answered. */
-  void expectNoMore(GuestRecord record) {
-    begun.remove(record.uuid(), record);
   }
 
   /**

@@ -94,10 +94,15 @@ record GuestStarter(
    *     failover never uses {@code start}, which would restore stale memory saved on this host
    * @param isHome whether the guest was lost on this host, whose own files are then the newest
    * @param lostAt when the guest's host was last known to be alive
+   * @param begins is run when all is prepared, right before libvirt is asked for the start
    * @return see {@link StartPlan#leftOut}
    */
   List<String> restart(
-      GuestStore.Kept kept, RebootStart how, boolean isHome, Optional<Instant> lostAt)
+      GuestStore.Kept kept,
+      RebootStart how,
+      boolean isHome,
+      Optional<Instant> lostAt,
+      Runnable begins)
       throws IOException {
     GuestRecord record = kept.record();
     refreshPools(kept);
@@ -118,6 +123,7 @@ record GuestStarter(
     }
     StartDeadline deadline = new StartDeadline(context.clock()::bootNanos, () -> usedTicks(record));
     BooleanSupplier isGivenUp = () -> isCalledOff.getAsBoolean() || deadline.isOver();
+    begins.run();
     if (how == RebootStart.CREATE) {
       libvirt.create(plan.xml(), isGivenUp);
     } else {

@@ -50,6 +50,24 @@ class HangingStartRuns {
     }
   }
 
+  @Test
+  void aRestartThatOutlastsItsDaemonDoesNotStartAGuestThatWasDestroyedSince() throws IOException {
+    try (HaCluster cluster = HaCluster.up("a", "b")) {
+      LibvirtLab lab = cluster.lab();
+      crashIntoHangingStart(cluster, IN_A_HOOK);
+      cluster.awaitEvent("b", "guest_restarted", "web");
+      lab.virsh("b", "destroy web").succeeded();
+      lab.run("stop-svc", "a", "virtlockd").succeeded();
+      lab.run("start-svc", "a", "virtlockd").succeeded();
+
+      lab.sh("a", "rm /run/hang");
+
+      cluster.await("a", "a refusal", () -> lab.log("a").contains("since guest web was lost"));
+      cluster.await("a", "the end of the start", () -> lab.state("a", "web").equals("shut off"));
+      assertThat(cluster.processes("web")).isEmpty();
+    }
+  }
+
   /** The guest's process has its leases, and does not become QEMU. */
   @Test
   void aStartThatHangsWithItsLeasesIsPassedOn() throws IOException {
