@@ -104,6 +104,9 @@ public final class DiskLeases implements AutoCloseable {
      */
     default void got(Guest guest, String disk) throws LeaseFailure {}
 
+    /** A guest has given up leases that it no longer needs. This method must not block. */
+    default void gaveUpLeases() {}
+
     /**
      * Whether the free leases of a guest may move to other stores, where their versions are new.
      */

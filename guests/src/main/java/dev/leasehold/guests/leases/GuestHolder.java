@@ -603,6 +603,9 @@ final class GuestHolder {
     boolean isDone = held.weaken(tooStrong);
     unneeded.removeIf(lease -> held.mode(lease).isEmpty());
     held.release(unneeded);
+    if (!unneeded.isEmpty()) {
+      services.witness().gaveUpLeases();
+    }
     return isDone;
   }
 

@@ -357,7 +357,7 @@ public final class FailoverService implements Service {
     void start() {
       judgeFitness();
       repeat("guests", this::followHost);
-      repeat("records", this::keepRecords);
+      repeat("records", this::keepRecords, keeper.recordsDue());
       repeat("restarts", this::restart, attemptEnded);
       repeat("autostart", autostarts::catchUp);
       repeat("check", this::check);

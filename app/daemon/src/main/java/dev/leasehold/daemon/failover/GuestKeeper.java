@@ -12,6 +12,7 @@ import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.daemon.journal.LossReport;
+import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainStatus;
@@ -99,6 +100,7 @@ final class GuestKeeper implements DiskLeases.Witness {
   private final Autostarts autostarts;
   private final BegunRestarts begun;
   private final AttemptMarks attempts;
+  private final Tasks.Signal recordsDue;
   private final Map<UUID, Object> locks = new ConcurrentHashMap<>();
 
   /** Whether each guest had HA when this daemon last wrote its record. */
@@ -219,6 +221,7 @@ final class GuestKeeper implements DiskLeases.Witness {
     this.lives = lives;
     this.autostarts = autostarts;
     this.begun = begun;
+    this.recordsDue = context.tasks().newSignal();
     this.attempts =
         new AttemptMarks(context.environment().stateDirectory().resolve("guests/attempts"));
   }
@@ -539,6 +542,20 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   // ---- while guests run ----
+
+  /**
+   * Has the records written at once. If a guest ended before its record says that a block job is
+   * over, nobody would know which image has its data, and its next start would be refused.
+   */
+  @Override
+  public void gaveUpLeases() {
+    recordsDue.raise();
+  }
+
+  /** Is raised when {@link #follow} should not wait for its next turn. */
+  Tasks.Signal recordsDue() {
+    return recordsDue;
+  }
 
   /**
    * Writes the records that have changed. One thread calls this about twice a second.
@@ -1139,7 +1156,7 @@ final class GuestKeeper implements DiskLeases.Witness {
               .record(record.uuid())
               .filter(
                   now -> !now.tried() && record.starter().equals(Optional.of(now.run().member())))
-              .filter(now -> Restarter.follows(record, now.leases()))
+              .filter(now -> !now.isForgotten() && Restarter.follows(record, now.leases()))
               .isPresent()) {
         attempts.set(record.uuid());
         store.keep(record, lost.archive());

@@ -46,6 +46,9 @@ class HangingStartRuns {
 
       cluster.await("a", "a refusal", () -> lab.log("a").contains("web was forgotten while"));
       cluster.await("a", "the end of the start", () -> lab.state("a", "web").equals("shut off"));
+      assertThat(lab.leasehold("b", "guests", "web", "--xml").code())
+          .as("the failed restart has not brought the record back")
+          .isNotZero();
       assertThat(cluster.processes("web")).isEmpty();
     }
   }
