@@ -253,7 +253,8 @@ public final class BackingFiles {
       long length = Integer.toUnsignedLong(header.getInt((int) at + Integer.BYTES));
       at += Long.BYTES;
       if (type == DATA_FILE_NAME && at + length <= header.limit()) {
-        names.add(new String(header.array(), (int) at, (int) length, StandardCharsets.ISO_8859_1));
+        ByteBuffer name = header.slice((int) at, (int) length);
+        names.add(StandardCharsets.ISO_8859_1.decode(name).toString());
       }
       at += Math.ceilDiv(length, Long.BYTES) * Long.BYTES;
     }
