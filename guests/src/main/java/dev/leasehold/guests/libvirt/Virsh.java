@@ -172,12 +172,12 @@ public final class Virsh implements Libvirt {
   public boolean hasCpu(Emulation guest) throws LibvirtException {
     List<String> command = about("hypervisor-cpu-compare", "--emulator", guest);
     command.add("--file=" + INPUT);
-    StringBuffer output = new StringBuffer();
+    Output output = new Output();
     try {
       run(command, guest.cpu(), output, CALL, () -> false);
       return true;
     } catch (LibvirtException e) {
-      if (e.isRefusal() && (output + e.words()).contains(" is incompatible ")) {
+      if (e.isRefusal() && (output.text() + e.words()).contains(" is incompatible ")) {
         return false;
       }
       throw e;
@@ -249,14 +249,14 @@ public final class Virsh implements Libvirt {
 
   @Override
   public void create(String xml, BooleanSupplier isGivenUp) throws LibvirtException {
-    run(List.of("create", INPUT), xml, new StringBuffer(), START, isGivenUp);
+    run(List.of("create", INPUT), xml, new Output(), START, isGivenUp);
   }
 
   @Override
   public void start(UUID guest, boolean discardsMemory, BooleanSupplier isGivenUp)
       throws LibvirtException {
     List<String> command = withFlag(discardsMemory, "--force-boot", "start", guest.toString());
-    run(command, "", new StringBuffer(), START, isGivenUp);
+    run(command, "", new Output(), START, isGivenUp);
   }
 
   @Override
@@ -286,7 +286,7 @@ public final class Virsh implements Libvirt {
     command.addAll(List.of("--domain", guest.toString(), "--desturi", destination));
     persistentXml.ifPresent(_ -> command.addAll(List.of("--persistent-xml", INPUT)));
     command.addAll(options);
-    VirshProcess process = launch(command, persistentXml.orElse(""), new StringBuffer());
+    VirshProcess process = launch(command, persistentXml.orElse(""), new Output());
     return new Migration() {
       @Override
       public boolean isDone() throws LibvirtException {
@@ -324,20 +324,16 @@ public final class Virsh implements Libvirt {
   }
 
   private String ask(String input, List<String> command) throws LibvirtException {
-    StringBuffer output = new StringBuffer();
+    Output output = new Output();
     run(command, input, output, CALL, () -> false);
-    if (output.length() > MOST_OUTPUT_CHARS) {
+    if (output.isTooLong()) {
       throw LibvirtException.refused("the answer of libvirt is longer than 4 MiB");
     }
-    return output.toString();
+    return output.text();
   }
 
   private void run(
-      List<String> command,
-      String input,
-      StringBuffer output,
-      Duration limit,
-      BooleanSupplier isGivenUp)
+      List<String> command, String input, Output output, Duration limit, BooleanSupplier isGivenUp)
       throws LibvirtException {
     long begun = System.nanoTime();
     VirshProcess process = launch(command, input, output);
@@ -363,7 +359,7 @@ public final class Virsh implements Libvirt {
    * Starts virsh. A daemon's call ends with that daemon: a start that still waited for its
    * connection would otherwise reach the next daemon, which would take it for a person's start.
    */
-  private VirshProcess launch(List<String> command, String input, StringBuffer output)
+  private VirshProcess launch(List<String> command, String input, Output output)
       throws LibvirtException {
     Availability now = availability;
     if (now.isAway()) {
@@ -372,12 +368,25 @@ public final class Virsh implements Libvirt {
     }
     List<String> prefix = mark.isPresent() ? VirshProcess.BOUND_TO_THREAD : VirshProcess.DETACHED;
     return new VirshProcess(
-        Stream.of(prefix, virsh, command).flatMap(List::stream).toList(),
-        input,
-        line -> {
-          if (output.length() <= MOST_OUTPUT_CHARS) {
-            output.append(line).append('\n');
-          }
-        });
+        Stream.of(prefix, virsh, command).flatMap(List::stream).toList(), input, output::add);
+  }
+
+  /** The standard output of one call, which another thread reads. Thread-safe. */
+  private static final class Output {
+    private final StringBuilder text = new StringBuilder();
+
+    synchronized void add(String line) {
+      if (!isTooLong()) {
+        text.append(line).append('\n');
+      }
+    }
+
+    synchronized boolean isTooLong() {
+      return text.length() > MOST_OUTPUT_CHARS;
+    }
+
+    synchronized String text() {
+      return text.toString();
+    }
   }
 }
