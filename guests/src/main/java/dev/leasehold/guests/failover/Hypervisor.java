@@ -33,7 +33,7 @@ public final class Hypervisor {
   /** For this long a result serves all guests with the same needs. */
   private static final Duration RECENT = Duration.ofSeconds(1);
 
-  /** One call of the port. */
+  /** One question to libvirt. */
   @FunctionalInterface
   private interface Call<T> {
     T make() throws LibvirtException;

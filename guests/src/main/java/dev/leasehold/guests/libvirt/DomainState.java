@@ -9,13 +9,13 @@ public enum DomainState {
   RUNNING,
   /** A person, a job of libvirt or the guest itself has stopped the CPUs. */
   PAUSED,
-  /** See {@link Halt#NO_SPACE}. */
+  /** QEMU has paused the guest because the storage of one of its disks is full. */
   PAUSED_BY_LACK_OF_SPACE,
-  /** See {@link Halt#IO_ERROR}. */
+  /** QEMU has paused the guest because a read or a write has failed for another cause. */
   PAUSED_BY_IO_ERROR,
-  /** See {@link Halt#WATCHDOG}. */
+  /** QEMU has paused the guest because the guest's own watchdog has fired. */
   PAUSED_BY_WATCHDOG,
-  /** See {@link Halt#PANIC}. */
+  /** The guest's kernel has panicked, and its QEMU process is still there. */
   PANICKED,
   /** The guest has powered off, or a signal has ended its QEMU. Only events tell the two apart. */
   SHUT_DOWN,

@@ -25,15 +25,21 @@ import java.util.stream.Collectors;
  * The other methods never block, and any thread may call them.
  */
 public final class GuestWatch implements Libvirt.Listener {
-  /** How long the event of an end is awaited if libvirt's state does not say enough. */
+  /**
+   * How long to wait for libvirt's events after a QEMU has exited, if the guest's state does not
+   * tell a crash from a shutdown.
+   */
   private static final Duration LATE_EVENT = Duration.ofSeconds(10);
 
-  /** How long the state of a guest that has ended is awaited from a libvirt that still runs. */
+  /**
+   * How long a running libvirt has to say why a QEMU has exited. After that the cause is unknown.
+   */
   private static final Duration LATE_ANSWER = Duration.ofMinutes(3);
 
   /**
-   * How long libvirt must stay away after the end of a process before that end counts as a crash. A
-   * libvirt that has just been started may have ended the process, before we are connected again.
+   * How long libvirt must remain stopped or unresponsive after a QEMU has exited, before that exit
+   * counts as a crash. A libvirt that has just been started may have destroyed the guest before
+   * this daemon has reconnected.
    */
   private static final Duration STAYS_AWAY = Duration.ofSeconds(3);
 
@@ -89,7 +95,7 @@ public final class GuestWatch implements Libvirt.Listener {
     void warn(String words);
   }
 
-  /** What the events have said of the last process of a guest. */
+  /** What libvirt's events have reported so far about the latest QEMU process of a guest. */
   private enum Course {
     ARRIVING,
     SIGNALLED,
@@ -98,7 +104,7 @@ public final class GuestWatch implements Libvirt.Listener {
     CRASHED
   }
 
-  /** A process whose end is to be explained. */
+  /** The open question why a QEMU process has exited, and libvirt's answer once it has come. */
   private static final class Inquiry {
     private final long since;
     private Optional<DomainState> answer = Optional.empty();
@@ -267,8 +273,9 @@ public final class GuestWatch implements Libvirt.Listener {
   }
 
   /**
-   * Judges an end by libvirt's state, and by the events where that state is ambiguous. The state
-   * comes first, because QEMU's user can forge an event by the name of a guest (SECURITY.md).
+   * Decides why a QEMU has exited, by the guest's state in libvirt, and by the events where that
+   * state is ambiguous. The state comes first, because QEMU's user can forge an event by the name
+   * of a guest (SECURITY.md).
    */
   private Optional<Ending> byState(Guest process, Inquiry inquiry, boolean hasCrashEvents) {
     boolean isEventOverdue = isOver(inquiry.since, LATE_EVENT);
@@ -328,7 +335,8 @@ public final class GuestWatch implements Libvirt.Listener {
     noteSurvivors();
     forgetEnded();
     if (availability() == Availability.CONNECTED) {
-      // A call about a halted guest may hang with its storage, so the ends are served in between.
+      // A call about a halted guest may hang with its storage, so the questions why other guests
+      // have exited are asked between such calls.
       answerInquiries();
       for (String name : takeNames()) {
         read(name);

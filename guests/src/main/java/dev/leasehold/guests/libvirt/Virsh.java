@@ -18,7 +18,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The real side of the port. Each call is one child process that runs {@code virsh}, so a call that
+ * Calls the real libvirt. Each call is one child process that runs {@code virsh}, so a call that
  * hangs can be killed, and libvirt's library never runs in the process that renews leases.
  */
 public final class Virsh implements Libvirt {

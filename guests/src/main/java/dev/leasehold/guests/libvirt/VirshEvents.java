@@ -23,7 +23,10 @@ import java.util.stream.Stream;
 final class VirshEvents implements Libvirt.Subscription {
   private static final Duration POLL = Duration.ofMillis(500);
 
-  /** The start of a libvirt that was stopped is noticed before that libvirt answers anybody. */
+  /**
+   * A stopped libvirt is polled this often, so that its start is noticed before it can destroy a
+   * guest.
+   */
   private static final Duration POLL_WHILE_STOPPED = Duration.ofMillis(100);
 
   private static final Duration LONGEST_PAUSE = Duration.ofSeconds(8);
@@ -47,7 +50,10 @@ final class VirshEvents implements Libvirt.Subscription {
   private final LibvirtDaemon daemon;
   private final Libvirt.Listener listener;
 
-  /** A file that exists from the first connection on, until a daemon of ours hangs up itself. */
+  /**
+   * A file that tells the next daemon that libvirt was connected, so that a libvirt which is gone
+   * counts as stopped. It is removed when this daemon closes a working connection.
+   */
   private final Optional<Path> mark;
 
   private volatile Optional<VirshProcess> process = Optional.empty();

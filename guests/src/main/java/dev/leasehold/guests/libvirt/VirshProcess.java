@@ -37,7 +37,10 @@ final class VirshProcess {
   private static final int MOST_ERROR_CHARS = 8 << 10;
   private static final int LONGEST_MESSAGE = 1000;
 
-  /** How long the output is awaited after the exit. An ssh that virsh has left keeps it open. */
+  /**
+   * How long to wait for the rest of virsh's output after virsh has exited. An ssh process that
+   * outlives virsh keeps the pipe open.
+   */
   private static final Duration LAST_OUTPUT = Duration.ofSeconds(5);
 
   private static final Pattern PROGRESS = Pattern.compile("Migration: \\[ *([0-9]{1,3})[0-9.]* %]");
@@ -167,7 +170,10 @@ final class VirshProcess {
         : LibvirtException.unanswered(message);
   }
 
-  /** Joins the lines of an error, without a first line that only says which command has failed. */
+  /**
+   * Turns virsh's error output into one line. A heading such as "Failed to start domain" is dropped
+   * if further lines give the cause.
+   */
   private static String message(String said) {
     List<String> lines = said.lines().map(line -> line.replaceFirst("^error: ", "")).toList();
     boolean hasHeading = lines.size() > 1 && lines.getFirst().matches("[Ff]ailed to .*");

@@ -124,7 +124,8 @@ public final class CheckCommand implements Command {
           Finding.unsafe(
               Topic.PERMISSIONS,
               Reason.of(e),
-              "until then start no guest on this host; Leasehold starts none here either"));
+              "until then start no guest on this host; Leasehold refuses the restarts that would"
+                  + " follow the link"));
     }
   }
 

@@ -38,7 +38,10 @@ final class Autostarts {
    */
   static final Duration WAIT = Duration.ofSeconds(45);
 
-  /** For this long, an autostart may be why libvirt does not answer. */
+  /**
+   * libvirt answers nobody during its autostart. For this long, that silence is not reported as a
+   * fault.
+   */
   private static final Duration LONGEST = Duration.ofMinutes(10);
 
   /** libvirt creates a file of this name among its status files when it begins its autostart. */

@@ -271,7 +271,7 @@ final class ClusterOverview {
     return seen.truncatedTo(ChronoUnit.SECONDS);
   }
 
-  /** The problem of a host that can start no guest. */
+  /** Returns the warning, for the report and the events, that a host can start no guest. */
   static Problem unfit(String host, FailoverObstacle obstacle) {
     return ProblemKind.HOST_UNFIT.problem().with(Field.HOST, host).because(obstacle.words());
   }

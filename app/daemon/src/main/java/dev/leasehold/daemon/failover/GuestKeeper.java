@@ -173,7 +173,7 @@ final class GuestKeeper implements DiskLeases.Witness {
   private List<GuestFiles> withFirmwareState = List.of();
 
   /**
-   * The records of processes that no daemon saw end, until libvirt has said why they did. Only the
+   * The records of guests whose QEMU has exited, for as long as libvirt has not said why. Only the
    * thread that calls {@link #follow} uses this set.
    */
   private final Set<GuestRecord> unexplained = new HashSet<>();
@@ -552,7 +552,9 @@ final class GuestKeeper implements DiskLeases.Witness {
     recordsDue.raise();
   }
 
-  /** Is raised when {@link #follow} should not wait for its next turn. */
+  /**
+   * Returns the signal that wakes the thread which writes the records before its next poll is due.
+   */
   Tasks.Signal recordsDue() {
     return recordsDue;
   }
@@ -859,8 +861,8 @@ final class GuestKeeper implements DiskLeases.Witness {
   }
 
   /**
-   * Has the causes of ends noted on this host before libvirt forgets them. Does not touch the
-   * storage, which may keep {@link #follow} from recording them.
+   * Saves on this host's own disk why guests have exited, because libvirt forgets that when it
+   * restarts. Does not touch the storage, which may keep {@link #follow} from recording them.
    */
   void noteEnds() {
     for (GuestRecord record : written.values()) {

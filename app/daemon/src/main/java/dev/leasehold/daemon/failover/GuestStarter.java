@@ -53,7 +53,7 @@ record GuestStarter(
   /** The time limit of a start that no other host waits for. It may wait for a lease. */
   private static final Duration PATIENCE = Duration.ofMinutes(10);
 
-  /** How long the process of an abandoned start has to exit. */
+  /** How long to wait for a QEMU to exit after it was killed because its start hung. */
   private static final Duration EXIT = Duration.ofSeconds(10);
 
   private static final int SIGKILL = 9;
