@@ -33,6 +33,7 @@ public final class Cluster implements AutoCloseable {
   private final SettingsFollower settings;
   private final StoreSet stores;
   private final LeaseLocator locator;
+  private final ClusterWatch watch;
 
   /**
    * A callback that decides whether a free lease may move to another store. A move loses the
@@ -73,6 +74,13 @@ public final class Cluster implements AutoCloseable {
         new StoreSet(
             services, store -> new HostRegistry(services, store, facts, settings::fireTimeout));
     this.locator = new LeaseLocator(services, stores);
+    this.watch =
+        new ClusterWatch(
+            manager,
+            host.clock(),
+            config.primary(),
+            () -> StoreList.read(stores.primary().store()).used(),
+            config.ioTimeout());
   }
 
   /** The time within which a daemon with working storage notices a change of the settings. */
@@ -164,6 +172,11 @@ public final class Cluster implements AutoCloseable {
   /** Waits until this host has joined the primary store. */
   public void awaitPrimary() throws LeaseFailure {
     stores.primary().await();
+  }
+
+  /** Returns the watch that says which hosts are alive, and in which versions they hold leases. */
+  public ClusterWatch watch() {
+    return watch;
   }
 
   // ---- the state of this host ----

@@ -19,15 +19,28 @@ public enum Liveness {
   /** The host is confirmed as fenced, so other hosts may take its leases. */
   FENCED,
   /** The host has released its host id. */
-  LEFT;
+  LEFT,
+
+  /** The host id has a later generation, of the same host or of another one. */
+  REPLACED;
+
+  /** Whether the host renews its lease in time, as far as is known. */
+  public boolean isLive() {
+    return this == ALIVE || this == UNKNOWN;
+  }
+
+  /** Whether the host has missed a renewal, but still keeps its leases and may still write. */
+  public boolean isOverdue() {
+    return this == LATE || this == UNRESPONSIVE;
+  }
 
   /** Whether the host provably holds no lease any more. */
   public boolean isGone() {
-    return this == DEAD || this == FENCED || this == LEFT;
+    return this == DEAD || this == FENCED || this == LEFT || this == REPLACED;
   }
 
   /** Whether the host has missed a renewal, and has not left cleanly. */
   public boolean hasMissedRenewal() {
-    return this != ALIVE && this != UNKNOWN && this != LEFT;
+    return isOverdue() || this == DEAD || this == FENCED;
   }
 }

@@ -66,4 +66,17 @@ public final class GuestDisks {
                 _ -> new DomainDisk(own.disk(), DomainDisk.Access.EXCLUSIVE, List.of(), List.of()));
     return Stream.concat(domain.writableDisks().stream(), network).toList();
   }
+
+  /** Returns the disks that a guest alone writes to, without the targets of block jobs. */
+  public static List<String> exclusive(Domain domain) {
+    return leased(domain).stream().filter(disk -> !disk.shared()).map(DomainDisk::path).toList();
+  }
+
+  /** Returns the backing files of the {@link #exclusive} disks. */
+  public static List<String> belowExclusive(Domain domain) {
+    return domain.disks().stream()
+        .filter(disk -> !disk.shared())
+        .flatMap(disk -> disk.below().stream())
+        .toList();
+  }
 }

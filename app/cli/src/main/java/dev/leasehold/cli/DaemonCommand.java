@@ -14,6 +14,8 @@ import dev.leasehold.console.args.Option;
 import dev.leasehold.console.disk.OwnDirectory;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.console.hostdaemon.DaemonSocket;
+import dev.leasehold.daemon.ClusterService;
+import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.DaemonProcess;
 import dev.leasehold.daemon.Environment;
 import dev.leasehold.daemon.LibvirtService;
@@ -26,13 +28,11 @@ import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.config.SanlockConf;
 import dev.leasehold.daemon.failover.FailoverService;
 import dev.leasehold.daemon.failover.GuestWatchService;
-import dev.leasehold.daemon.failover.OutageRecovery;
 import dev.leasehold.daemon.failover.RecordWithdrawal;
 import dev.leasehold.daemon.fence.FencingService;
 import dev.leasehold.daemon.http.HttpService;
 import dev.leasehold.daemon.http.ListenAddress;
-import dev.leasehold.guests.failover.ThisMachine;
-import dev.leasehold.guests.leases.DiskLeases;
+import dev.leasehold.guests.host.ThisMachine;
 import dev.leasehold.sanlockcommand.ServiceOptions;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -40,8 +40,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiPredicate;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
 
 /** {@code leasehold daemon}: runs the daemon with all of its services. */
@@ -164,39 +164,27 @@ final class DaemonCommand implements Command {
     if (leases.sanlockSocket().isPresent()) {
       services.add(SanlockService::new);
     }
-    // Failover is started before libvirt can ask for leases, because it judges the autostarts.
+    // The controllers of guests come before libvirt's socket, because they judge the autostarts.
+    List<ClusterService> cluster = new CopyOnWriteArrayList<>();
     List<FailoverService> restarts = new CopyOnWriteArrayList<>();
-    AtomicReference<Optional<LibvirtService>> libvirt = new AtomicReference<>(Optional.empty());
     if (leases.virtlockdSocket().isPresent()) {
       BiPredicate<UUID, String> failsOver =
           (guest, name) -> restarts.stream().anyMatch(it -> it.failsOver(guest, name));
       List<GuestWatchService> watch = new CopyOnWriteArrayList<>();
+      services.add(noting(cluster, context -> new ClusterService(context, leases, Version.TEXT)));
+      services.add(noting(watch, context -> new GuestWatchService(context, leases, failsOver)));
       services.add(
-          context -> {
-            watch.add(new GuestWatchService(context, leases, failsOver));
-            return watch.getFirst();
-          });
-      if (leases.restarts().isOn()) {
-        services.add(
-            context -> {
-              restarts.add(new FailoverService(context, leases, watch.getFirst()));
-              return restarts.getFirst();
-            });
-      } else if (ThisMachine.hasId(StateDirectory.path())) {
-        services.add(context -> new RecordWithdrawal(context, leases));
+          noting(
+              restarts,
+              context ->
+                  new FailoverService(context, leases, cluster.getFirst(), watch.getFirst())));
+      if (!leases.restarts().isOn() && ThisMachine.hasId(StateDirectory.path())) {
+        services.add(context -> new RecordWithdrawal(context, leases, cluster.getFirst()));
       }
       services.add(
-          context -> {
-            LibvirtService service =
-                new LibvirtService(
-                    context,
-                    leases,
-                    restarts.isEmpty() ? DiskLeases.Witness.NONE : restarts.getFirst().witness(),
-                    Version.TEXT);
-            libvirt.set(Optional.of(service));
-            return service;
-          });
-      services.add(context -> new OutageRecovery(context, leases, watch.getFirst(), failsOver));
+          context ->
+              new LibvirtService(
+                  context, leases, cluster.getFirst(), restarts.getFirst().witness()));
     }
     if (leases.fenceCommand().isPresent()) {
       services.add(
@@ -216,11 +204,20 @@ final class DaemonCommand implements Command {
                 address,
                 Path.of(leases.lockspacePath()),
                 Version.TEXT,
-                () -> libvirt.get().map(LibvirtService::hostRecords).orElse(List.of())));
+                () -> cluster.stream().flatMap(it -> it.cluster().hosts().stream()).toList()));
       } catch (IllegalArgumentException e) {
         throw new BadOption("metrics_listen " + e.getMessage());
       }
     }
     return services;
+  }
+
+  /** Returns a maker that notes its service in a list, for the services that are made after it. */
+  private static <T extends Service> Service.Maker noting(
+      List<T> made, Function<DaemonContext, T> maker) {
+    return context -> {
+      made.add(maker.apply(context));
+      return made.getLast();
+    };
   }
 }

@@ -40,7 +40,7 @@ public record Environment(Path runDirectory, boolean privileged, Map<String, Str
    * Whether {@link #stateDirectory} belongs to this daemon. A daemon with another run directory may
    * run beside the host's daemon, and must not use that daemon's state.
    */
-  boolean ownsState() {
+  public boolean ownsState() {
     return runDirectory.equals(Path.of(DEFAULT_RUN_DIRECTORY))
         || variables.containsKey("LEASEHOLD_STATE_DIR");
   }

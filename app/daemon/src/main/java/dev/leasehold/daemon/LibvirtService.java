@@ -3,18 +3,13 @@ package dev.leasehold.daemon;
 
 import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.ClusterFault;
-import dev.leasehold.cluster.HostFacts;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.config.SealedHaSetting;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.cluster.fault.Obstacle;
-import dev.leasehold.cluster.host.HostSystem;
-import dev.leasehold.cluster.host.LinuxHost;
-import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.Problem.Field;
@@ -23,12 +18,9 @@ import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.events.EventName;
-import dev.leasehold.daemon.witness.WitnessSocket;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.guests.check.LockSocket;
-import dev.leasehold.guests.failover.GuestStore;
-import dev.leasehold.guests.failover.ThisMachine;
 import dev.leasehold.guests.leases.DiskLeases;
 import dev.leasehold.guests.leases.Guest;
 import dev.leasehold.guests.leases.Log;
@@ -54,7 +46,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
-import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
@@ -79,7 +70,7 @@ public final class LibvirtService implements Service {
 
   private final DaemonContext context;
   private final LeaseholdConfig config;
-  private final WitnessSocket witnesses;
+  private final ClusterService joiner;
   private final Cluster cluster;
   private final OutageReporter outages;
   private final DiskLeases leases;
@@ -91,48 +82,20 @@ public final class LibvirtService implements Service {
   private volatile boolean hidesLeases;
   private volatile boolean closed;
 
-  /**
-   * Serves the socket of this configuration.
-   *
-   * @param version the version of this program, which the host publishes
-   */
+  /** Serves the socket of this configuration. */
   public LibvirtService(
-      DaemonContext context, LeaseholdConfig config, DiskLeases.Witness witness, String version) {
+      DaemonContext context,
+      LeaseholdConfig config,
+      ClusterService joiner,
+      DiskLeases.Witness witness) {
     this.context = context;
     this.config = config;
-    LeaseLog log = new LeaseLog(context);
-    HostSystem host =
-        new LinuxHost(
-            context.ports().storage(), context.clock(), context.environment().stateDirectory());
-    this.witnesses =
-        new WitnessSocket(
-            config.outages().listen(),
-            ClusterKey.FILE,
-            context.kept()::reservePort,
-            context.log()::warn);
-    this.unprotected = new UnprotectedLibvirt(context, config);
-    Supplier<HostFacts> facts =
-        () ->
-            new HostFacts(
-                version,
-                context.watchdog().protects(),
-                ThisMachine.free(List.of(), context.clock().wallTime())
-                    - config.restarts().reserve(),
-                witnesses.addresses(),
-                unprotected.isConfirmed());
-    SealedHaSetting sealed =
-        GuestStore.of(host, context.environment().stateDirectory(), config.diskLeaseDir())
-            .haSetting();
-    this.cluster =
-        new Cluster(
-            context.manager(), host, context.tasks(), config, facts, witnesses, sealed, log);
-    this.outages = new OutageReporter(context, config, cluster, witnesses);
-    this.leases = new DiskLeases(context.manager(), cluster, world(context), config, witness, log);
-  }
-
-  /** The host records of the primary store, as they were read last. Does not block. */
-  public List<HostRecord> hostRecords() {
-    return cluster.hosts();
+    this.joiner = joiner;
+    this.cluster = joiner.cluster();
+    this.unprotected = joiner.unprotected();
+    this.outages = joiner.outages();
+    this.leases =
+        new DiskLeases(context.manager(), cluster, joiner.world(), config, witness, joiner.log());
   }
 
   /** Collects the ports and the directory that {@link DiskLeases} needs. */
@@ -143,7 +106,7 @@ public final class LibvirtService implements Service {
   }
 
   /** Turns failed joins and unprotected guests into events, and writes the rest to the log. */
-  private record LeaseLog(DaemonContext context) implements Log {
+  record LeaseLog(DaemonContext context) implements Log {
     @Override
     public void say(System.Logger.Level level, String line) {
       context.log().say(level, line);
@@ -191,10 +154,7 @@ public final class LibvirtService implements Service {
     // Open the socket before any join, because another daemon may be in charge of it.
     LastingListener listener = listener(uid);
     socket = Optional.of(listener);
-    cluster.start();
-    outages.start();
-    context.kept().dropOtherPorts(config.outages().listen());
-    witnesses.start(cluster::needsWitnesses, cluster::receive);
+    joiner.join();
     leases.start();
     VirtlockdServer started =
         new VirtlockdServer(listener, leases, uid, MAX_CONNECTIONS, context.log()::say);
@@ -459,8 +419,6 @@ public final class LibvirtService implements Service {
     closed = true;
     server.ifPresent(VirtlockdServer::close);
     leases.close();
-    cluster.close();
-    witnesses.close();
     made.ifPresent(LibvirtService::removeSocket);
   }
 

@@ -81,6 +81,9 @@ public final class DiskLeases implements AutoCloseable {
       return true;
     }
 
+    /** A guest's new process is the destination of a migration. This method must not block. */
+    default void arrives(Guest guest) {}
+
     /**
      * A guest is about to boot or to be restored, and has no lease yet. Neither a revert nor a
      * migration counts. A failure refuses the start.
@@ -94,8 +97,8 @@ public final class DiskLeases implements AutoCloseable {
     default void startsUnchecked(Guest guest) throws LeaseFailure {}
 
     /**
-     * The guest of {@link #starts} has its leases, and QEMU has not been executed yet. A failure
-     * refuses the start.
+     * A guest that boots, is restored, or is reverted while it was shut off has its leases, and
+     * QEMU has not been executed yet. A failure refuses the start.
      */
     default void beforeExec(Guest guest, DomainStatus status) throws LeaseFailure {}
 
@@ -215,9 +218,11 @@ public final class DiskLeases implements AutoCloseable {
     }
     List<GrantedLease> inherited = holders.claimInheritance(guest);
     try {
-      boolean isWitnessed =
-          keepsRecords() && status.get().is(Operation.START) && inherited.isEmpty();
-      if (isWitnessed) {
+      if (status.get().is(Operation.MIGRATION_IN)) {
+        witness.arrives(guest);
+      }
+      boolean isWitnessed = keepsRecords() && !status.get().migrates() && inherited.isEmpty();
+      if (isWitnessed && status.get().is(Operation.START)) {
         files.run("the record of " + guest, () -> witness.starts(guest, status.get()));
       }
       holder.start(status.get(), inherited);

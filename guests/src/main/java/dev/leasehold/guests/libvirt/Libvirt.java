@@ -56,6 +56,9 @@ public interface Libvirt extends Capabilities {
   /** Stores the persistent definition of a guest. */
   void define(String xml) throws LibvirtException;
 
+  /** Gives a persistent guest that is shut off another name. */
+  void rename(UUID guest, String name) throws LibvirtException;
+
   /** Enables or disables the autostart of a persistent guest. */
   void setAutostart(UUID guest, boolean isEnabled) throws LibvirtException;
 

@@ -222,6 +222,11 @@ public final class Virsh implements Libvirt {
   }
 
   @Override
+  public void rename(UUID guest, String name) throws LibvirtException {
+    String _ = ask("", List.of("domrename", guest.toString(), "--new-name", name));
+  }
+
+  @Override
   public void setAutostart(UUID guest, boolean isEnabled) throws LibvirtException {
     String _ = ask("", withFlag(!isEnabled, "--disable", "autostart", guest.toString()));
   }

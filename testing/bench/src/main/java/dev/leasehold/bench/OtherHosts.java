@@ -21,13 +21,13 @@ import dev.leasehold.engine.resource.AcquireRequest;
 import dev.leasehold.engine.resource.AcquireResult;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
-import dev.leasehold.guests.failover.GuestRecord;
-import dev.leasehold.guests.failover.GuestRecord.RecordedLease;
-import dev.leasehold.guests.failover.GuestRecord.Run;
-import dev.leasehold.guests.failover.GuestRecord.Traits;
-import dev.leasehold.guests.failover.GuestStore;
-import dev.leasehold.guests.failover.Room;
-import dev.leasehold.guests.failover.Verdicts;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestRecord.RecordedLease;
+import dev.leasehold.guests.record.GuestRecord.Run;
+import dev.leasehold.guests.record.GuestRecord.Traits;
+import dev.leasehold.guests.record.GuestStore;
+import dev.leasehold.guests.record.Room;
+import dev.leasehold.guests.record.Verdicts;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
 import dev.leasehold.linux.LinuxPorts;
@@ -185,6 +185,7 @@ public final class OtherHosts {
         List.of(lease),
         List.of(),
         false,
+        Optional.empty(),
         Optional.empty());
   }
 

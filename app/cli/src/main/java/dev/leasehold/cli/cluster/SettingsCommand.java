@@ -29,7 +29,7 @@ import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.console.report.OutageText;
-import dev.leasehold.guests.failover.SealedHaRecord;
+import dev.leasehold.guests.record.SealedHaRecord;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;

@@ -1,93 +1,132 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.demo;
 
+import dev.leasehold.cluster.ClusterWatch;
+import dev.leasehold.cluster.config.MaintenanceSettings;
+import dev.leasehold.cluster.config.RestartPolicy;
+import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HostPorts;
-import dev.leasehold.guests.failover.GuestArchive;
-import dev.leasehold.guests.failover.GuestRecord;
-import dev.leasehold.guests.failover.GuestStore;
-import dev.leasehold.guests.failover.Policy;
-import dev.leasehold.guests.failover.Restarter;
-import dev.leasehold.guests.failover.StoreLives;
-import dev.leasehold.lease.Member;
+import dev.leasehold.guests.control.ClusterSnapshot;
+import dev.leasehold.guests.control.GuestEvent;
+import dev.leasehold.guests.control.GuestNotes;
+import dev.leasehold.guests.control.GuestScheduler;
+import dev.leasehold.guests.control.Ports;
+import dev.leasehold.guests.control.RecordTrouble;
+import dev.leasehold.guests.control.StoreLoss;
+import dev.leasehold.guests.record.FailoverObstacle;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestStore;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.linux.Threads;
+import dev.leasehold.linux.VirtualTasks;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.UUID;
 
 /**
- * Runs the daemon's {@link Restarter} on a demo host. The decisions, the records and the leases are
- * those of a real failover; only the start of the guest does not go through libvirt.
+ * Runs the daemon's {@link GuestScheduler} on a demo host. The decisions, the records and the
+ * leases are those of a real failover; only the start of the guest does not go through libvirt.
  */
-final class DemoFailover implements Restarter.Site {
-  /** The factor by which the restarter's clock is sped up, to match the demo's short timeouts. */
+final class DemoFailover implements Ports.Site {
+  /** The factor by which the controllers' clock is sped up, to match the demo's short timeouts. */
   private static final int SPEED = 10;
 
-  private final GuestStore store;
-  private final StoreLives lives;
-  private final Restarter.Start start;
-  private final Restarter restarter;
+  private static final RestartPolicy ALL_GUESTS =
+      new RestartPolicy(RestartPolicy.Which.ALL, List.of(), 0, false);
+
+  private final GuestScheduler scheduler;
   private volatile Optional<String> outcome = Optional.empty();
 
-  DemoFailover(String host, GuestStore store, StoreLives lives, Restarter.Start start) {
-    this.store = store;
-    this.lives = lives;
-    this.start = start;
-    this.restarter = new Restarter(this, host, _ -> 0);
+  /**
+   * @param state a directory of this host's own
+   */
+  DemoFailover(
+      String host, Path state, GuestStore store, ClusterWatch cluster, DemoLibvirt.Starter starter)
+      throws IOException {
+    DemoLibvirt libvirt = new DemoLibvirt(starter);
+    Ports.Settings settings =
+        new Ports.Settings(
+            host, host, store.directory(), ALL_GUESTS, MaintenanceSettings.USUAL.rebootWait());
+    GuestNotes notes =
+        new GuestNotes(
+            RecordDirectory.readableByAll(state.resolve("notes")),
+            RecordDirectory.readableByAll(state.resolve("run")));
+    this.scheduler =
+        new GuestScheduler(
+            new Ports(
+                settings,
+                new FastClock(),
+                new VirtualTasks(HostPorts.clock(), (_, _) -> {}),
+                action -> Threads.start("demo-guest", action),
+                cluster,
+                Optional.of(store),
+                notes,
+                libvirt,
+                libvirt,
+                libvirt,
+                this));
   }
 
-  /** Polls once for lost guests, and restarts them. Only one thread may call this. */
-  void poll() throws IOException {
-    Optional<Restarter.Cluster> hosts = lives.cluster();
-    if (hosts.isPresent()) {
-      restarter.poll(hosts.get()).forEach(restarter::attempt);
+  private static final class FastClock implements Clock {
+    @Override
+    public long monotonicSeconds() {
+      return HostPorts.clock().monotonicSeconds();
+    }
+
+    @Override
+    public long bootNanos() {
+      return HostPorts.clock().bootNanos() * SPEED;
+    }
+
+    @Override
+    public Instant wallTime() {
+      return HostPorts.clock().wallTime();
     }
   }
 
-  /** Says what the restarter has reported last; empty before its first report. */
+  /** Gives each guest its turn. Only one thread may call this. */
+  void poll() throws IOException {
+    scheduler.readCluster();
+    scheduler.round();
+  }
+
+  /** Says what the guest's controller has reported last; empty before its first report. */
   Optional<String> outcome() {
     return outcome;
   }
 
   @Override
-  public void restarted(GuestRecord guest) {
+  public void tell(GuestEvent event) {
     outcome =
         Optional.of(
-            "has restarted guest %s, which was lost with host %s"
-                .formatted(guest.guest().name(), guest.run().host()));
-  }
-
-  @Override
-  public void notRestarted(GuestRecord guest, String why) {
-    outcome = Optional.of("has not restarted the guest: " + why);
-  }
-
-  @Override
-  public void settled(GuestRecord guest) {
-    outcome = Optional.of("has cancelled the failover");
+            event.kind() == GuestEvent.Kind.RESTARTED
+                ? "has restarted guest %s, which was lost with host %s"
+                    .formatted(event.facts().get("guest"), event.facts().get("lost_with"))
+                : "has not restarted the guest: " + event.words());
   }
 
   /** Takes no lease for the claim, because the only other host of the demo is dead. */
   @Override
-  public Optional<Restarter.Start> claim(GuestRecord guest) {
-    return Optional.of(start);
+  public Optional<Ports.Claim> claim(GuestRecord guest) {
+    return Optional.of(() -> {});
   }
 
   @Override
-  public void wanted(String lockspace, Member unresponsive) {
+  public void tellDown(GuestRecord lost, String cause) {
+    outcome = Optional.of("has not restarted the guest: " + cause);
+  }
+
+  @Override
+  public void wantFencing(ClusterSnapshot.StoreMember host, long until) {
     // The demo has no fence command, and waits until the leases expire.
   }
 
   @Override
-  public long nanos() {
-    return HostPorts.clock().bootNanos() * SPEED;
-  }
-
-  @Override
-  public Instant now() {
-    return HostPorts.clock().wallTime();
+  public boolean hasWatchdog() {
+    return true;
   }
 
   @Override
@@ -96,63 +135,32 @@ final class DemoFailover implements Restarter.Site {
   }
 
   @Override
-  public String shown(Instant at) {
-    return ClockTime.of(at, now());
+  public RestartPolicy haDefault() {
+    return ALL_GUESTS;
   }
 
   @Override
-  public List<GuestRecord> records() throws IOException {
-    return store.records();
+  public Optional<FailoverObstacle> obstacle() {
+    return Optional.empty();
   }
 
   @Override
-  public Optional<GuestRecord> record(UUID guest) throws IOException {
-    return store.record(guest);
+  public List<StoreLoss> losses() {
+    return List.of();
   }
 
   @Override
-  public boolean replace(GuestRecord before, GuestRecord after) throws IOException {
-    boolean isCurrent = record(before.uuid()).equals(Optional.of(before));
-    if (isCurrent) {
-      store.keep(after, GuestArchive.EMPTY);
-    }
-    return isCurrent;
+  public String shown(Instant time) {
+    return ClockTime.of(time, HostPorts.clock().wallTime());
   }
 
   @Override
-  public Optional<Restarter.Leader> leader(GuestRecord.RecordedLease lease) throws IOException {
-    return lives.leader(lease);
+  public void tellTrouble(RecordTrouble trouble) {
+    // The demo host writes the record of its guest itself.
   }
 
   @Override
-  public Optional<Restarter.LeaseState> wholeLease(GuestRecord.RecordedLease lease)
-      throws IOException {
-    return lives.wholeLease(lease);
-  }
-
-  @Override
-  public Policy policy(String guestOrMachine) throws IOException {
-    return store.policy(guestOrMachine);
-  }
-
-  @Override
-  public Map<String, Policy> policies() throws IOException {
-    return store.policies();
-  }
-
-  @Override
-  public List<GuestStore.Offer> offers() throws IOException {
-    return store.offers();
-  }
-
-  @Override
-  public boolean endedOnPurpose(GuestRecord guest) {
-    return false;
-  }
-
-  /** The demo's guest needs no memory. */
-  @Override
-  public long room() {
-    return 0;
+  public void log(System.Logger.Level level, String line) {
+    // The demo tells its story in its own words.
   }
 }

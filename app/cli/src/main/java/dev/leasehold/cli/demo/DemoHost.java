@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.demo;
 
+import dev.leasehold.cluster.ClusterWatch;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
@@ -21,12 +22,11 @@ import dev.leasehold.engine.resource.AcquireResult;
 import dev.leasehold.engine.resource.CreatePolicy;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.ResourceLocation;
-import dev.leasehold.guests.failover.Definition;
-import dev.leasehold.guests.failover.GuestArchive;
-import dev.leasehold.guests.failover.GuestRecord;
-import dev.leasehold.guests.failover.GuestStore;
-import dev.leasehold.guests.failover.Restarter;
-import dev.leasehold.guests.failover.StoreLives;
+import dev.leasehold.guests.control.RecordedLeases;
+import dev.leasehold.guests.libvirt.LibvirtException;
+import dev.leasehold.guests.record.GuestArchive;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.Geometry;
@@ -93,7 +93,7 @@ final class DemoHost implements AutoCloseable {
   private final LeaseManager manager;
   private final WitnessSocket socket;
   private final DemoNetwork network;
-  private final StoreLives lives;
+  private final ClusterWatch lives;
   private final GuestStore records;
   private volatile Optional<Process> guest = Optional.empty();
   private Optional<DemoFailover> failover = Optional.empty();
@@ -114,7 +114,7 @@ final class DemoHost implements AutoCloseable {
         new WitnessSocket(
             Optional.of("127.0.0.1:0"), directory.resolve(KEY), (_, _) -> {}, terminal::say);
     this.network = new DemoNetwork(socket);
-    this.lives = new StoreLives(manager, HostPorts.clock(), store, List::of, IO_TIMEOUT);
+    this.lives = new ClusterWatch(manager, HostPorts.clock(), store, List::of, IO_TIMEOUT);
     Path state = directory.resolve(name);
     this.records =
         new GuestStore(
@@ -153,7 +153,8 @@ final class DemoHost implements AutoCloseable {
         .addLockspace(
             LockspaceSpec.of(store.lockspace(), hostId, store.lockspacePath()),
             JoinOptions.DEFAULT);
-    DemoFailover started = new DemoFailover(name, records, lives, new GuestStart());
+    DemoFailover started =
+        new DemoFailover(name, directory.resolve(name), records, lives, this::restart);
     failover = Optional.of(started);
     Threads.start("demo-failover", () -> keepPolling(started));
     await("its UDP socket", () -> !socket.addresses().isEmpty());
@@ -233,24 +234,9 @@ final class DemoHost implements AutoCloseable {
    * simulated power cut ends the guest instead.
    */
   private GuestRecord recordOf(String disk, int pid) {
-    List<String> none = List.of();
     Instant now = HostPorts.clock().wallTime();
-    return new GuestRecord(
-        new GuestRecord.Traits(
-            new UUID(0, 2),
-            GUEST,
-            true,
-            Definition.UNKNOWN,
-            0,
-            List.of(disk),
-            none,
-            none,
-            none,
-            List.of(),
-            List.of(),
-            "",
-            "",
-            GuestArchive.EMPTY.digest()),
+    return GuestRecord.of(
+        GuestRecord.Traits.of(new UUID(0, 2), GUEST, 0, List.of(disk)),
         new GuestRecord.Run(
             name,
             name,
@@ -262,10 +248,7 @@ final class DemoHost implements AutoCloseable {
             now,
             false,
             GuestRecord.End.NONE),
-        StoreLives.held(manager.leases().snapshot().leases(), pid),
-        List.of(),
-        false,
-        Optional.empty());
+        RecordedLeases.heldBy(pid, lives.ownLeases()));
   }
 
   private String guestState() {
@@ -300,28 +283,24 @@ final class DemoHost implements AutoCloseable {
     return "writes heartbeats again; " + guestState();
   }
 
-  /** Waits until the restarter reports something. This call does not cause the failover. */
+  /**
+   * Waits until the guest's controller reports something. This call does not cause the failover.
+   */
   String awaitFailover() throws IOException {
     DemoFailover running = failover.orElseThrow();
     await("the failover", () -> running.outcome().isPresent());
     return running.outcome().orElseThrow() + "; " + guestState();
   }
 
-  /** Starts the guest for the restarter. */
-  private final class GuestStart implements Restarter.Start {
-    @Override
-    public Optional<String> run(GuestRecord lost) throws IOException {
-      try {
-        String answer = start();
-        return guest.isPresent() ? Optional.empty() : Optional.of(answer);
-      } catch (LeaseException e) {
-        return Optional.of(Reason.of(e));
+  /** Starts the guest for its controller. */
+  private void restart() throws LibvirtException {
+    try {
+      String answer = start();
+      if (guest.isEmpty()) {
+        throw LibvirtException.refused(answer);
       }
-    }
-
-    @Override
-    public void close() {
-      // The demo's claim holds no lease.
+    } catch (LeaseException | IOException e) {
+      throw LibvirtException.refused(Reason.of(e));
     }
   }
 

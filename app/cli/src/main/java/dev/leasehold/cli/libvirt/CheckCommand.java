@@ -38,7 +38,7 @@ import dev.leasehold.console.report.Report;
 import dev.leasehold.guests.check.Doctor;
 import dev.leasehold.guests.check.OutageCheck;
 import dev.leasehold.guests.check.Surroundings;
-import dev.leasehold.guests.failover.QemuUser;
+import dev.leasehold.guests.host.QemuUser;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.run.WatchdogFire;
 import dev.leasehold.storage.Reason;

@@ -4,14 +4,16 @@ package dev.leasehold.cli.libvirt;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
-import dev.leasehold.guests.failover.Drain.Tenant;
-import dev.leasehold.guests.failover.GuestFiles;
-import dev.leasehold.guests.failover.GuestRecord;
-import dev.leasehold.guests.failover.GuestRecord.End;
-import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.host.DefinitionFiles;
+import dev.leasehold.guests.host.DiskSuccession;
+import dev.leasehold.guests.host.GuestFiles;
 import dev.leasehold.guests.libvirt.Libvirt;
 import dev.leasehold.guests.libvirt.LibvirtException;
 import dev.leasehold.guests.libvirt.Virsh;
+import dev.leasehold.guests.maintenance.Drain.Tenant;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestRecord.End;
+import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
@@ -261,8 +263,8 @@ final class GuestMover {
         .flatMap(
             it ->
                 GuestFiles.definitionOf(name)
-                    .flatMap(defined -> it.refusal(name, defined))
-                    .or(() -> it.olderHardware(name)))
+                    .flatMap(defined -> new DiskSuccession(it).refusal(name, defined))
+                    .or(() -> DefinitionFiles.read(uuid, name).flatMap(it::olderHardware)))
         .isPresent();
   }
 

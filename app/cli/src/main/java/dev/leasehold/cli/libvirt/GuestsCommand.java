@@ -26,14 +26,16 @@ import dev.leasehold.console.json.Json;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.console.report.Report.Guest;
 import dev.leasehold.console.report.ReportJson;
+import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.domain.Hardware;
-import dev.leasehold.guests.failover.Definition;
-import dev.leasehold.guests.failover.GuestArchive;
-import dev.leasehold.guests.failover.GuestFiles;
-import dev.leasehold.guests.failover.GuestRecord;
-import dev.leasehold.guests.failover.GuestStore;
-import dev.leasehold.guests.failover.Policy;
-import dev.leasehold.guests.failover.ThisMachine;
+import dev.leasehold.guests.host.GuestFiles;
+import dev.leasehold.guests.host.ThisMachine;
+import dev.leasehold.guests.record.Definition;
+import dev.leasehold.guests.record.GuestArchive;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestStore;
+import dev.leasehold.guests.record.Policy;
+import dev.leasehold.guests.record.Unfit;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -179,7 +181,12 @@ public final class GuestsCommand implements Command {
           until.equals(now) ? "not paused any more" : "paused until " + ClockTime.of(until, now);
       terminal.print("failover " + whose + " is " + how + "\n");
     } else if (arguments.flag("forget")) {
-      store.keep(one(name, guests).forgotten(), GuestArchive.EMPTY);
+      // The archive stays, because it may have the only copy of the guest's TPM state.
+      GuestRecord guest = one(name, guests);
+      Optional<GuestStore.Kept> kept = store.kept(guest.uuid());
+      store.keep(
+          kept.map(GuestStore.Kept::record).orElse(guest).forgotten(),
+          kept.map(GuestStore.Kept::archive).orElse(GuestArchive.EMPTY));
       terminal.print(
           "guest "
               + Printable.line(name.orElseThrow())
@@ -227,7 +234,7 @@ public final class GuestsCommand implements Command {
 
   private static List<String> disksIn(String xml) {
     return GuestFiles.parse(xml.getBytes(StandardCharsets.UTF_8))
-        .map(GuestFiles::disksIn)
+        .map(GuestDisks::exclusive)
         .orElse(List.of());
   }
 
@@ -279,7 +286,7 @@ public final class GuestsCommand implements Command {
       Guest row =
           paused
               .map(until -> "its failover is paused until " + ClockTime.of(until, now))
-              .or(() -> Optional.of(record.guest().unfit()).filter(unfit -> !unfit.isEmpty()))
+              .or(() -> record.guest().unfit().map(Unfit::words))
               .map(guest::because)
               .orElse(guest);
       rows.add(row);

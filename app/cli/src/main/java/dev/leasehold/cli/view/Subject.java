@@ -22,9 +22,11 @@ import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.domain.DomainDisk;
-import dev.leasehold.guests.failover.GuestFiles;
-import dev.leasehold.guests.failover.GuestRecord;
-import dev.leasehold.guests.failover.GuestStore;
+import dev.leasehold.guests.host.DefinitionFiles;
+import dev.leasehold.guests.host.DiskSuccession;
+import dev.leasehold.guests.host.GuestFiles;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.run.local.LocalRuns;
 import dev.leasehold.run.local.RunRecord;
@@ -251,8 +253,11 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
         .flatMap(
             last ->
                 GuestFiles.definitionOf(operand)
-                    .flatMap(it -> last.refusal(operand, it))
-                    .or(() -> last.olderHardware(operand)))
+                    .flatMap(it -> new DiskSuccession(last).refusal(operand, it))
+                    .or(
+                        () ->
+                            DefinitionFiles.read(last.uuid(), operand)
+                                .flatMap(last::olderHardware)))
         .map(words -> StatusVerdict.critical(Printable.line(words), ""))
         .or(() -> NewerImage.of(operand, leases, now));
   }

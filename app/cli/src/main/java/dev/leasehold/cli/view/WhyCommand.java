@@ -19,7 +19,7 @@ import dev.leasehold.daemon.verdict.RecordedGuests;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.daemon.verdict.StopOutcome;
-import dev.leasehold.guests.failover.GuestFiles;
+import dev.leasehold.guests.host.GuestFiles;
 import dev.leasehold.ondisk.ShellWord;
 import java.time.Instant;
 import java.time.ZoneId;

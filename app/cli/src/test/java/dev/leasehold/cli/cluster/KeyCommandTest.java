@@ -4,9 +4,9 @@ package dev.leasehold.cli.cluster;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.console.Failure;
-import dev.leasehold.guests.failover.GuestStore.Offer;
-import dev.leasehold.guests.failover.Room;
-import dev.leasehold.guests.failover.Verdicts;
+import dev.leasehold.guests.record.GuestStore.Offer;
+import dev.leasehold.guests.record.Room;
+import dev.leasehold.guests.record.Verdicts;
 import dev.leasehold.lease.Member;
 import java.time.Instant;
 import java.util.List;

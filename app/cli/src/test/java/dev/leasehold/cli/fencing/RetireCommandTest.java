@@ -3,7 +3,7 @@ package dev.leasehold.cli.fencing;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.guests.failover.GuestRecord.End;
+import dev.leasehold.guests.record.GuestRecord.End;
 import org.junit.jupiter.api.Test;
 
 class RetireCommandTest {

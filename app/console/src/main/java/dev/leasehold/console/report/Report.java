@@ -271,7 +271,10 @@ public record Report(
               .collect(Collectors.toSet());
       Set<String> unrecorded = new HashSet<>(active);
       unrecorded.addAll(unprotected);
-      guests.forEach(guest -> unrecorded.remove(guest.name()));
+      // A stopped guest may have left its name to a new one.
+      guests.stream()
+          .filter(guest -> guest.state() != Guest.State.STOPPED)
+          .forEach(guest -> unrecorded.remove(guest.name()));
       return Stream.concat(guests.stream(), unrecorded.stream().map(this::withoutRecord))
           .map(guest -> unprotected.contains(guest.name()) ? guest.unprotected() : guest)
           .sorted(Comparator.comparing(Guest::name))

@@ -53,10 +53,18 @@ public record DaemonEvent(
       case WRITES_MAY_LAND -> process(lockspace, facts.get("pid") + " writes");
       case LEASE_TAKEN_OVER, UNKNOWN_LEASE_FORMAT ->
           facts.containsKey("lease") ? lockspace + " lease " + facts.get("lease") : lockspace;
-      case GUEST_CRASHED, GUEST_RESTARTED, GUEST_HALTED, GUEST_RESUMED, GUEST_DOWN, GUEST_SETTLED ->
+      case GUEST_CRASHED,
+          GUEST_RESTARTED,
+          GUEST_MOVED,
+          GUEST_HALTED,
+          GUEST_RESUMED,
+          GUEST_DOWN,
+          GUEST_SETTLED ->
           "guest " + facts.get("uuid");
       case GUEST_UNPROTECTED, SPLIT_BRAIN, GUEST_PROTECTED -> "leases of " + facts.get("guest");
       case AUTOSTART_SKIPPED -> "autostart " + facts.get("uuid");
+      case DUPLICATE_UUID -> "copy of " + facts.get("uuid");
+      case HOST_DRAINED, DRAIN_ENDED -> "drain";
       case NO_WATCHDOG, WATCHDOG_FOUND -> WATCHDOG;
       case CONFIGURATION_IGNORED, CONFIGURATION_USED -> "configuration " + facts.get("part");
       case HOST_UNFIT, HOST_FIT -> "fitness";

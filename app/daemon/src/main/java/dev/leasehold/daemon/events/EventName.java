@@ -63,6 +63,12 @@ public enum EventName {
   HOST_UNFIT(System.Logger.Level.WARNING, false),
   /** This host can start guests again after {@link #HOST_UNFIT}. */
   HOST_FIT(System.Logger.Level.WARNING, true),
+  /** This host was drained for maintenance, and takes no guests. */
+  HOST_DRAINED(System.Logger.Level.INFO, false),
+
+  /** This host takes guests again after {@link #HOST_DRAINED}. */
+  DRAIN_ENDED(System.Logger.Level.INFO, true),
+
   /** {@code fence_command} has failed to fence a host. */
   FENCE_FAILED(System.Logger.Level.ERROR, false),
   /** libvirt on this host starts guests without leases, or will after its next restart. */
@@ -79,6 +85,12 @@ public enum EventName {
   GUEST_CRASHED(System.Logger.Level.WARNING, false),
   /** A guest that was lost with its host was restarted on this host. */
   GUEST_RESTARTED(System.Logger.Level.WARNING, true),
+  /** A guest has come to this host by a migration, or by the cold move of a drain. */
+  GUEST_MOVED(System.Logger.Level.INFO, true),
+
+  /** A guest on this host has the UUID of another guest, and so has no HA. */
+  DUPLICATE_UUID(System.Logger.Level.WARNING, false),
+
   /** An I/O error, its own watchdog or a panic has stopped the CPUs of a guest. */
   GUEST_HALTED(System.Logger.Level.WARNING, false),
   /** A guest that was halted runs again. */

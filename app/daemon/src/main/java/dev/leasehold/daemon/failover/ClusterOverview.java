@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
-import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.Problem.Field;
@@ -10,107 +10,90 @@ import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.console.report.Report.Guest;
 import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.engine.HostState;
-import dev.leasehold.guests.failover.FailoverFacts;
-import dev.leasehold.guests.failover.FailoverForecast;
-import dev.leasehold.guests.failover.FailoverObstacle;
-import dev.leasehold.guests.failover.GuestRecord;
-import dev.leasehold.guests.failover.GuestStore;
-import dev.leasehold.guests.failover.GuestStore.Offer;
-import dev.leasehold.guests.failover.Placement;
-import dev.leasehold.guests.failover.PollInterval;
-import dev.leasehold.guests.failover.Restarter;
-import dev.leasehold.guests.failover.Restarter.Life;
-import dev.leasehold.guests.failover.StoreLives;
-import dev.leasehold.lease.Timing;
+import dev.leasehold.guests.control.ClusterSnapshot;
+import dev.leasehold.guests.control.Decision;
+import dev.leasehold.guests.control.GuestScheduler;
+import dev.leasehold.guests.control.GuestState;
+import dev.leasehold.guests.control.Ports;
+import dev.leasehold.guests.control.RecordTrouble;
+import dev.leasehold.guests.placement.FailoverFacts;
+import dev.leasehold.guests.record.FailoverObstacle;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestRecord.End;
+import dev.leasehold.guests.record.GuestStore;
+import dev.leasehold.guests.record.GuestStore.Offer;
 import dev.leasehold.ondisk.HostNames;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
-import java.util.HashMap;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.UUID;
 import java.util.stream.Collectors;
 
 /**
- * Reports the states of all guests of the cluster, and the hosts that are offline. It answers from
- * what {@link #update} has read last, so a report never waits for the storage. Thread-safe.
+ * Turns what the controllers know into the daemon's report: the states of all guests of the
+ * cluster, and the hosts that are offline. A report never waits for the storage. Thread-safe.
  */
 final class ClusterOverview {
-  /** After this long without an update, the states of guests count as unknown. */
+  /** After this long without a new snapshot, nothing is said about other hosts. */
   private static final Duration STALE = Duration.ofSeconds(30);
 
   private final DaemonContext context;
-  private final LeaseholdConfig config;
-  private final StoreLives lives;
-  private final HaChoice ha;
-  private final Restarter restarter;
-  private volatile Optional<Seen> last = Optional.empty();
-  private Optional<Forecast> lastForecast = Optional.empty();
-  private long offersReadAt;
+  private final Ports ports;
+  private final GuestScheduler scheduler;
+  private final Optional<FailoverOutlook> outlook;
 
-  /** A failover forecast, and the time of the facts from which it was made. */
-  private record Forecast(Instant at, FailoverForecast result) {}
+  /** What was wrong with the guest records at the last survey. */
+  private volatile List<Problem> refusals = List.of();
+
+  /** The survey of {@link #refusals}. Only the thread that calls {@link #take} uses this field. */
+  private Optional<GuestStore.Survey> surveyed = Optional.empty();
+
+  // Only the thread that calls tellOfHosts() uses the following fields.
+  private long toldAt;
+  private Optional<Boolean> wasDrained = Optional.empty();
 
   /**
-   * The cluster at one moment.
-   *
-   * @param offline the last offers (published capacities) of the hosts that are gone and have not
-   *     come back
-   * @param lost the guests that the restarter considered lost at that moment. A later answer would
-   *     not fit these records: a guest that has been restarted since would seem to be stopped on
-   *     its dead host.
-   * @param at the boot-time clock, in nanoseconds
+   * @param outlook empty on a host without HA
    */
-  private record Seen(
-      FailoverFacts facts,
-      Restarter.Cluster hosts,
-      List<Offer> offline,
-      Map<UUID, Restarter.Lost> lost,
-      long at) {}
-
   ClusterOverview(
       DaemonContext context,
-      LeaseholdConfig config,
-      StoreLives lives,
-      HaChoice ha,
-      Restarter restarter) {
+      Ports ports,
+      GuestScheduler scheduler,
+      Optional<FailoverOutlook> outlook) {
     this.context = context;
-    this.config = config;
-    this.lives = lives;
-    this.ha = ha;
-    this.restarter = restarter;
+    this.ports = ports;
+    this.scheduler = scheduler;
+    this.outlook = outlook;
   }
 
+  // ---- events ----
+
   /**
-   * Reads the guest records, and records an event for each host that has not come back from a
-   * reboot in time. Call {@link HaChoice#refresh} first, which reads the policies.
+   * Records an event for a drain of this host, and for each host that is not back from a reboot.
    */
-  void update(GuestStore store, Restarter.Cluster hosts) throws IOException {
-    Instant now = context.clock().wallTime();
-    List<GuestRecord> records = store.records();
-    FailoverFacts facts =
-        new FailoverFacts(
-            records,
-            offers(store, hosts, records.size()),
-            ha.policies(),
-            member -> !hosts.life(member).isOver(),
-            config.restarts()::rank,
-            now);
-    List<Offer> offline =
-        facts.offers().stream()
-            .filter(offer -> hosts.life(offer.member()).isOver() && !isBack(offer))
-            .toList();
-    Map<UUID, Restarter.Lost> lost = lost(records, hosts);
-    last = Optional.of(new Seen(facts, hosts, offline, lost, context.clock().bootNanos()));
-    for (Offer host : offline) {
-      if (hosts.life(host.member()) == Life.LEFT
+  void tellOfHosts() {
+    Optional<ClusterSnapshot> fresh =
+        scheduler.lastSnapshot().filter(it -> it.readAt() != toldAt && !it.keys().isEmpty());
+    if (fresh.isEmpty()) {
+      return;
+    }
+    ClusterSnapshot cluster = fresh.get();
+    toldAt = cluster.readAt();
+    FailoverFacts facts = cluster.facts();
+    tellOfDrain(facts.policyOf(ports.settings().machine()).drained());
+    for (Offer host : offline(cluster)) {
+      if (cluster.hosts().liveness(host.member()) == Liveness.LEFT
           && !facts.policyOf(host.machine()).drained()
-          && lastSeen(host).plus(config.maintenance().rebootWait()).isBefore(now)) {
+          && lastSeen(host).plus(ports.settings().rebootWait()).isBefore(facts.now())) {
         context
             .events()
             .hostOffline(
@@ -122,34 +105,27 @@ final class ClusterOverview {
     }
   }
 
-  private Map<UUID, Restarter.Lost> lost(List<GuestRecord> records, Restarter.Cluster hosts) {
-    // A guest becomes lost only by a change of its record or of the state of its host.
-    if (last.filter(seen -> seen.lost().isEmpty() && seen.hosts().equals(hosts))
-        .filter(seen -> seen.facts().records().equals(records))
-        .isPresent()) {
-      return Map.of();
+  private void tellOfDrain(boolean isDrained) {
+    String host = ports.settings().name();
+    if (wasDrained.equals(Optional.of(!isDrained))) {
+      context
+          .events()
+          .add(
+              isDrained ? EventName.HOST_DRAINED : EventName.DRAIN_ENDED,
+              FailoverService.LOCKSPACE,
+              Map.of("host", host),
+              "host "
+                  + host
+                  + (isDrained ? " is being drained, and takes no guests" : " takes guests again"));
     }
-    Map<UUID, Restarter.Lost> lost = new HashMap<>();
-    for (GuestRecord record : records) {
-      restarter.lost(record, hosts).ifPresent(it -> lost.put(record.uuid(), it));
-    }
-    return lost;
+    wasDrained = Optional.of(isDrained);
   }
 
-  /**
-   * Finding the offers means listing the records of all guests. So a large cluster reads them less
-   * often, unless the state of a host has changed.
-   */
-  private List<Offer> offers(GuestStore store, Restarter.Cluster hosts, int guests)
-      throws IOException {
-    long now = context.clock().bootNanos();
-    Optional<Seen> same = last.filter(seen -> seen.hosts().equals(hosts));
-    if (same.isPresent() && now - offersReadAt < PollInterval.of(Duration.ZERO, guests).toNanos()) {
-      return same.get().facts().offers();
-    }
-    List<Offer> offers = store.offers();
-    offersReadAt = now;
-    return offers;
+  /** Returns the last offers of the hosts that are gone, and have not come back. */
+  private List<Offer> offline(ClusterSnapshot cluster) {
+    return cluster.facts().offers().stream()
+        .filter(offer -> cluster.hosts().liveness(offer.member()).isGone() && !isBack(offer))
+        .toList();
   }
 
   /**
@@ -162,25 +138,97 @@ final class ClusterOverview {
         .anyMatch(host -> HostNames.mayBeOf(host.ownerName().toString(), offer.host()));
   }
 
-  /** Adds the guests and the offline hosts to a report. */
-  void report(Report.Builder report) {
-    last.ifPresent(seen -> report(seen, report));
-  }
-
-  private void report(Seen seen, Report.Builder report) {
-    FailoverFacts facts = seen.facts();
-    List<GuestRecord> records = facts.records().stream().filter(it -> !it.isForgotten()).toList();
-    if (context.clock().bootNanos() - seen.at() > STALE.toNanos()) {
-      records.forEach(record -> report.addGuest(GuestStates.unknown(record, hasHa(record))));
+  /** Takes what a survey of all records has found. */
+  void take(Optional<GuestStore.Survey> survey, GuestStore store) throws IOException {
+    if (survey.isEmpty() || survey.equals(surveyed)) {
       return;
     }
-    FailoverForecast forecast = forecastOf(facts);
-    List<Guest> guests =
-        records.stream()
-            .map(record -> GuestStates.of(record, known(record, seen, forecast)))
+    List<Problem> problems = new ArrayList<>();
+    if (!survey.get().foreignKeys().isEmpty()) {
+      problems.add(
+          ProblemKind.FAILOVER_FAILS.problem().because(store.mismatch(survey.get().foreignKeys())));
+    }
+    for (String message : survey.get().keptPolicies()) {
+      problems.add(ProblemKind.RECORD_FAILS.problem().because(message));
+    }
+    for (GuestStore.RefusedFile file : survey.get().refused()) {
+      problems.add(
+          ProblemKind.GUEST_RECORD_DAMAGED
+              .problem()
+              .with(Field.FILE, file.path())
+              .because(file.cause()));
+    }
+    refusals = problems;
+    surveyed = survey;
+  }
+
+  // ---- the report ----
+
+  /** Adds the guests, the offline hosts and the problems of failover to a report. */
+  void report(Report.Builder report) {
+    Optional<ClusterSnapshot> cluster =
+        scheduler
+            .lastSnapshot()
+            .filter(it -> context.clock().bootNanos() - it.readAt() <= STALE.toNanos());
+    List<GuestScheduler.Status> all =
+        scheduler.status().stream()
+            .sorted(Comparator.comparing(it -> it.record().guest().name()))
             .toList();
+    List<Guest> guests = all.stream().flatMap(it -> row(it, cluster).stream()).toList();
+    for (GuestScheduler.Status guest : all) {
+      if (guest.decision().isDown()) {
+        report.addProblem(down(guest.record(), guest.decision().words(ports.site()::shown)));
+      }
+    }
     guests.forEach(report::addGuest);
     comingFailovers(guests).forEach(report::addProblem);
+    cluster.ifPresent(it -> reportHosts(it, report));
+    scheduler.troubles().forEach(it -> report.addProblem(problemOf(it, ports.settings().store())));
+    refusals.forEach(report::addProblem);
+    outlook.ifPresent(it -> it.problems().forEach(report::addProblem));
+  }
+
+  /**
+   * Returns a guest's entry in the report, with the very state and reason that its controller has.
+   */
+  private Optional<Guest> row(GuestScheduler.Status status, Optional<ClusterSnapshot> cluster) {
+    GuestRecord record = status.record();
+    Decision decision = status.decision();
+    Optional<String> obstacle = cluster.flatMap(it -> it.forecast().obstacle(record.uuid()));
+    Guest.Ha ha =
+        !status.hasHa() ? Guest.Ha.OFF : obstacle.isPresent() ? Guest.Ha.BLOCKED : Guest.Ha.ON;
+    String reason = decision.words(ports.site()::shown);
+    return stateInReport(decision.state())
+        .map(
+            state ->
+                new Guest(
+                    record.guest().name(),
+                    Optional.of(record.uuid()),
+                    state,
+                    record.run().host(),
+                    record.isProtected(),
+                    ha,
+                    decision.failoverAt(),
+                    reason.isEmpty() ? obstacle.orElse("") : reason));
+  }
+
+  /** Returns the state in the report; empty for a guest that is not listed by its record. */
+  private static Optional<Guest.State> stateInReport(GuestState state) {
+    return switch (state) {
+      case RUNNING -> Optional.of(Guest.State.RUNNING);
+      case PAUSED -> Optional.of(Guest.State.PAUSED);
+      case STOPPED -> Optional.of(Guest.State.STOPPED);
+      case FAILING_OVER -> Optional.of(Guest.State.FAILING_OVER);
+      case WAITING_FOR_FENCING -> Optional.of(Guest.State.WAITING_FOR_FENCING);
+      case WAITING_FOR_HOST -> Optional.of(Guest.State.WAITING_FOR_HOST);
+      case FAILED -> Optional.of(Guest.State.FAILED);
+      case UNKNOWN -> Optional.of(Guest.State.UNKNOWN);
+      case ACTIVE, DELETED -> Optional.empty(); // The report lists an active guest by its leases.
+    };
+  }
+
+  private void reportHosts(ClusterSnapshot cluster, Report.Builder report) {
+    FailoverFacts facts = cluster.facts();
     for (Offer host : facts.offers()) {
       if (facts.policyOf(host.machine()).drained()) {
         report.addProblem(ProblemKind.HOST_DRAINED.problem().with(Field.HOST, host.host()));
@@ -189,57 +237,12 @@ final class ClusterOverview {
     for (Offer host : facts.liveOffers()) {
       host.obstacle().ifPresent(obstacle -> report.addProblem(unfit(host.host(), obstacle)));
     }
-    for (Offer host : seen.offline()) {
+    for (Offer host : offline(cluster)) {
       report.addOfflineHost(new Report.OfflineHost(host.host(), lastSeen(host)));
       if (!facts.policyOf(host.machine()).drained()) {
         report.addProblem(problemOf(host));
       }
     }
-  }
-
-  /**
-   * Returns the failover forecast for these facts. It is costly in a large cluster, so it is made
-   * only for a report, and then cached.
-   */
-  private synchronized FailoverForecast forecastOf(FailoverFacts facts) {
-    Forecast made =
-        lastForecast
-            .filter(it -> it.at().equals(facts.now()))
-            .orElseGet(() -> new Forecast(facts.now(), new FailoverForecast(facts)));
-    lastForecast = Optional.of(made);
-    return made.result();
-  }
-
-  private boolean hasHa(GuestRecord record) {
-    return ha.isOn(record.uuid(), record.guest().autostart());
-  }
-
-  private GuestStates.Known known(GuestRecord record, Seen seen, FailoverForecast forecast) {
-    Life life = seen.hosts().life(record);
-    return new GuestStates.Known(
-        hasHa(record),
-        life == Life.UNRESPONSIVE && isOnlyLate(record) ? Life.LIVES : life,
-        lives.freeAt(record).map(this::wallTimeOf),
-        forecast
-            .choice(record.uuid())
-            .filter(choice -> !choice.isPending())
-            .flatMap(Placement.Choice::obstacle)
-            .map(FailoverObstacle::cause),
-        Optional.ofNullable(seen.lost().get(record.uuid())));
-  }
-
-  /**
-   * Whether the last heartbeat of a guest's host is so recent that slow storage could explain the
-   * delay.
-   */
-  private boolean isOnlyLate(GuestRecord guest) {
-    Instant limit = context.clock().wallTime().minus(Timing.longestPause(config.ioTimeout()));
-    return lives.lastHeartbeat(guest).filter(limit::isBefore).isPresent();
-  }
-
-  private Instant wallTimeOf(long bootNanos) {
-    Instant at = context.clock().wallTime().plusNanos(bootNanos - context.clock().bootNanos());
-    return at.truncatedTo(ChronoUnit.SECONDS);
   }
 
   /** One problem for each host whose guests are going to fail over at a known time. */
@@ -267,7 +270,7 @@ final class ClusterOverview {
   }
 
   private Instant lastSeen(Offer host) {
-    Instant seen = lives.primary().lastHeartbeat(host.member()).orElse(host.at());
+    Instant seen = ports.cluster().primary().lastHeartbeat(host.member()).orElse(host.at());
     return seen.truncatedTo(ChronoUnit.SECONDS);
   }
 
@@ -281,5 +284,29 @@ final class ClusterOverview {
         .problem()
         .with(Field.HOST, host.host())
         .with(Field.SINCE, lastSeen(host));
+  }
+
+  /** Returns the problem of a guest that should run, and is down. */
+  static Problem down(GuestRecord lost, String cause) {
+    End end = lost.run().end();
+    Problem problem =
+        ProblemKind.GUEST_DOWN
+            .problem()
+            .with(Field.GUEST, lost.guest().name())
+            .with(Field.HOST, lost.run().host())
+            .because(cause);
+    return end.isUnintended()
+        ? problem.with(Field.END, end.name().toLowerCase(Locale.ROOT))
+        : problem;
+  }
+
+  /** Returns the problem of a guest whose record in this store is missing or incomplete. */
+  static Problem problemOf(RecordTrouble trouble, String store) {
+    Problem problem =
+        switch (trouble.kind()) {
+          case NOT_KEPT -> ProblemKind.DEFINITION_NOT_KEPT.problem().with(Field.STORE, store);
+          case INCOMPLETE -> ProblemKind.RECORD_INCOMPLETE.problem();
+        };
+    return problem.with(Field.GUEST, trouble.guest()).because(trouble.cause());
   }
 }

@@ -1,25 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
+import dev.leasehold.cluster.ClusterWatch;
 import dev.leasehold.cluster.HostRecord;
+import dev.leasehold.cluster.Membership;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.Problem.Field;
 import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.daemon.DaemonContext;
-import dev.leasehold.guests.failover.FailoverFacts;
-import dev.leasehold.guests.failover.FailoverForecast;
-import dev.leasehold.guests.failover.FailoverWarnings;
-import dev.leasehold.guests.failover.GuestChecker;
-import dev.leasehold.guests.failover.GuestStore;
-import dev.leasehold.guests.failover.HostLives;
-import dev.leasehold.guests.failover.PollInterval;
-import dev.leasehold.guests.failover.Restarter;
-import dev.leasehold.guests.failover.Restarter.Life;
-import dev.leasehold.guests.failover.StoreLives;
-import dev.leasehold.guests.failover.Verdicts;
+import dev.leasehold.guests.host.GuestChecker;
+import dev.leasehold.guests.host.LocalCheck;
 import dev.leasehold.guests.libvirt.Capabilities;
+import dev.leasehold.guests.placement.FailoverFacts;
+import dev.leasehold.guests.placement.FailoverForecast;
+import dev.leasehold.guests.placement.FailoverWarnings;
+import dev.leasehold.guests.record.GuestStore;
+import dev.leasehold.guests.record.PollInterval;
+import dev.leasehold.guests.record.Verdicts;
 import dev.leasehold.lease.Member;
 import java.io.IOException;
 import java.time.Duration;
@@ -43,7 +42,7 @@ final class FailoverOutlook {
   private final LeaseholdConfig config;
   private final GuestStore store;
   private final Records hostRecords;
-  private final HostLives lives;
+  private final ClusterWatch stores;
   private final GuestChecker checker;
   private final FailoverWarnings warnings = new FailoverWarnings();
   private long roundDue;
@@ -61,14 +60,14 @@ final class FailoverOutlook {
       LeaseholdConfig config,
       GuestStore store,
       Records hostRecords,
-      StoreLives stores,
+      ClusterWatch stores,
       String machine,
       Capabilities libvirt) {
     this.context = context;
     this.config = config;
     this.store = store;
     this.hostRecords = hostRecords;
-    this.lives = stores.primary();
+    this.stores = stores;
     this.checker =
         new GuestChecker(
             new LocalCheck(config, store, stores, machine, libvirt, context.clock()::bootNanos));
@@ -96,26 +95,26 @@ final class FailoverOutlook {
       return;
     }
     roundDue = now + ROUND.toNanos();
-    if (lives.member().isEmpty()) {
+    if (stores.primary().member().isEmpty()) {
       problems = List.of();
       return;
     }
     verdicts = checker.round(store.records());
     if (now - forecastDue >= 0) {
-      Optional<Restarter.Cluster> hosts = lives.cluster();
+      Optional<Membership> hosts = stores.membership();
       if (hosts.isPresent()) {
         forecast(hosts.get());
       }
     }
   }
 
-  private void forecast(Restarter.Cluster hosts) throws IOException {
+  private void forecast(Membership hosts) throws IOException {
     FailoverFacts facts =
         new FailoverFacts(
             store.records(),
             store.offers(),
             store.policies(),
-            host -> hosts.life(host) == Life.LIVES,
+            host -> hosts.liveness(host).isLive(),
             config.restarts()::rank,
             context.clock().wallTime());
     long now = context.clock().bootNanos();
@@ -123,7 +122,7 @@ final class FailoverOutlook {
     List<Problem> found = new ArrayList<>();
     List<Member> others =
         hosts.all().keySet().stream()
-            .filter(host -> !host.equals(hosts.me()) && hosts.life(host) == Life.LIVES)
+            .filter(host -> !host.equals(hosts.me()) && hosts.liveness(host).isLive())
             .toList();
     for (Member host : warnings.withoutOffer(facts, others, now)) {
       // A "leasehold run" has a host id too, but publishes no record.

@@ -16,7 +16,7 @@ import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.guests.domain.LibvirtFiles;
-import dev.leasehold.guests.failover.GuestFiles;
+import dev.leasehold.guests.host.GuestFiles;
 import dev.leasehold.guests.leases.Guest;
 import dev.leasehold.guests.libvirt.GuestWatch;
 import dev.leasehold.guests.libvirt.Halt;
@@ -112,7 +112,7 @@ public final class GuestWatchService implements Service, LeaseListener {
 
   @Override
   public void outOfRisk(Name lockspace) {
-    if (OutageRecovery.hasLeaseholdFormat(context.manager(), lockspace)) {
+    if (FailoverService.hasLeaseholdFormat(context.manager(), lockspace)) {
       outageEndedAt = Optional.of(context.clock().bootNanos());
     }
   }
@@ -177,7 +177,7 @@ public final class GuestWatchService implements Service, LeaseListener {
       return outageEndedAt.filter(at -> nanos() - at < AFTER_OUTAGE.toNanos()).isPresent()
           || context.manager().lockspaces().all().stream()
               .map(space -> space.spec().name())
-              .filter(name -> OutageRecovery.hasLeaseholdFormat(context.manager(), name))
+              .filter(name -> FailoverService.hasLeaseholdFormat(context.manager(), name))
               .flatMap(name -> context.manager().outages().view(name).stream())
               .anyMatch(OutageView::isRecovering);
     }

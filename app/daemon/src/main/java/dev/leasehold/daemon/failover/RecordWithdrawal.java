@@ -5,16 +5,15 @@ import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.host.HostSystem;
-import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.store.DaemonsClaim;
 import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.Report;
+import dev.leasehold.daemon.ClusterService;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.Service;
 import dev.leasehold.guests.domain.LibvirtFiles;
-import dev.leasehold.guests.failover.GuestFiles;
-import dev.leasehold.guests.failover.GuestStore;
-import dev.leasehold.guests.failover.HostLives;
+import dev.leasehold.guests.host.GuestFiles;
+import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -26,10 +25,10 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListSet;
 
 /**
- * Replaces the {@link FailoverService} on a host on which high availability has been turned off.
- * The guests that still run here have records which nobody keeps up to date any more. This service
- * {@linkplain GuestStore#withdraw withdraws} them, so that no other host restarts a guest with the
- * disks that it had back then. Thread-safe.
+ * Cleans up on a host on which high availability has been turned off. The guests that still run
+ * here have records which nobody keeps up to date any more. This service {@linkplain
+ * GuestStore#withdraw withdraws} them, so that no other host restarts a guest with the disks that
+ * it had back then. Thread-safe.
  */
 public final class RecordWithdrawal implements Service {
   private static final Duration WHILE_JOINING = Duration.ofSeconds(1);
@@ -37,13 +36,15 @@ public final class RecordWithdrawal implements Service {
 
   private final DaemonContext context;
   private final LeaseholdConfig config;
+  private final ClusterService cluster;
   private volatile boolean closed;
 
   /** The guests that have lost their failover because this host's file overrides the cluster. */
   private final Set<String> deprived = new ConcurrentSkipListSet<>();
 
   /** Creates the service for a configuration without {@code restart_guests}. */
-  public RecordWithdrawal(DaemonContext context, LeaseholdConfig config) {
+  public RecordWithdrawal(DaemonContext context, LeaseholdConfig config, ClusterService cluster) {
+    this.cluster = cluster;
     this.context = context;
     this.config = config;
   }
@@ -61,14 +62,12 @@ public final class RecordWithdrawal implements Service {
 
   private void withdrawOnceJoined() {
     Path state = context.environment().stateDirectory();
-    HostSystem host = new LinuxHost(context.ports().storage(), context.clock(), state);
-    HostLives lives =
-        new HostLives(context.manager(), context.clock(), config.primary(), config.ioTimeout());
+    HostSystem host = cluster.host();
     GuestStore store =
         GuestStore.of(
             host, state, config.diskLeaseDir(), () -> new DaemonsClaim(context.manager(), host));
     while (!closed) {
-      if (lives.member().isEmpty()) {
+      if (cluster.cluster().watch().primary().member().isEmpty()) {
         context.tasks().sleep(WHILE_JOINING);
         continue;
       }

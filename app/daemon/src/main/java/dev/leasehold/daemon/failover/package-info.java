@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * The daemon's part in {@code restart_guests} (docs/guide/high-availability.md): keeps the records
- * of this host's guests, implements the port of {@link dev.leasehold.guests.failover.Restarter},
- * and starts the guests that it chooses through the port {@link
- * dev.leasehold.guests.libvirt.Libvirt}. It must not decide which guest is started.
+ * Wires the controllers of guests ({@link dev.leasehold.guests.control}) into the daemon: it gives
+ * them their threads and their ports, and turns what they say into the daemon's report and events.
+ *
+ * <p>It must not decide the state of a guest, or which guest is started.
  */
 @NullMarked
 package dev.leasehold.daemon.failover;

@@ -116,7 +116,7 @@ public record SeenHost(
       case LATE -> age.heartbeat().wasSeen() ? State.ALIVE : State.UNKNOWN;
       case UNRESPONSIVE -> State.SILENT;
       case DEAD, FENCED -> State.DEAD;
-      case LEFT -> State.LEFT;
+      case LEFT, REPLACED -> State.LEFT;
     };
   }
 

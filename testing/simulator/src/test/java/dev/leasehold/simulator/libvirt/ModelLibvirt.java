@@ -303,6 +303,11 @@ final class ModelLibvirt implements Libvirt {
   }
 
   @Override
+  public void rename(UUID guest, String name) throws LibvirtException {
+    throw unsupported();
+  }
+
+  @Override
   public void setAutostart(UUID guest, boolean isEnabled) throws LibvirtException {
     throw unsupported();
   }

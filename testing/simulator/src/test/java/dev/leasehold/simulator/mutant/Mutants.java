@@ -503,7 +503,8 @@ final class Mutants {
             .causing("stays-down"),
         Mutant.of("failover: restarts are not limited")
             .from(22)
-            .patch("guests", "failover.Veto", ".size() < Restarter.MOST_RESTARTS", ".size() < 100")
+            .patch(
+                "guests", "failover.Veto", ".size() < GuestRecord.MOST_RESTARTS", ".size() < 100")
             .inScene(Scenes.FAILOVER)
             .within(500)
             .causing("too-often"),

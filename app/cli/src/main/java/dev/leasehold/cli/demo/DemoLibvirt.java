@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.demo;
+
+import dev.leasehold.daemon.journal.Restart;
+import dev.leasehold.guests.control.FirmwareChoice;
+import dev.leasehold.guests.control.FirmwareFiles;
+import dev.leasehold.guests.control.GuestNote;
+import dev.leasehold.guests.control.GuestProcess;
+import dev.leasehold.guests.control.GuestStarts;
+import dev.leasehold.guests.control.LocalDefinitions;
+import dev.leasehold.guests.control.LocalProcesses;
+import dev.leasehold.guests.leases.Guest;
+import dev.leasehold.guests.libvirt.GuestWatch;
+import dev.leasehold.guests.libvirt.Halt;
+import dev.leasehold.guests.libvirt.LibvirtException;
+import dev.leasehold.guests.record.Definition;
+import dev.leasehold.guests.record.FirmwareKind;
+import dev.leasehold.guests.record.GuestArchive;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestStore.Kept;
+import dev.leasehold.run.local.Origin;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.Consumer;
+
+/**
+ * Stands in for libvirt on a demo host. The demo's guest has no definition, no firmware and no
+ * autostart, and its host writes its record itself.
+ *
+ * @param starter starts the guest
+ */
+record DemoLibvirt(DemoLibvirt.Starter starter)
+    implements LocalProcesses, LocalDefinitions, GuestStarts, GuestStarts.Restart, FirmwareFiles {
+
+  /** Starts the demo's guest. */
+  @FunctionalInterface
+  interface Starter {
+    void start() throws LibvirtException;
+  }
+
+  @Override
+  public Restart prepare(Kept lost, Origin origin, Optional<Instant> lostAt) {
+    return this;
+  }
+
+  @Override
+  public void run() throws LibvirtException {
+    starter.start();
+  }
+
+  @Override
+  public boolean isAlive(UUID guest, int pid) {
+    return ProcessHandle.of(pid).isPresent();
+  }
+
+  @Override
+  public boolean canCallLibvirt() {
+    return true;
+  }
+
+  @Override
+  public boolean hasLibvirtAnswered() {
+    return true;
+  }
+
+  // ---- what the demo does not have ----
+
+  @Override
+  public List<String> leftOut() {
+    return List.of();
+  }
+
+  @Override
+  public boolean abandon(Consumer<Guest> killing) {
+    return false;
+  }
+
+  @Override
+  public void autostart(UUID guest, String name) throws IOException {
+    throw new IOException("the demo has no autostart");
+  }
+
+  @Override
+  public void startAfterOutage(String name, String images) throws IOException {
+    throw new IOException("the demo has no definitions");
+  }
+
+  @Override
+  public void enableAutostart(UUID guest) {}
+
+  @Override
+  public Poll poll() {
+    return new Poll(List.of(), List.of());
+  }
+
+  @Override
+  public Optional<GuestProcess> find(Guest guest) {
+    return Optional.empty();
+  }
+
+  @Override
+  public Optional<Definition.Local> find(UUID guest, String name) {
+    return Optional.empty();
+  }
+
+  @Override
+  public boolean hasProcess(UUID guest, String name) {
+    return false;
+  }
+
+  @Override
+  public void watch(GuestProcess process) {}
+
+  @Override
+  public Optional<GuestWatch.Ending> endingOf(Guest exited) {
+    return Optional.empty();
+  }
+
+  @Override
+  public Map<Guest, Halt> halts() {
+    return Map.of();
+  }
+
+  @Override
+  public boolean isSuspendedByPerson(GuestProcess process) {
+    return false;
+  }
+
+  @Override
+  public boolean isHostShuttingDown() {
+    return false;
+  }
+
+  @Override
+  public long freeMemory() {
+    return 0;
+  }
+
+  @Override
+  public void kill(Guest guest) {}
+
+  @Override
+  public long version() {
+    return 0;
+  }
+
+  @Override
+  public Map<UUID, GuestNote.Autostart> autostarts() {
+    return Map.of();
+  }
+
+  @Override
+  public Optional<List<String>> disksDefinedIn(GuestArchive archive) {
+    return Optional.empty();
+  }
+
+  @Override
+  public Optional<Kept> withDefinition(Kept kept, Definition.Local edited) {
+    return Optional.empty();
+  }
+
+  @Override
+  public GuestRecord afterPivot(GuestRecord record) {
+    return record;
+  }
+
+  @Override
+  public FirmwareFiles firmware(Kept recorded) {
+    return this;
+  }
+
+  @Override
+  public Optional<FirmwareChoice> firmwareChoice(UUID guest) {
+    return Optional.empty();
+  }
+
+  @Override
+  public void forgetFirmwareChoice(UUID guest) {}
+
+  @Override
+  public List<Copy> copies() {
+    return List.of();
+  }
+
+  @Override
+  public GuestArchive save(GuestArchive archive, Set<FirmwareKind> kinds) {
+    return archive;
+  }
+
+  @Override
+  public void restore(GuestArchive archive, Set<FirmwareKind> kinds) {}
+}

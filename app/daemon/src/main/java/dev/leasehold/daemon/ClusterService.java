@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon;
+
+import dev.leasehold.cluster.Cluster;
+import dev.leasehold.cluster.HostFacts;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.SealedHaSetting;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.host.LinuxHost;
+import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.daemon.witness.WitnessSocket;
+import dev.leasehold.guests.host.ThisMachine;
+import dev.leasehold.guests.leases.DiskLeases;
+import dev.leasehold.guests.leases.Log;
+import dev.leasehold.guests.record.GuestStore;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
+
+/**
+ * The daemon's one {@link Cluster}, which serves both the leases of guests and their failover. It
+ * joins nothing before {@link #join}, because another daemon may still be in charge of libvirt's
+ * socket.
+ */
+public final class ClusterService implements Service {
+  private final DaemonContext context;
+  private final LeaseholdConfig config;
+  private final HostSystem host;
+  private final WitnessSocket witnesses;
+  private final UnprotectedLibvirt unprotected;
+  private final Cluster cluster;
+  private final OutageReporter outages;
+  private final AtomicBoolean hasBegun = new AtomicBoolean();
+
+  /**
+   * Creates the cluster of this configuration.
+   *
+   * @param version the version of this program, which the host publishes
+   */
+  public ClusterService(DaemonContext context, LeaseholdConfig config, String version) {
+    this.context = context;
+    this.config = config;
+    Path state = context.environment().stateDirectory();
+    this.host = new LinuxHost(context.ports().storage(), context.clock(), state);
+    this.witnesses =
+        new WitnessSocket(
+            config.outages().listen(),
+            ClusterKey.FILE,
+            context.kept()::reservePort,
+            context.log()::warn);
+    this.unprotected = new UnprotectedLibvirt(context, config);
+    Supplier<HostFacts> facts =
+        () ->
+            new HostFacts(
+                version,
+                context.watchdog().protects(),
+                ThisMachine.free(List.of(), context.clock().wallTime())
+                    - config.restarts().reserve(),
+                witnesses.addresses(),
+                unprotected.isConfirmed());
+    SealedHaSetting sealed = GuestStore.of(host, state, config.diskLeaseDir()).haSetting();
+    this.cluster =
+        new Cluster(
+            context.manager(), host, context.tasks(), config, facts, witnesses, sealed, log());
+    this.outages = new OutageReporter(context, config, cluster, witnesses);
+  }
+
+  /** Returns the cluster. */
+  public Cluster cluster() {
+    return cluster;
+  }
+
+  /** Returns this host's side of the cluster's ports. */
+  public HostSystem host() {
+    return host;
+  }
+
+  /** Returns the log that turns failed joins and unprotected guests into events. */
+  public Log log() {
+    return new LibvirtService.LeaseLog(context);
+  }
+
+  /** Returns the ports and the directory that the leases and the starts of guests need. */
+  public DiskLeases.World world() {
+    return LibvirtService.world(context);
+  }
+
+  UnprotectedLibvirt unprotected() {
+    return unprotected;
+  }
+
+  OutageReporter outages() {
+    return outages;
+  }
+
+  @Override
+  public String name() {
+    return "cluster";
+  }
+
+  @Override
+  public void start() {
+    // LibvirtService calls join() once it has libvirt's socket.
+  }
+
+  /** Begins to join the stores in the background, unless that has begun already. */
+  void join() {
+    if (hasBegun.compareAndSet(false, true)) {
+      cluster.start();
+      outages.start();
+      context.kept().dropOtherPorts(config.outages().listen());
+      witnesses.start(cluster::needsWitnesses, cluster::receive);
+    }
+  }
+
+  @Override
+  public void close() {
+    cluster.close();
+    witnesses.close();
+  }
+}

@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.failover;
+
+import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.RestartPolicy;
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.state.RecordDirectory;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.report.ProblemText;
+import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.daemon.command.ConfiguredCommand;
+import dev.leasehold.daemon.events.EventName;
+import dev.leasehold.guests.control.ClusterSnapshot;
+import dev.leasehold.guests.control.GuestEvent;
+import dev.leasehold.guests.control.Ports;
+import dev.leasehold.guests.control.RecordTrouble;
+import dev.leasehold.guests.control.StoreLoss;
+import dev.leasehold.guests.host.HostFitness;
+import dev.leasehold.guests.record.FailoverObstacle;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Collectors;
+
+/** Connects the controllers of guests to the daemon's watchdog, events and log. Thread-safe. */
+final class DaemonSite implements Ports.Site {
+  private final DaemonContext context;
+  private final LeaseholdConfig config;
+  private final HostFitness fitness;
+
+  /** This host's copy of the cluster's settings. */
+  private final Records memory;
+
+  private volatile RestartPolicy haDefault;
+  private volatile FailoverService.Fencing fence = (_, _, _) -> {};
+
+  DaemonSite(DaemonContext context, LeaseholdConfig config, HostFitness fitness) {
+    this.context = context;
+    this.config = config;
+    this.fitness = fitness;
+    this.memory =
+        RecordDirectory.readableByAll(
+            context.environment().stateDirectory().resolve(ClusterSettings.MEMORY));
+    this.haDefault = config.restarts();
+  }
+
+  void fenceBy(FailoverService.Fencing callback) {
+    fence = callback;
+  }
+
+  @Override
+  public boolean hasWatchdog() {
+    return context.watchdog().protects();
+  }
+
+  @Override
+  public int fireTimeout() {
+    return context.options().watchdogFireTimeout();
+  }
+
+  /**
+   * If the cluster has no default any more, the last one stays, because the default with which the
+   * daemon was started may give HA to more guests.
+   */
+  @Override
+  public RestartPolicy haDefault() {
+    RestartPolicy next = haDefault.following(memory, config.primary().path());
+    haDefault = next;
+    return next;
+  }
+
+  @Override
+  public Optional<FailoverObstacle> obstacle() {
+    return fitness.obstacle();
+  }
+
+  @Override
+  public List<StoreLoss> losses() {
+    return context.restart().losses().stream()
+        .map(
+            it ->
+                new StoreLoss(
+                    it.lockspace(),
+                    it.member(),
+                    it.holders().stream()
+                        .map(holder -> holder.process().pid())
+                        .collect(Collectors.toSet()),
+                    it.over().isPresent()))
+        .toList();
+  }
+
+  @Override
+  public Optional<Ports.Claim> claim(GuestRecord guest) throws IOException {
+    // The command is never run. Its process only holds the claim, and ends with this daemon.
+    ConfiguredCommand process = new ConfiguredCommand("leasehold-claim", "true", Map.of());
+    boolean isClaimed = false;
+    try {
+      // The lease is named like that of a disk, so that a cleanup removes it.
+      String lease = LeaseName.ofPath("restart of " + guest.uuid());
+      isClaimed =
+          process.claims(context.manager(), config, lease, "restart of " + guest.guest().name());
+      return isClaimed ? Optional.of(process::close) : Optional.empty();
+    } catch (LeaseException e) {
+      throw new IOException(e.getMessage(), e);
+    } finally {
+      if (!isClaimed) {
+        process.close();
+      }
+    }
+  }
+
+  @Override
+  public void wantFencing(ClusterSnapshot.StoreMember host, long until) {
+    Name lockspace = Name.of(host.lockspace());
+    context.manager().outages().want(lockspace, host.member());
+    fence.wanted(lockspace, host.member(), until);
+  }
+
+  @Override
+  public String shown(Instant time) {
+    return ClockTime.of(time, context.clock().wallTime());
+  }
+
+  @Override
+  public void tell(GuestEvent event) {
+    EventName name =
+        switch (event.kind()) {
+          case CRASHED -> EventName.GUEST_CRASHED;
+          case RESTARTED -> EventName.GUEST_RESTARTED;
+          case MOVED -> EventName.GUEST_MOVED;
+          case DOWN -> EventName.GUEST_DOWN;
+          case SETTLED -> EventName.GUEST_SETTLED;
+          case AUTOSTART_SKIPPED -> EventName.AUTOSTART_SKIPPED;
+          case DUPLICATE_UUID -> EventName.DUPLICATE_UUID;
+        };
+    context.events().add(name, FailoverService.LOCKSPACE, event.facts(), event.words());
+  }
+
+  @Override
+  public void tellDown(GuestRecord lost, String cause) {
+    tell(
+        GuestEvent.ofLost(
+            GuestEvent.Kind.DOWN, lost, ProblemText.sentence(ClusterOverview.down(lost, cause))));
+  }
+
+  @Override
+  public void tellTrouble(RecordTrouble trouble) {
+    context
+        .log()
+        .warn(ProblemText.sentence(ClusterOverview.problemOf(trouble, config.diskLeaseDir())));
+  }
+
+  @Override
+  public void log(System.Logger.Level level, String line) {
+    context.log().say(level, line);
+  }
+}

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.lease.LeaseOwners;
+import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.LeaderRecord;
+import java.util.Optional;
+
+/**
+ * One version of a lease, as its leader record or a ballot has it.
+ *
+ * @param owner the host that holds the lease in this version, or has held it
+ * @param free whether that host has released it
+ */
+public record LeaseVersion(Member owner, long lver, boolean free) {
+
+  /** Converts a leader record; empty if the lease was never taken or its owner id is invalid. */
+  public static Optional<LeaseVersion> of(LeaderRecord record) {
+    if (record.ownerId() < 1) {
+      return Optional.empty();
+    }
+    Member owner = new Member(record.ownerId(), record.ownerGeneration());
+    return Optional.of(new LeaseVersion(owner, record.lver(), record.isFree()));
+  }
+
+  /**
+   * The versions that a whole lease names.
+   *
+   * @param ballot the outcome of a ballot for a later version than the leader record's. That ballot
+   *     is unfinished, or a late write has set the leader record back
+   */
+  public record WithBallot(LeaseVersion leader, Optional<LeaseVersion> ballot) {
+
+    /** Converts a lease that was read; empty if the lease was never taken. */
+    static Optional<WithBallot> of(LeaseOwners lease) {
+      Optional<LeaseVersion> ballot =
+          lease
+              .ballot()
+              .map(
+                  it ->
+                      new LeaseVersion(
+                          new Member(it.owner().hostId(), it.owner().generation()),
+                          it.lver(),
+                          it.givenUp()));
+      return LeaseVersion.of(lease.leader()).map(leader -> new WithBallot(leader, ballot));
+    }
+
+    /** Returns the newest version. The next holder gets the version after it. */
+    public LeaseVersion newest() {
+      return ballot.orElse(leader);
+    }
+  }
+}

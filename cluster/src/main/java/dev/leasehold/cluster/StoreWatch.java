@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.engine.HostState;
+import dev.leasehold.engine.HostView;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.LockspaceOnDisk;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LastWriter;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Says what the engine knows of the hosts and the leases of one store. It does all I/O through the
+ * engine. Thread-safe.
+ */
+public final class StoreWatch {
+  private final LeaseManager manager;
+  private final Clock clock;
+  private final StoreAddress store;
+  private final Name lockspace;
+  private final int ioTimeout;
+
+  /** When each host was last known to be alive. */
+  private final RecentMembers<Instant> lastHeartbeat = new RecentMembers<>();
+
+  /** When the disks of unresponsive hosts become free, by the boot-time clock. */
+  private final RecentMembers<Long> freeAt = new RecentMembers<>();
+
+  StoreWatch(LeaseManager manager, Clock clock, StoreAddress store, int ioTimeout) {
+    this.manager = manager;
+    this.clock = clock;
+    this.store = store;
+    this.ioTimeout = ioTimeout;
+    this.lockspace = Name.of(store.lockspace());
+  }
+
+  /** Returns the host id and generation of this host; empty unless its delta lease is valid. */
+  public Optional<Member> member() {
+    try {
+      manager.lockspaces().ensureValid(lockspace);
+      return manager
+          .lockspaces()
+          .find(lockspace)
+          .filter(space -> !space.missing())
+          .map(space -> new Member(space.spec().hostId(), space.generation()));
+    } catch (LeaseException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** See {@link ClusterWatch#membership}. */
+  Optional<Membership> membership() {
+    Optional<Member> me = member();
+    if (me.isEmpty()) {
+      return Optional.empty();
+    }
+    try {
+      Map<Member, Liveness> all = new HashMap<>();
+      for (HostView host : manager.lockspaces().hostStatus(lockspace)) {
+        if (host.hostId() != me.get().hostId()) {
+          Member member = new Member(host.hostId(), host.generation());
+          all.put(member, liveness(member, host));
+        }
+      }
+      all.put(me.get(), Liveness.ALIVE);
+      lastHeartbeat.put(me.get(), clock.wallTime());
+      return Optional.of(new Membership(me.get(), all, Map.of()));
+    } catch (LeaseException e) {
+      return Optional.empty(); // The lockspace was left meanwhile.
+    }
+  }
+
+  private Liveness liveness(Member member, HostView host) {
+    long begun = clock.bootNanos();
+    Heartbeat heartbeat = Heartbeat.of(host, ioTimeout, begun);
+    Liveness liveness = heartbeat.liveness();
+    if (liveness == Liveness.ALIVE) {
+      lastHeartbeat.put(member, clock.wallTime().minus(heartbeat.age()));
+    }
+    return switch (liveness) {
+      case ALIVE, UNKNOWN, FENCED, REPLACED -> liveness;
+      // In the format of sanlock 3, a fenced host's record is a released record with the name of
+      // the host that fenced it.
+      case LEFT -> HostNames.fencer(host.ownerName()).isPresent() ? Liveness.FENCED : liveness;
+      case LATE, UNRESPONSIVE, DEAD -> {
+        Duration deadAfter = heartbeat.deadAfter().orElse(heartbeat.timing().hostDead(0));
+        freeAt.put(member, begun + deadAfter.minus(heartbeat.age()).toNanos());
+        yield host.state() == HostState.DEAD ? Liveness.DEAD : confirmed(host, liveness);
+      }
+    };
+  }
+
+  /**
+   * Reads a host's delta lease now, and returns the host's liveness. This host's next renewal would
+   * show it up to two io timeouts later.
+   */
+  private Liveness confirmed(HostView host, Liveness ifUnchanged) {
+    Liveness unconfirmed = ifUnchanged == Liveness.DEAD ? Liveness.UNRESPONSIVE : ifUnchanged;
+    try {
+      LockspaceOnDisk record =
+          manager
+              .lockspaces()
+              .readLockspace(store.lockspacePath(), 0, host.hostId(), Optional.of(lockspace));
+      if (record.generation() != host.generation()) {
+        return unconfirmed;
+      }
+      if (record.timestamp() == 0) {
+        return Liveness.LEFT;
+      }
+      return record.timestamp() == host.timestamp() ? ifUnchanged : unconfirmed;
+    } catch (LeaseException e) {
+      return unconfirmed;
+    }
+  }
+
+  /** Returns when a host was last known to be alive; empty if it never was. */
+  public Optional<Instant> lastHeartbeat(Member host) {
+    return lastHeartbeat.find(host);
+  }
+
+  /** Returns when the leases of an unresponsive host expire, by the boot-time clock. */
+  public Optional<Long> freeAt(Member host) {
+    return freeAt.find(host);
+  }
+
+  /** Reads the leader record of a lease; empty if the lease was removed, or has left this store. */
+  public Optional<LeaseVersion> leader(String lease) throws IOException {
+    return read(() -> LeaseVersion.of(manager.leases().readResource(store.lease(lease))));
+  }
+
+  /** Like {@link #leader}, but also reads the ballots, which takes longer. */
+  public Optional<LeaseVersion.WithBallot> wholeLease(String lease) throws IOException {
+    return read(() -> LeaseVersion.WithBallot.of(manager.leases().readOwners(store.lease(lease))));
+  }
+
+  /** Reads which guest has run last on the disk of a lease; empty if the lease does not say. */
+  public Optional<LastWriter> lastWriter(String lease) throws IOException {
+    return read(() -> manager.leases().lastWriter(store.lease(lease)));
+  }
+
+  @FunctionalInterface
+  private interface LeaseRead<T> {
+    Optional<T> get() throws LeaseException;
+  }
+
+  private static <T> Optional<T> read(LeaseRead<T> read) throws IOException {
+    try {
+      return read.get();
+    } catch (LeaseException e) {
+      if (e.code() == ErrorCode.ENOENT || e.code() == ErrorCode.LEADER_LOCKSPACE) {
+        return Optional.empty();
+      }
+      throw new IOException("a lease of it cannot be read: " + e.detail(), e);
+    }
+  }
+}

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.control;
+
+import dev.leasehold.cluster.Membership;
+import dev.leasehold.guests.record.Definition;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestRecord.End;
+import java.util.Optional;
+
+/**
+ * The part of {@link GuestMachine} that decides about a guest with autostart, once after each boot.
+ * libvirt does its own autostart, and {@link StartGate} refuses the guests that must not start
+ * here. libvirt tries each guest only once, so the controller starts those that are left. Does no
+ * I/O.
+ */
+final class AutostartRules {
+  private AutostartRules() {}
+
+  /** Whether a guest starts at the boot of this host. */
+  enum Verdict {
+    STARTS,
+
+    /** Another host was the last to run the guest or to use one of its disks, or may have been. */
+    MOVED,
+
+    /** The guest is lost, and is restarted by the rules of failover. */
+    LOST,
+
+    /** The decision cannot be made yet. */
+    LATER
+  }
+
+  /** Judges the autostart of a guest whose note says that it is due. */
+  static Verdict judge(GuestView view) {
+    if (!view.note().autostart().orElseThrow().needsLeases()) {
+      return Verdict.STARTS;
+    }
+    Optional<Findings> found =
+        view.findingsFor(view.record())
+            .filter(it -> !it.isStale(view.host()) && it.fault().isEmpty());
+    if (view.hosts().isEmpty() || found.isEmpty()) {
+      return Verdict.LATER;
+    }
+    return switch (found.get().file()) {
+      case MISSING -> Verdict.STARTS;
+      case LOCKED -> Verdict.LATER; // "leasehold status" reports what is wrong with the key.
+      case REFUSED -> Verdict.MOVED;
+      case READ -> judge(view, view.record().orElseThrow(), view.hosts().get(), found.get());
+    };
+  }
+
+  private static Verdict judge(
+      GuestView view, GuestRecord record, Membership hosts, Findings found) {
+    End end = record.run().end();
+    if (!view.isOfThisMachine(record)) {
+      return hasNoHome(record) ? Verdict.STARTS : Verdict.MOVED;
+    }
+    if (record.run().member().equals(hosts.me())
+        && end != End.CRASHED
+        && !RecordedLeases.liveness(record, hosts).isGone()) {
+      return Verdict.STARTS;
+    }
+    if (!record.wantsFailover()
+        || found.policies().isHaOff(record)
+        || found.leases().untouched().isEmpty()) {
+      return found.leases().wasUsedElsewhere() ? Verdict.MOVED : Verdict.STARTS;
+    }
+    boolean mayBeStoppedOnPurpose =
+        found.isTakenInHand()
+            || (end == End.NONE
+                && view.note()
+                    .endingOf(record.run().pid())
+                    .filter(it -> it.cause() != GuestNote.Cause.LEASES_LOST)
+                    .isPresent());
+    return RecordedLeases.seemsLost(record, hosts) && !mayBeStoppedOnPurpose
+        ? Verdict.LOST
+        : Verdict.LATER;
+  }
+
+  /**
+   * Whether a guest has ended on a host that never had its definition, as after a migration without
+   * {@code --persistent}. That host cannot start it at boot, so a host with a definition does.
+   */
+  private static boolean hasNoHome(GuestRecord record) {
+    return !record.isForgotten()
+        && record.run().end() != End.NONE
+        && !record.wantsFailover()
+        && record.guest().definition().presence() == Definition.Presence.TRANSIENT;
+  }
+
+  /** Decides about a guest that libvirt's autostart has failed to start, or was not let start. */
+  static Decision catchUp(GuestView view, Decision byRecord) {
+    if (byRecord.action() != Action.NONE) {
+      return byRecord;
+    }
+    return switch (judge(view)) {
+      case MOVED, LOST -> byRecord.doing(Action.SKIP_AUTOSTART);
+      case LATER -> later(view, byRecord);
+      case STARTS -> starts(view, byRecord);
+    };
+  }
+
+  private static Decision later(GuestView view, Decision byRecord) {
+    boolean isExamined =
+        view.findingsFor(view.record()).filter(it -> !it.isStale(view.host())).isPresent();
+    if (view.hosts().isEmpty() || isExamined) {
+      return byRecord;
+    }
+    return (byRecord.downtime().isPresent()
+            ? byRecord
+            : byRecord.during(Downtime.of(view, Optional.empty())))
+        .doing(Action.EXAMINE);
+  }
+
+  private static Decision starts(GuestView view, Decision byRecord) {
+    GuestView.Host host = view.host();
+    Downtime downtime = Downtime.of(view, Optional.empty());
+    Decision due = Decision.of(byRecord.state(), GuestReason.AUTOSTART_DUE);
+    if (view.turn().earlierGuest().isPresent()) {
+      return due.during(downtime.notDueAt(host.nanos()));
+    }
+    boolean mayStart = view.turn().isOpen() && host.mayStart() && host.obstacle().isEmpty();
+    return due.during(downtime).doing(mayStart ? Action.AUTOSTART : Action.NONE);
+  }
+}

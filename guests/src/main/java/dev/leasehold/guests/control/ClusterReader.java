@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.control;
+
+import dev.leasehold.cluster.Membership;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.guests.placement.FailoverFacts;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestStore.Offer;
+import dev.leasehold.guests.record.Policy;
+import dev.leasehold.guests.record.PollInterval;
+import dev.leasehold.lease.Member;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * Reads the {@link ClusterSnapshot} by which all controllers of a host decide. One task calls
+ * {@link #read}, which blocks on storage. Unless they say otherwise, the other methods never block.
+ */
+final class ClusterReader {
+  /** How often the records and the policies are read while no host changes and no guest is lost. */
+  private static final Duration ROUTINE = Duration.ofSeconds(2);
+
+  /** A snapshot that could not be renewed for this long no longer counts. */
+  private static final Duration STALE = Duration.ofSeconds(30);
+
+  private final Ports ports;
+
+  /** When each machine made its last offer before this daemon was started. */
+  private final Map<String, Instant> firstOffers = new ConcurrentHashMap<>();
+
+  /** This host's generation in each store, when that store was read last. */
+  private final Map<String, Member> joinedAs = new HashMap<>();
+
+  private volatile Optional<ClusterSnapshot> last = Optional.empty();
+  private long offersReadAt;
+
+  ClusterReader(Ports ports) {
+    this.ports = ports;
+  }
+
+  /** Returns the last snapshot, unless it is stale. */
+  Optional<ClusterSnapshot> snapshot() {
+    return last.filter(it -> ports.nanos() - it.readAt() <= STALE.toNanos());
+  }
+
+  /** Returns the last snapshot, however old it is. */
+  Optional<ClusterSnapshot> last() {
+    return last;
+  }
+
+  /**
+   * Renews the snapshot if that is due.
+   *
+   * @param isUrgent whether a guest waits for a start, which another host may make at any moment
+   * @return whether there is a new snapshot
+   */
+  boolean read(boolean isUrgent) throws IOException {
+    Optional<Membership> hosts = ports.cluster().membership();
+    long now = ports.nanos();
+    Optional<ClusterSnapshot> same = last.filter(it -> hosts.equals(Optional.of(it.hosts())));
+    if (hosts.isEmpty()
+        || same.filter(it -> !isUrgent && now - it.readAt() < ROUTINE.toNanos()).isPresent()) {
+      return false;
+    }
+    List<String> keys = keys();
+    List<GuestRecord> records = keys.isEmpty() ? List.of() : ports.store().records();
+    Map<String, Policy> policies = keys.isEmpty() ? Map.of() : ports.store().policies();
+    // Finding the offers means listing all records, so a large cluster does that less often.
+    Duration offersAge = isUrgent ? ROUTINE : PollInterval.of(ROUTINE, records.size());
+    List<Offer> offers = same.map(it -> it.facts().offers()).orElse(List.of());
+    if (!keys.isEmpty() && (same.isEmpty() || now - offersReadAt >= offersAge.toNanos())) {
+      offers = ports.store().offers();
+      offersReadAt = now;
+      if (firstOffers.isEmpty()) {
+        offers.forEach(offer -> firstOffers.put(offer.machine(), offer.at()));
+      }
+    }
+    FailoverFacts facts =
+        new FailoverFacts(
+            records,
+            offers,
+            policies,
+            member -> !hosts.get().liveness(member).isGone(),
+            ports.settings().restarts()::rank,
+            ports.clock().wallTime());
+    last =
+        Optional.of(
+            new ClusterSnapshot(
+                now,
+                hosts.get(),
+                joinedAt(hosts.get(), now),
+                freeAt(hosts.get()),
+                facts,
+                new ClusterSnapshot.Forecast(facts),
+                ports.site().haDefault(),
+                keys));
+    return true;
+  }
+
+  private List<String> keys() {
+    try {
+      return ports.records().isPresent() ? ports.store().keyIds() : List.of();
+    } catch (ClusterKeyException e) {
+      return List.of(); // The host's offer cannot be written either, which reports the fault.
+    }
+  }
+
+  private static Map<String, Membership> byLockspace(Membership hosts) {
+    Map<String, Membership> stores = new HashMap<>(hosts.additional());
+    stores.put(LeaseholdConfig.LOCKSPACE, hosts);
+    return stores;
+  }
+
+  private Map<String, Long> joinedAt(Membership hosts, long now) {
+    Map<String, Long> joinedAt =
+        new HashMap<>(last.map(ClusterSnapshot::joinedAt).orElse(Map.of()));
+    byLockspace(hosts)
+        .forEach(
+            (lockspace, store) -> {
+              if (!store.me().equals(joinedAs.put(lockspace, store.me()))) {
+                joinedAt.put(lockspace, now);
+              }
+            });
+    return joinedAt;
+  }
+
+  private Map<ClusterSnapshot.StoreMember, Long> freeAt(Membership hosts) {
+    Map<ClusterSnapshot.StoreMember, Long> freeAt = new HashMap<>();
+    byLockspace(hosts)
+        .forEach(
+            (lockspace, store) ->
+                store
+                    .all()
+                    .forEach(
+                        (member, liveness) -> {
+                          if (liveness.isOverdue()) {
+                            ports
+                                .cluster()
+                                .in(lockspace)
+                                .flatMap(it -> it.freeAt(member))
+                                .ifPresent(
+                                    at ->
+                                        freeAt.put(
+                                            new ClusterSnapshot.StoreMember(lockspace, member),
+                                            at));
+                          }
+                        }));
+    return freeAt;
+  }
+
+  /**
+   * Whether a guest has high availability. Reads its policy if no snapshot has had the policies.
+   */
+  boolean hasHa(UUID guest, boolean autostart) throws IOException {
+    Optional<ClusterSnapshot> known = last.filter(it -> !it.keys().isEmpty());
+    return known.isPresent()
+        ? known.get().hasHa(guest, autostart)
+        : ports.store().policy(guest.toString()).hasHa(ports.site().haDefault(), autostart);
+  }
+
+  /** Returns a value that changes with this host's keys, and with whether a guest has HA. */
+  Object settingsOf(UUID guest) {
+    return last.map(it -> List.of(it.keys(), it.hasHa(guest, false), it.hasHa(guest, true)));
+  }
+
+  /** Returns when the host of a guest was last seen alive in all stores of that guest. */
+  Optional<Instant> lastHeartbeat(GuestRecord guest) {
+    return RecordedLeases.owners(guest)
+        .flatMap(
+            owner ->
+                ports
+                    .cluster()
+                    .in(owner.lockspace())
+                    .flatMap(it -> it.lastHeartbeat(owner.member()))
+                    .stream())
+        .min(Comparator.naturalOrder());
+  }
+
+  /**
+   * Like {@link #lastHeartbeat}, but falls back on the last offer of a host that was never seen.
+   */
+  Optional<Instant> lostAt(GuestRecord guest) {
+    return lastHeartbeat(guest)
+        .or(() -> Optional.ofNullable(firstOffers.get(guest.run().machine())));
+  }
+}

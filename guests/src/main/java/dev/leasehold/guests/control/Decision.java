@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.control;
+
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+
+/**
+ * What {@link GuestMachine} makes of one view of a guest. Immutable.
+ *
+ * @param details the names, numbers and times in the sentence of the reason
+ * @param failoverAt when the guest is going to be started on another host, if that is known
+ * @param downtime present while the guest waits for a start; the next view has it again
+ */
+public record Decision(
+    GuestState state,
+    GuestReason reason,
+    List<Object> details,
+    Optional<Instant> failoverAt,
+    Action action,
+    Optional<Downtime> downtime) {
+
+  /** Returns a decision that asks for no action. */
+  static Decision of(GuestState state, GuestReason reason, Object... details) {
+    return new Decision(
+        state, reason, List.of(details), Optional.empty(), Action.NONE, Optional.empty());
+  }
+
+  Decision doing(Action next) {
+    return new Decision(state, reason, details, failoverAt, next, downtime);
+  }
+
+  Decision failingOverAt(Optional<Instant> time) {
+    return new Decision(state, reason, details, time, action, downtime);
+  }
+
+  Decision during(Downtime time) {
+    return new Decision(state, reason, details, failoverAt, action, Optional.of(time));
+  }
+
+  /** Whether the guest should run and does not, so that an administrator must be told. */
+  public boolean isDown() {
+    return downtime.filter(Downtime::isDown).isPresent();
+  }
+
+  /**
+   * Returns the reason as a clause for people; empty if the state says all.
+   *
+   * @param shown formats a time
+   */
+  public String words(Function<Instant, String> shown) {
+    return reason.words(
+        details.stream()
+            .map(it -> it instanceof Instant time ? shown.apply(time) : it.toString())
+            .toList());
+  }
+}

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.control;
+
+import dev.leasehold.cluster.ClusterWatch;
+import dev.leasehold.cluster.Membership;
+import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.guests.record.Definition;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestRecord.End;
+import dev.leasehold.guests.record.GuestRecords;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+
+/** Reads the {@link Findings} about one guest ({@link Action#EXAMINE}). Blocks on storage. */
+record Examiner(Ports ports, GuestLedger ledger) {
+
+  /**
+   * Examines the guest.
+   *
+   * @param stopped a run that this host has stopped in an outage, to examine in place of the record
+   */
+  Findings examine(Optional<GuestRecord> stopped, Membership hosts) {
+    long at = ports.nanos();
+    try {
+      return stopped.isPresent() ? ofOutage(stopped.get(), hosts, at) : ofRecord(hosts, at);
+    } catch (IOException | RuntimeException e) {
+      Findings.Fault fault =
+          new Findings.Fault(Reason.of(e), e instanceof ClusterWatch.StoreAwayException);
+      return new Findings(
+          at,
+          stopped.or(ledger::record),
+          Findings.RecordFile.READ,
+          Findings.Policies.USUAL,
+          LeaseEvidence.NONE,
+          false,
+          Optional.of(fault));
+    }
+  }
+
+  private Findings ofOutage(GuestRecord run, Membership hosts, long at) throws IOException {
+    boolean isTakenInHand =
+        definedDisks(run)
+            .filter(it -> Set.copyOf(it).equals(Set.copyOf(run.guest().disks())))
+            .isEmpty();
+    return new Findings(
+        at,
+        Optional.of(run),
+        Findings.RecordFile.READ,
+        Findings.Policies.USUAL,
+        LeaseEvidence.read(run, hosts, ports.cluster()),
+        isTakenInHand,
+        Optional.empty());
+  }
+
+  private Findings ofRecord(Membership hosts, long at) throws IOException {
+    GuestRecords store = ports.store();
+    Optional<GuestRecord> stored = Optional.empty();
+    Findings.RecordFile file;
+    try {
+      stored = ledger.read();
+      file = ledger.fileOf(stored);
+    } catch (ClusterKeyException e) {
+      file =
+          store.hasFile(ledger.uuid()) ? Findings.RecordFile.LOCKED : Findings.RecordFile.MISSING;
+    }
+    if (stored.isEmpty()) {
+      return new Findings(
+          at, stored, file, Findings.Policies.USUAL, LeaseEvidence.NONE, false, Optional.empty());
+    }
+    GuestRecord record = stored.get();
+    Findings.Policies policies =
+        new Findings.Policies(
+            store.policy(record.uuid().toString()),
+            store.policy(record.run().machine()),
+            store.policy(ports.settings().machine()));
+    return new Findings(
+        at,
+        stored,
+        file,
+        policies,
+        LeaseEvidence.read(record, hosts, ports.cluster()),
+        isTakenInHand(record),
+        Optional.empty());
+  }
+
+  /** See {@link Findings#isTakenInHand}. */
+  private boolean isTakenInHand(GuestRecord record) throws IOException {
+    if (!record.run().machine().equals(ports.settings().machine())
+        || !record.wantsFailover()
+        || record.run().end() == End.DRAINED) {
+      return false;
+    }
+    List<String> now = definedDisks(record).orElse(List.of());
+    return !now.equals(record.guest().disks())
+        && ports
+            .definitions()
+            .disksDefinedIn(ledger.archive())
+            .filter(then -> !then.equals(now))
+            .isPresent();
+  }
+
+  /** Returns the disks of this host's definition; empty unless it has the recorded name. */
+  private Optional<List<String>> definedDisks(GuestRecord record) {
+    String name = record.guest().name();
+    return ports
+        .definitions()
+        .find(record.uuid(), name)
+        .filter(it -> it.name().equals(name))
+        .map(Definition.Local::disks);
+  }
+}

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.control;
+
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestRecord.End;
+import dev.leasehold.guests.record.Policy;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * What a controller has read about its guest from the storage, past all caches. Only findings
+ * decide a start. Immutable.
+ *
+ * @param at when the reading began, by the boot-time clock
+ * @param record the record that was examined
+ * @param isTakenInHand whether an administrator has undefined the guest on this host, which is its
+ *     last one, or has given it another name or other disks
+ * @param fault why the storage could not be read; the other components are then empty
+ */
+public record Findings(
+    long at,
+    Optional<GuestRecord> record,
+    RecordFile file,
+    Policies policies,
+    LeaseEvidence leases,
+    boolean isTakenInHand,
+    Optional<Fault> fault) {
+
+  /** After this time, a guest that still waits is examined again. */
+  static final Duration FRESH = Duration.ofSeconds(3);
+
+  /** What has become of the read of a guest's record. */
+  public enum RecordFile {
+    READ,
+    MISSING,
+    /** This host has no cluster key, or another key than the record is sealed with. */
+    LOCKED,
+    /** The file is damaged, forged, or older than a file that this host has seen. */
+    REFUSED
+  }
+
+  /** The policies of a guest, of its last host, and of this host. */
+  public record Policies(Policy ofGuest, Policy ofItsHost, Policy ofThisHost) {
+    /** The policies of a cluster in which no administrator has decided anything. */
+    static final Policies USUAL = new Policies(Policy.USUAL, Policy.USUAL, Policy.USUAL);
+
+    /** Returns the end of the longest pause of failover among these policies. */
+    Optional<Instant> pausedUntil(Instant now) {
+      return Stream.of(ofGuest, ofItsHost, ofThisHost)
+          .flatMap(policy -> policy.pauseAt(now).stream())
+          .max(Comparator.naturalOrder());
+    }
+
+    /** Whether HA was switched off for a guest. A guest that a drain hands over needs no HA. */
+    boolean isHaOff(GuestRecord record) {
+      return record.run().end() != End.DRAINED && ofGuest.isHaOff();
+    }
+  }
+
+  /**
+   * A read that has failed.
+   *
+   * @param isStoreAway whether the cause is only that this host cannot use a store now
+   */
+  public record Fault(String words, boolean isStoreAway) {}
+
+  /** Whether these findings are too old to decide a start. */
+  boolean isStale(GuestView.Host host) {
+    return host.isOver(at, FRESH);
+  }
+}

@@ -1,0 +1,865 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.control;
+
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.guests.leases.Guest;
+import dev.leasehold.guests.libvirt.LibvirtException;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestRecord.End;
+import dev.leasehold.guests.record.GuestRecord.RecordedLease;
+import dev.leasehold.guests.record.GuestRecord.Run;
+import dev.leasehold.guests.record.GuestRecord.Traits;
+import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
+/**
+ * Owns all that this host knows and does about one guest, whichever host that guest runs on. It
+ * collects a {@link GuestView}, has {@link GuestMachine} decide, and carries the action out on a
+ * task of its own. It has one action under way at most, so a guest whose disk hangs holds up no
+ * other.
+ *
+ * <p>Only the scheduler's task calls the methods under "the scheduler's side", and they never wait
+ * for shared storage. Any task may call the others.
+ */
+final class GuestController {
+  /** How often a guest's firmware files are compared while it runs. It changes them by itself. */
+  private static final Duration WITH_FIRMWARE = Duration.ofMillis(400);
+
+  /** How often a guest of this host is compared with its record in any case. */
+  private static final Duration ROUTINE = Duration.ofSeconds(10);
+
+  /** The pause after an action that has failed, or has found the guest claimed by another host. */
+  private static final Duration AGAIN = Duration.ofSeconds(3);
+
+  private static final Duration LONGEST_PAUSE = Duration.ofMinutes(5);
+
+  private final UUID uuid;
+  private final Ports ports;
+  private final ClusterReader cluster;
+  private final Supplier<GuestView.Host> host;
+  private final Runnable wake;
+  private final Runnable observe;
+  private final GuestLedger ledger;
+  private final RunRecorder runs;
+  private final StopRecorder stops;
+  private final Examiner examiner;
+  private final Starter starter;
+  private final StartGate gate;
+
+  private volatile Optional<Decision> decision = Optional.empty();
+  private volatile Optional<Shown> shown = Optional.empty();
+  private volatile Action underWay = Action.NONE;
+  private volatile Optional<GuestProcess> process = Optional.empty();
+  private volatile List<RecordedLease> leases = List.of();
+  private volatile Optional<Findings> findings = Optional.empty();
+  private volatile GuestView.Attempts attempts = GuestView.Attempts.NONE;
+  private volatile Optional<Arrival> arrival = Optional.empty();
+
+  /** Whether something has changed since the last decision. */
+  private volatile boolean isStirred = true;
+
+  /** When the guest is next compared with its record, even if nothing is known to have changed. */
+  private volatile long compareAt;
+
+  /** No action begins before this time, because the last one has failed. */
+  private volatile long pausedUntil;
+
+  // Only the scheduler's task uses the following fields.
+  private Optional<List<Object>> lastCompared = Optional.empty();
+  private Optional<Integer> killed = Optional.empty();
+  private Optional<Integer> autostartEnabledFor = Optional.empty();
+  private String images = "";
+  private Optional<Ranked> ranked = Optional.empty();
+
+  /** The record of a guest that was reported as down, until it runs or no longer waits. */
+  private Optional<GuestRecord> reportedDown = Optional.empty();
+
+  /** Whether this host has started the guest in its present downtime. */
+  private volatile boolean hasStarted;
+
+  /** A process that is the destination of a migration, and the host that the guest comes from. */
+  private record Arrival(Guest guest, Optional<String> from) {}
+
+  /** A decision, and the record to which it applies. */
+  record Shown(GuestRecord record, Decision decision) {}
+
+  /** The rank of a name. Ranking matches patterns, which is slow. */
+  private record Ranked(String name, int rank) {}
+
+  /**
+   * What all controllers of a host have in common.
+   *
+   * @param host describes this host as it is now, and does not block
+   * @param wake has the scheduler begin its next round at once
+   * @param observe tells all controllers now what has become of their processes
+   */
+  record Shared(
+      Ports ports,
+      ClusterReader cluster,
+      PackingSlots slots,
+      AutostartWindow autostarts,
+      Supplier<GuestView.Host> host,
+      Runnable wake,
+      Runnable observe) {}
+
+  GuestController(UUID uuid, GuestNote note, Shared shared) {
+    this.uuid = uuid;
+    this.ports = shared.ports();
+    this.cluster = shared.cluster();
+    this.host = shared.host();
+    this.wake = shared.wake();
+    this.observe = shared.observe();
+    this.ledger = new GuestLedger(uuid, note, ports, this::hurry);
+    this.runs = new RunRecorder(ports, ledger, cluster, shared.slots());
+    this.stops = new StopRecorder(ports, ledger, cluster, runs, shared.slots());
+    this.examiner = new Examiner(ports, ledger);
+    this.starter = new Starter(ports, ledger, cluster);
+    this.gate = new StartGate(ports, this, ledger, runs, cluster, shared.autostarts());
+    this.compareAt = ports.nanos();
+    this.pausedUntil = compareAt;
+  }
+
+  // ---- what is known ----
+
+  UUID uuid() {
+    return uuid;
+  }
+
+  StartGate gate() {
+    return gate;
+  }
+
+  Optional<Decision> decision() {
+    return decision;
+  }
+
+  Action underWay() {
+    return underWay;
+  }
+
+  GuestNote note() {
+    return ledger.note();
+  }
+
+  /** Returns the guest's shared record, as far as this host knows it. */
+  Optional<GuestRecord> record() {
+    return ledger.record();
+  }
+
+  /** Returns the last decision with its record; empty if the guest had no record then. */
+  Optional<Shown> shown() {
+    return shown;
+  }
+
+  /** Returns the shared record, or else that of a run that an outage has stopped. */
+  private Optional<GuestRecord> shownRecord() {
+    return ledger.record().or(() -> note().outage().map(GuestNote.Outage::run));
+  }
+
+  String name() {
+    return shownRecord()
+        .map(it -> it.guest().name())
+        .or(() -> note().autostart().map(GuestNote.Autostart::name))
+        .or(() -> process.map(it -> it.guest().name()))
+        .orElse(uuid.toString());
+  }
+
+  /** Returns the MiB that the guest takes of a host's memory; 0 if that is not known. */
+  long memory() {
+    return record().map(it -> it.guest().memory()).orElse(0L);
+  }
+
+  /** Whether this host is to start the guest at boot, or after an outage. */
+  boolean isOwedAStart() {
+    GuestNote note = note();
+    return note.autostart().isPresent() || note.outage().isPresent();
+  }
+
+  /** Whether the guest had HA when this daemon last wrote its record; empty if it has not. */
+  Optional<Boolean> wasWanted() {
+    return runs.written().map(it -> it.guest().wanted());
+  }
+
+  /** Whether the guest's process has ended here, and its record does not say so yet. */
+  boolean hasUnrecordedEnd() {
+    return runs.written()
+        .filter(
+            run ->
+                record()
+                    .filter(it -> it.isOfSameRun(run) && it.run().end() == End.NONE)
+                    .isPresent())
+        .filter(run -> !ports.processes().isAlive(uuid, run.run().pid()))
+        .isPresent();
+  }
+
+  /** Returns what is wrong with the record of the guest's process. */
+  Stream<RecordTrouble> troubles() {
+    return process.stream()
+        .flatMap(
+            running -> {
+              String name = running.guest().name();
+              return Stream.concat(
+                  runs.fault().stream()
+                      .map(it -> new RecordTrouble(RecordTrouble.Kind.NOT_KEPT, name, it)),
+                  Stream.of(runs.leftOut())
+                      .filter(it -> !it.isEmpty())
+                      .map(
+                          it ->
+                              new RecordTrouble(
+                                  RecordTrouble.Kind.INCOMPLETE, name, String.join("; ", it))));
+            });
+  }
+
+  /** Has the guest decided anew in the next round. */
+  void stir() {
+    isStirred = true;
+  }
+
+  private void hurry() {
+    stir();
+    wake.run();
+  }
+
+  // ---- the scheduler's side: observations ----
+
+  /** Takes the guest's record from a snapshot; see {@link GuestLedger#takeListed}. */
+  void takeListed(Optional<GuestRecord> listed, ClusterSnapshot snapshot) {
+    Optional<GuestRecord> before = ledger.record();
+    boolean agrees = ledger.takeListed(listed, snapshot.readAt());
+    if (!before.equals(ledger.record())) {
+      stir();
+    }
+    if (agrees
+        && listed.isEmpty()
+        && !snapshot.keys().isEmpty()
+        && note().ending().isPresent()
+        && underWay == Action.NONE
+        && runs.written().isEmpty()) {
+      ledger.change(it -> it.withEnding(Optional.empty())); // No record is left that needs it.
+    }
+  }
+
+  /** Takes the guest's process on this host, and the exclusive leases of that process. */
+  void observe(Optional<GuestProcess> now, List<RecordedLease> held) {
+    if (now.equals(process) && held.equals(leases)) {
+      return;
+    }
+    process = now;
+    leases = held;
+    stir();
+    Optional<GuestProcess> complete = now.filter(it -> !it.isStarting() && !it.isArriving());
+    if (complete.isPresent()) {
+      int pid = complete.get().guest().pid();
+      if (!underWay.isStart()
+          && note().outage().filter(it -> it.run().run().pid() == pid).isEmpty()) {
+        ledger.change(GuestNote::running);
+      }
+      arrival.filter(it -> it.guest().pid() == pid).ifPresent(this::tellArrived);
+      arrival = Optional.empty();
+    }
+  }
+
+  private void tellArrived(Arrival arrived) {
+    String name = arrived.guest().name();
+    String words =
+        "guest %s has migrated %sto host %s"
+            .formatted(
+                name,
+                arrived.from().map(it -> "from host " + it + " ").orElse(""),
+                ports.settings().name());
+    GuestEvent event = GuestEvent.of(GuestEvent.Kind.MOVED, uuid, name, words).with("how", "live");
+    ports.site().tell(arrived.from().map(it -> event.with("from", it)).orElse(event));
+  }
+
+  /** Notes why a process has exited, as far as this daemon is the cause, or knows it. */
+  void hasExited(LocalProcesses.Exit exit, List<StoreLoss> losses) {
+    Guest guest = exit.last().guest();
+    runs.hasExited(guest.pid());
+    images = "";
+    boolean hasNoRecord =
+        record().isEmpty() && cluster.snapshot().filter(it -> !it.keys().isEmpty()).isPresent();
+    if (ports.records().isEmpty() || hasNoRecord || note().isCopy(guest.pid())) {
+      ledger.change(it -> it.withCopy(Optional.empty()));
+      return;
+    }
+    GuestNote.Cause cause =
+        note()
+            .endingOf(guest.pid())
+            .filter(it -> it.at().isEmpty() && it.cause() != GuestNote.Cause.OPEN)
+            .map(GuestNote.Ending::cause)
+            .orElseGet(() -> causeOf(exit.last(), losses));
+    ledger.change(
+        it ->
+            it.withEnding(
+                Optional.of(
+                    new GuestNote.Ending(
+                        guest.name(),
+                        guest.pid(),
+                        cause,
+                        Optional.of(exit.last().disks()),
+                        Optional.of(exit.at())))));
+  }
+
+  private GuestNote.Cause causeOf(GuestProcess exited, List<StoreLoss> losses) {
+    int pid = exited.guest().pid();
+    // If the guest has ended after a loss was over, its end has another cause.
+    List<StoreLoss> stoppedBy =
+        losses.stream().filter(it -> !it.isOver() && it.pids().contains(pid)).toList();
+    if (stoppedBy.isEmpty() && !killed.equals(Optional.of(pid))) {
+      return ports.processes().isHostShuttingDown()
+          ? GuestNote.Cause.HOST_SHUTDOWN
+          : GuestNote.Cause.OPEN;
+    }
+    if (exited.isSuspended()) {
+      return GuestNote.Cause.ON_PURPOSE; // The other hosts may not have learned of the suspension.
+    }
+    return stoppedBy.stream().anyMatch(it -> StoreAddress.isAdditional(it.lockspace()))
+        ? GuestNote.Cause.STORE_LOST
+        : GuestNote.Cause.LEASES_LOST;
+  }
+
+  /** Notes that libvirt's autostart is going to ask for the guest. */
+  void expectAutostart(GuestNote.Autostart due) {
+    ledger.change(it -> it.withAutostart(Optional.of(due)));
+  }
+
+  /**
+   * Remembers the guest's images while its leases are at risk, because QEMU still has them open.
+   */
+  void rememberImages() {
+    process.ifPresent(it -> images = it.images(images));
+  }
+
+  /**
+   * Notes that the guest's process is stopped, because an outage of its store has lasted too long.
+   */
+  void isStoppedByOutage(Map<Integer, List<RecordedLease>> heldByPid, Member member) {
+    Optional<GuestProcess> stopped =
+        process.filter(
+            it -> !it.isSuspended() && !it.isStarting() && heldByPid.containsKey(it.guest().pid()));
+    if (stopped.isEmpty()
+        || runs.written(stopped.get().guest().pid())
+            .filter(GuestRecord::wantsFailover)
+            .isPresent()) {
+      return;
+    }
+    Guest guest = stopped.get().guest();
+    Instant now = ports.clock().wallTime();
+    GuestRecord run =
+        GuestRecord.of(
+            Traits.of(uuid, guest.name(), 0, stopped.get().disks()),
+            new Run(
+                ports.settings().machine(),
+                ports.settings().name(),
+                member,
+                false,
+                0,
+                guest.pid(),
+                now,
+                now,
+                false,
+                End.STORE_LOST),
+            stopped.get().neededForRestart(heldByPid.getOrDefault(guest.pid(), List.of())));
+    GuestNote.Outage outage = new GuestNote.Outage(run, stopped.get().images(images));
+    ledger.change(it -> it.withOutage(Optional.of(outage)));
+  }
+
+  // ---- the scheduler's side: one round ----
+
+  /** Returns the guest's position in {@code restart_first}; the lowest is started first. */
+  int rank() {
+    String name = name();
+    if (ranked.filter(it -> it.name().equals(name)).isEmpty()) {
+      ranked = Optional.of(new Ranked(name, ports.settings().restarts().rank(name)));
+    }
+    return ranked.orElseThrow().rank();
+  }
+
+  /**
+   * Whether the guest must be decided in this round. A guest that is at rest costs no more than
+   * this.
+   */
+  boolean isDue(long now) {
+    return isStirred || now - compareAt >= 0;
+  }
+
+  /** Whether nothing is known of the guest any more, so that its controller can go. */
+  boolean isObsolete() {
+    return !isStirred
+        && underWay == Action.NONE
+        && process.isEmpty()
+        && record().isEmpty()
+        && note().equals(GuestNote.NONE);
+  }
+
+  /**
+   * Decides the guest's next state, and begins the action.
+   *
+   * @param definitions see {@link LocalDefinitions#version}
+   */
+  void step(
+      GuestView.Host here, Optional<ClusterSnapshot> snapshot, long definitions, StartQueue queue) {
+    isStirred = false;
+    // This is read first: an action that ends after it may have changed what the view is made of.
+    Action busy = underWay;
+    askWhyEnded();
+    if (!busy.isStart()) {
+      starter.expireRestart();
+    }
+    List<Object> inputs = inputsOfRecord(snapshot, definitions);
+    boolean isRecordDue =
+        hasRecordToKeep()
+            && (!lastCompared.equals(Optional.of(inputs)) || here.nanos() - compareAt >= 0);
+    GuestView view = view(here, snapshot, busy, isRecordDue, queue.turnOf(this, snapshot));
+    Decision next = GuestMachine.decide(view);
+    enter(view, next);
+    boolean begins =
+        next.action() != Action.NONE && busy == Action.NONE && here.nanos() - pausedUntil >= 0;
+    if (next.action() == Action.KILL) {
+      kill(process.orElseThrow().guest()); // This must not wait for an action that hangs.
+    } else if (begins) {
+      begin(view, next, inputs);
+    }
+    if (!hasRecordToKeep()) {
+      compareAt = here.nanos() + Duration.ofDays(1).toNanos();
+    }
+    queue.decided(this, view, next, begins);
+    if (isRestless(next, snapshot) || (next.action() != Action.NONE && !begins)) {
+      stir();
+    }
+  }
+
+  /** Whether the next decision may differ only because time passes. */
+  private boolean isRestless(Decision next, Optional<ClusterSnapshot> snapshot) {
+    GuestNote note = note();
+    return next.downtime().isPresent()
+        || isOwedAStart()
+        || note.restart().isPresent()
+        || note.ending().filter(it -> it.cause() == GuestNote.Cause.OPEN).isPresent()
+        || snapshot
+            .filter(it -> !it.freeAt().isEmpty())
+            .flatMap(
+                it ->
+                    record()
+                        .filter(run -> run.run().end() != End.ON_PURPOSE)
+                        .map(run -> RecordedLeases.overdueOwners(run, it.hosts())))
+            .filter(overdue -> !overdue.isEmpty())
+            .isPresent();
+  }
+
+  private void askWhyEnded() {
+    Optional<GuestNote.Ending> open =
+        note().ending().filter(it -> it.cause() == GuestNote.Cause.OPEN);
+    Optional<GuestNote.Cause> cause =
+        open.flatMap(it -> ports.processes().endingOf(new Guest(uuid, it.name(), it.pid())))
+            .map(
+                it ->
+                    switch (it) {
+                      case INTENDED -> GuestNote.Cause.ON_PURPOSE;
+                      case CRASHED -> GuestNote.Cause.CRASHED;
+                      case UNKNOWN -> GuestNote.Cause.UNKNOWN;
+                    });
+    cause.ifPresent(
+        known ->
+            ledger.change(
+                it ->
+                    it.ending().equals(open)
+                        ? it.withEnding(open.map(ending -> ending.because(known)))
+                        : it));
+  }
+
+  private boolean hasRecordToKeep() {
+    return ports.records().isPresent()
+        && (process.isPresent() || record().filter(stops::isConcernedWith).isPresent());
+  }
+
+  /** Returns what is cheap to know of all that goes into the guest's record. */
+  private List<Object> inputsOfRecord(Optional<ClusterSnapshot> snapshot, long definitions) {
+    if (!hasRecordToKeep()) {
+      return List.of();
+    }
+    Object ofProcess =
+        process
+            .<Object>map(
+                it ->
+                    List.of(
+                        it,
+                        leases,
+                        ports.site().hasWatchdog(),
+                        Optional.ofNullable(ports.processes().halts().get(it.guest()))))
+            .orElseGet(() -> List.of(note().ending(), snapshot.map(ClusterSnapshot::hosts)));
+    return List.of(ofProcess, record(), definitions, cluster.settingsOf(uuid));
+  }
+
+  private GuestView view(
+      GuestView.Host here,
+      Optional<ClusterSnapshot> snapshot,
+      Action busy,
+      boolean isRecordDue,
+      GuestView.Turn turn) {
+    Optional<GuestView.Process> running =
+        process.map(
+            it ->
+                new GuestView.Process(
+                    it.guest().pid(),
+                    it.isStarting(),
+                    it.isSuspended(),
+                    !leases.isEmpty(),
+                    runs.written(it.guest().pid())));
+    boolean hasEnabledAutostart = running.map(GuestView.Process::pid).equals(autostartEnabledFor);
+    GuestView.Progress progress =
+        new GuestView.Progress(decision, busy, isRecordDue, hasEnabledAutostart, attempts);
+    return new GuestView(uuid, here, snapshot, record(), running, note(), findings, progress, turn);
+  }
+
+  /** Makes a decision the present one, and tells of what has changed. */
+  private void enter(GuestView view, Decision next) {
+    Optional<Decision> last = decision;
+    boolean hadRecord = shown.isPresent();
+    decision = Optional.of(next);
+    shown =
+        view.record()
+            .or(() -> view.note().outage().map(GuestNote.Outage::run))
+            .map(it -> new Shown(it, next));
+    Supplier<String> words = () -> next.words(ports.site()::shown);
+    if (last.filter(it -> it.state() != next.state()).isPresent() && hadRecord) {
+      ports
+          .site()
+          .log(
+              System.Logger.Level.INFO,
+              "guest %s: %s -> %s%s"
+                  .formatted(
+                      name(),
+                      last.get().state().words(),
+                      next.state().words(),
+                      words.get().isEmpty() ? "" : ": " + words.get()));
+    }
+    Optional<GuestRecord> lost = next.downtime().flatMap(Downtime::lost);
+    Optional<GuestRecord> wasLost = last.flatMap(Decision::downtime).flatMap(Downtime::lost);
+    if (wasLost.isPresent() && lost.filter(wasLost.get()::isOfSameRun).isEmpty()) {
+      attempts = GuestView.Attempts.NONE;
+    }
+    // A host that cannot read the cluster does not know what has become of the guest.
+    boolean isSettled = lost.isEmpty() && next.reason() != GuestReason.CLUSTER_UNREADABLE;
+    if (next.isDown() && reportedDown.filter(it -> it.isOfSameRun(lost.orElseThrow())).isEmpty()) {
+      reportedDown = lost;
+      ports.site().tellDown(lost.orElseThrow(), words.get());
+    } else if (isSettled) {
+      reportedDown.filter(_ -> !hasStarted).ifPresent(this::tellSettled);
+      reportedDown = Optional.empty();
+      hasStarted = false;
+    }
+  }
+
+  private void tellSettled(GuestRecord lost) {
+    String name = lost.guest().name();
+    String words =
+        record()
+            .filter(now -> !now.isForgotten() && !now.isOfSameRun(lost))
+            .map(now -> "guest %s was started on host %s".formatted(name, now.run().host()))
+            .orElse("the failover of guest " + name + " was cancelled");
+    ports.site().tell(GuestEvent.ofLost(GuestEvent.Kind.SETTLED, lost, words));
+  }
+
+  private void kill(Guest guest) {
+    if (!killed.equals(Optional.of(guest.pid()))) {
+      killed = Optional.of(guest.pid());
+      ports.warn("guest " + guest.name() + " is killed: it has no leases, and must be restarted");
+      ports.processes().kill(guest);
+    }
+  }
+
+  private void begin(GuestView view, Decision next, List<Object> inputs) {
+    Action action = next.action();
+    Optional<GuestProcess> running = process;
+    boolean isComparison = action == Action.RECORD_RUN || action == Action.RECORD_STOP;
+    if (isComparison) {
+      lastCompared = Optional.of(inputs);
+      boolean changesByItself = running.filter(GuestProcess::hasFirmware).isPresent();
+      compareAt = view.host().nanos() + (changesByItself ? WITH_FIRMWARE : ROUTINE).toNanos();
+    }
+    if (action == Action.ENABLE_AUTOSTART) {
+      autostartEnabledFor = running.map(it -> it.guest().pid());
+    }
+    underWay = action;
+    ports
+        .actions()
+        .execute(
+            () -> {
+              try {
+                carryOut(view, next, running);
+              } catch (IOException | RuntimeException e) {
+                pausedUntil = ports.nanos() + AGAIN.toNanos();
+                compareAt = pausedUntil;
+                ports
+                    .site()
+                    .log(
+                        e instanceof IOException
+                            ? System.Logger.Level.DEBUG
+                            : System.Logger.Level.WARNING,
+                        "guest %s: %s has failed, and is tried again: %s"
+                            .formatted(name(), action, Reason.of(e)));
+              } finally {
+                underWay = Action.NONE;
+                // A routine comparison that has changed nothing need not wake the scheduler.
+                if (!isComparison || isStirred) {
+                  hurry();
+                }
+              }
+            });
+  }
+
+  // ---- the actions, each on a task of its own ----
+
+  private void carryOut(GuestView view, Decision chosen, Optional<GuestProcess> running)
+      throws IOException {
+    switch (chosen.action()) {
+      case NONE, KILL -> {}
+      case RECORD_RUN -> runs.follow(running.orElseThrow(), leases);
+      case RECORD_STOP -> {
+        if (!stops.record()) {
+          compareAt = ports.nanos() + AGAIN.toNanos();
+        }
+      }
+      case ENABLE_AUTOSTART -> enableAutostart();
+      case EXAMINE -> examine(view);
+      case FENCE -> askForFencing(view, chosen);
+      case RECORD_HAND_OVER -> end(view.record().orElseThrow(), End.DRAINED);
+      case CANCEL_FAILOVER -> end(view.record().orElseThrow(), End.ON_PURPOSE);
+      case RESTART, START_AFTER_OUTAGE -> attempt(view, chosen);
+      case FORGET_OUTAGE -> forgetOutage(view);
+      case AUTOSTART -> autostart(view.note().autostart().orElseThrow());
+      case SKIP_AUTOSTART -> skipAutostart(AutostartRules.judge(view));
+    }
+  }
+
+  private void examine(GuestView view) {
+    findings =
+        Optional.of(
+            examiner.examine(
+                view.note()
+                    .outage()
+                    .filter(_ -> view.process().isEmpty())
+                    .map(GuestNote.Outage::run),
+                view.cluster().orElseThrow().hosts()));
+  }
+
+  /**
+   * Examines the guest anew, and returns the findings if the machine still decides on the same
+   * action. So nothing is started or fenced by a record, a policy or a lease that was read earlier.
+   */
+  private Optional<Findings> confirm(GuestView view, Decision chosen) {
+    examine(view);
+    GuestView.Progress progress =
+        new GuestView.Progress(
+            Optional.of(chosen), Action.NONE, false, true, view.progress().attempts());
+    GuestView fresh =
+        new GuestView(
+            uuid,
+            host.get(),
+            view.cluster(),
+            record(),
+            view.process(),
+            note(),
+            findings,
+            progress,
+            view.turn());
+    return findings.filter(
+        it ->
+            it.fault().isEmpty()
+                && fresh.record().equals(view.record())
+                && GuestMachine.decide(fresh).action() == chosen.action());
+  }
+
+  private void askForFencing(GuestView view, Decision chosen) {
+    if (confirm(view, chosen).isPresent()) {
+      ClusterSnapshot snapshot = view.cluster().orElseThrow();
+      for (ClusterSnapshot.StoreMember owner :
+          RecordedLeases.overdueOwners(view.record().orElseThrow(), snapshot.hosts())) {
+        ports.site().wantFencing(owner, snapshot.freeAt().getOrDefault(owner, ports.nanos()));
+      }
+    }
+  }
+
+  private void end(GuestRecord record, End end) throws IOException {
+    boolean _ = ledger.replace(record, record.ended(end));
+  }
+
+  /** Makes one attempt to start a lost guest, and sets the time of the next attempt. */
+  private void attempt(GuestView view, Decision chosen) {
+    Optional<String> failure;
+    try {
+      failure =
+          chosen.action() == Action.RESTART
+              ? restart(view, chosen)
+              : startAfterOutage(view, chosen);
+    } catch (IOException | RuntimeException e) {
+      failure = Optional.of(String.valueOf(e.getMessage()));
+    }
+    GuestView.Attempts before = view.progress().attempts();
+    int failures = before.failures() + (failure.isPresent() ? 1 : 0);
+    long pause =
+        Math.min(AGAIN.toNanos() << Math.min(failures, Byte.SIZE), LONGEST_PAUSE.toNanos());
+    attempts =
+        new GuestView.Attempts(
+            failures, failure.or(before::failure), Optional.of(ports.nanos() + pause));
+  }
+
+  private Optional<String> restart(GuestView view, Decision chosen) throws IOException {
+    GuestRecord lost = view.record().orElseThrow();
+    Optional<Ports.Claim> claim =
+        ports.processes().isHostShuttingDown() ? Optional.empty() : ports.site().claim(lost);
+    if (claim.isEmpty()) {
+      return Optional.empty();
+    }
+    try (Ports.Claim _ = claim.get()) {
+      // Another host may have held the claim since the decision.
+      Optional<Findings> found = confirm(view, chosen);
+      return found.isEmpty()
+          ? Optional.empty()
+          : noteStart(starter.restart(lost, found.get().leases(), view.hosts().orElseThrow()));
+    }
+  }
+
+  private Optional<String> startAfterOutage(GuestView view, Decision chosen) throws IOException {
+    Optional<Findings> found = confirm(view, chosen);
+    return found.isEmpty()
+        ? Optional.empty()
+        : noteStart(
+            starter.startAfterOutage(
+                view.note().outage().orElseThrow(),
+                found.get().leases(),
+                view.hosts().orElseThrow()));
+  }
+
+  private Optional<String> noteStart(Optional<String> failure) {
+    hasStarted = failure.isEmpty() && record().filter(GuestRecord::tried).isEmpty();
+    return failure;
+  }
+
+  private void forgetOutage(GuestView view) {
+    GuestRecord run = view.note().outage().orElseThrow().run();
+    ledger.change(it -> it.withOutage(Optional.empty()));
+    if (!RestartRules.isRestartedByFailover(view, run)) {
+      String cause =
+          view.progress()
+              .attempts()
+              .failure()
+              .map(it -> "it cannot be started: " + it)
+              .orElse(
+                  "it is not defined on this host with the disks that it had, or somebody has had"
+                      + " one of them since");
+      ports.warn(
+          "guest %s is not restarted after the outage, because %s"
+              .formatted(run.guest().name(), cause));
+    }
+  }
+
+  private void enableAutostart() {
+    try {
+      ports.starts().enableAutostart(uuid);
+    } catch (LibvirtException e) {
+      ports.warn(
+          "guest %s keeps its HA, but libvirt has not enabled its autostart on this host: %s; run: virsh autostart %s"
+              .formatted(name(), e.words(), ShellWord.of(name())));
+    }
+  }
+
+  private void autostart(GuestNote.Autostart due) {
+    Optional<String> failure = starter.autostart(due);
+    // A start that the daemon's own exit has ended is left to the next daemon.
+    if (failure.isEmpty() || !host.get().isRetired()) {
+      ledger.change(it -> it.withAutostart(Optional.empty()));
+      failure.ifPresent(cause -> tellNotAutostarted(due, cause));
+    }
+  }
+
+  private void skipAutostart(AutostartRules.Verdict verdict) {
+    Optional<GuestNote.Autostart> due = note().autostart();
+    ledger.change(it -> it.withAutostart(Optional.empty()));
+    if (verdict == AutostartRules.Verdict.MOVED && due.isPresent()) {
+      tellNotAutostarted(
+          due.get(),
+          record()
+              .map(this::whereItIs)
+              .orElse(
+                  "its record, which names its last host, cannot be read; see \"leasehold"
+                      + " status\""));
+    }
+  }
+
+  private String whereItIs(GuestRecord record) {
+    Run run = record.run();
+    if (record.isForgotten()) {
+      return "its record was removed with --forget; start it by hand";
+    }
+    return run.machine().equals(ports.settings().machine())
+        ? "another host has had one of its disks since; see \"leasehold why\""
+        : "it has been on host %s since %s".formatted(run.host(), ports.site().shown(run.since()));
+  }
+
+  private void tellNotAutostarted(GuestNote.Autostart due, String cause) {
+    ports
+        .site()
+        .tell(
+            GuestEvent.of(
+                GuestEvent.Kind.AUTOSTART_SKIPPED,
+                uuid,
+                due.name(),
+                "guest %s has autostart enabled, but was not started here: %s"
+                    .formatted(due.name(), cause)));
+  }
+
+  // ---- the gate's side ----
+
+  /** Judges the autostart that libvirt is making, and gives it up if it is refused for good. */
+  AutostartRules.Verdict judgeAutostart() {
+    Optional<ClusterSnapshot> snapshot = cluster.snapshot();
+    Optional<Findings> found = snapshot.map(it -> examiner.examine(Optional.empty(), it.hosts()));
+    GuestView.Progress none =
+        new GuestView.Progress(Optional.empty(), Action.NONE, false, true, GuestView.Attempts.NONE);
+    GuestView view =
+        new GuestView(
+            uuid,
+            host.get(),
+            snapshot,
+            record(),
+            Optional.empty(),
+            note(),
+            found,
+            none,
+            GuestView.Turn.NONE);
+    AutostartRules.Verdict verdict =
+        view.note().autostart().isEmpty()
+            ? AutostartRules.Verdict.LATER
+            : AutostartRules.judge(view);
+    if (verdict == AutostartRules.Verdict.MOVED || verdict == AutostartRules.Verdict.LOST) {
+      skipAutostart(verdict);
+    }
+    return verdict;
+  }
+
+  /** Notes the end of the guest's last process now, if the scheduler has not seen it yet. */
+  void catchUpBefore(Guest next) {
+    if (process.filter(it -> it.guest().pid() != next.pid()).isPresent()) {
+      observe.run();
+    }
+  }
+
+  /** Notes that a process is the destination of a migration, to tell when the guest has arrived. */
+  void expectArrival(Guest guest) {
+    arrival =
+        Optional.of(
+            new Arrival(guest, record().filter(GuestRecord::isListed).map(it -> it.run().host())));
+  }
+}

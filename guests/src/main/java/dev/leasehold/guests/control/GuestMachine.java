@@ -1,0 +1,321 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.control;
+
+import static dev.leasehold.guests.control.GuestReason.CLUSTER_UNREADABLE;
+import static dev.leasehold.guests.control.GuestReason.CRASHED_WITHOUT_HA;
+import static dev.leasehold.guests.control.GuestReason.END_UNRECORDED;
+import static dev.leasehold.guests.control.GuestReason.FORGOTTEN;
+import static dev.leasehold.guests.control.GuestReason.HALTED;
+import static dev.leasehold.guests.control.GuestReason.HOST_UNRESPONSIVE;
+import static dev.leasehold.guests.control.GuestReason.HOST_UNRESPONSIVE_WITH_OBSTACLE;
+import static dev.leasehold.guests.control.GuestReason.LOST_WITHOUT_HA;
+import static dev.leasehold.guests.control.GuestReason.NOT_FENCED;
+import static dev.leasehold.guests.control.GuestReason.PLAIN;
+import static dev.leasehold.guests.control.GuestReason.STORE_LOST;
+import static dev.leasehold.guests.control.GuestReason.STORE_LOST_WITHOUT_HA;
+import static dev.leasehold.guests.control.GuestReason.SUSPENDED;
+import static dev.leasehold.guests.control.GuestReason.UNDEFINED;
+import static dev.leasehold.guests.control.GuestState.ACTIVE;
+import static dev.leasehold.guests.control.GuestState.DELETED;
+import static dev.leasehold.guests.control.GuestState.FAILED;
+import static dev.leasehold.guests.control.GuestState.FAILING_OVER;
+import static dev.leasehold.guests.control.GuestState.PAUSED;
+import static dev.leasehold.guests.control.GuestState.RUNNING;
+import static dev.leasehold.guests.control.GuestState.STOPPED;
+import static dev.leasehold.guests.control.GuestState.UNKNOWN;
+import static dev.leasehold.guests.control.GuestState.WAITING_FOR_FENCING;
+
+import dev.leasehold.cluster.Liveness;
+import dev.leasehold.cluster.Membership;
+import dev.leasehold.guests.libvirt.Halt;
+import dev.leasehold.guests.record.Definition;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestRecord.End;
+import dev.leasehold.guests.record.GuestRecord.Traits;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * The state machine of a guest: one pure function from a view to the state, the reason and the
+ * action. It does no I/O, reads no clock, and keeps nothing between two calls.
+ *
+ * <p>The state follows from the guest's record and the liveness of its host, so all hosts come to
+ * the same state without talking to each other. {@link #decide} picks one handler for the situation
+ * of the guest. {@link RestartRules} is the handler for a guest that is lost, and {@link
+ * AutostartRules} for a guest that is to be started at boot.
+ */
+final class GuestMachine {
+  /**
+   * How long after its join a host waits for libvirt to say why a guest has ended. Afterwards that
+   * end counts as one on purpose, because the other hosts wait only for {@link
+   * RestartRules#HOME_FIRST}.
+   */
+  private static final Duration CAUSE_OF_END = Duration.ofSeconds(30);
+
+  private final GuestView view;
+
+  private GuestMachine(GuestView view) {
+    this.view = view;
+  }
+
+  /** Decides the next state of a guest, and what this host is to do for it. */
+  static Decision decide(GuestView view) {
+    return new GuestMachine(view).decide();
+  }
+
+  private Decision decide() {
+    Optional<Decision> last = view.progress().last();
+    if (view.progress().underWay().isStart() && last.flatMap(Decision::downtime).isPresent()) {
+      return RestartRules.whileStarting(view, last.get());
+    }
+    Decision byRecord = view.record().map(this::byRecord).orElse(Decision.of(DELETED, PLAIN));
+    return view.process()
+        .map(process -> withProcess(process, byRecord))
+        .orElseGet(() -> withoutProcess(byRecord));
+  }
+
+  // ---- what this host has to do for the guest ----
+
+  /** The guest has a process here. It need not be the recorded one, as during a migration. */
+  private Decision withProcess(GuestView.Process process, Decision byRecord) {
+    boolean isUnrecorded =
+        !process.isStarting()
+            && !view.note().isCopy(process.pid())
+            && view.record().filter(it -> it.run().end() != End.ON_PURPOSE).isEmpty();
+    Decision decision = isUnrecorded ? Decision.of(ACTIVE, PLAIN) : byRecord;
+    if (isLeftOver(process)) {
+      return decision.doing(Action.KILL);
+    }
+    // A process that is starting has leases, but its start may still fail.
+    if (view.progress().isRecordDue()
+        && !process.isStarting()
+        && view.host().member().isPresent()) {
+      return decision.doing(Action.RECORD_RUN);
+    }
+    return lacksAutostart(process) ? decision.doing(Action.ENABLE_AUTOSTART) : decision;
+  }
+
+  /**
+   * Whether the other hosts are going to restart a guest that the loss of a store does not stop.
+   * The guest has given up its last leased disk, and they have not learned of it.
+   */
+  private boolean isLeftOver(GuestView.Process process) {
+    Optional<GuestRecord> restartable =
+        process
+            .written()
+            .filter(it -> it.guest().wanted() && it.isWhole() && it.guest().unfit().isEmpty());
+    return restartable.isPresent()
+        && !process.hasLeases()
+        && !process.isSuspended()
+        && view.host().losses().stream()
+            .filter(loss -> !loss.isOver() && !loss.pids().contains(process.pid()))
+            .anyMatch(
+                loss ->
+                    RecordedLeases.owners(restartable.get())
+                        .anyMatch(
+                            it ->
+                                it.lockspace().equals(loss.lockspace())
+                                    && loss.member().equals(Optional.of(it.member()))));
+  }
+
+  private boolean lacksAutostart(GuestView.Process process) {
+    return view.host().mayStart()
+        && !process.isStarting()
+        && !view.progress().hasEnabledAutostart()
+        && process
+            .written()
+            .map(it -> it.guest().definition())
+            .filter(
+                it ->
+                    it.autostart()
+                        && !it.hasAutostartThere()
+                        && it.presence() == Definition.Presence.DEFINED)
+            .isPresent();
+  }
+
+  /** The guest has no process here, but this host may have the task to start it. */
+  private Decision withoutProcess(Decision byRecord) {
+    Decision decision = byRecord;
+    if (view.note().outage().isPresent()) {
+      decision = RestartRules.afterOutage(view, view.note().outage().get().run(), byRecord);
+    } else if (view.note().autostart().isPresent() && view.host().hasLibvirtAnswered()) {
+      decision = AutostartRules.catchUp(view, byRecord);
+    }
+    return view.progress().isRecordDue() && view.host().member().isPresent()
+        ? decision.doing(Action.RECORD_STOP)
+        : decision;
+  }
+
+  // ---- the state of the guest, by its record ----
+
+  private Decision byRecord(GuestRecord record) {
+    if (record.run().end() == End.ON_PURPOSE) {
+      return stopped(record);
+    }
+    if (view.cluster().isEmpty()) {
+      return Decision.of(UNKNOWN, CLUSTER_UNREADABLE);
+    }
+    if (view.hosts().isEmpty()) {
+      return unchanged(); // This host has just lost its lease, and the snapshot is about to expire.
+    }
+    Membership hosts = view.hosts().get();
+    Liveness liveness = RecordedLeases.liveness(record, hosts);
+    if (hasUnrecordedEnd(record)) {
+      return justEnded(record, liveness);
+    }
+    if (isHandOverUnrecorded(record, liveness)) {
+      return unchanged().doing(Action.RECORD_HAND_OVER);
+    }
+    if (RecordedLeases.seemsLost(record, hosts)) {
+      return RestartRules.lost(view, record);
+    }
+    if (record.run().end() == End.NONE && !liveness.isGone()) {
+      Decision decision =
+          liveness == Liveness.UNRESPONSIVE ? onUnresponsiveHost(record) : onLiveHost(record);
+      return RestartRules.isWorthFencing(view, record) ? decision.doing(Action.FENCE) : decision;
+    }
+    return record.run().end() == End.STORE_LOST
+        ? storeLost(record, liveness)
+        : endedWithoutHa(record);
+  }
+
+  /** Returns the last decision without its action. */
+  private Decision unchanged() {
+    return view.progress()
+        .last()
+        .orElse(Decision.of(UNKNOWN, CLUSTER_UNREADABLE))
+        .doing(Action.NONE);
+  }
+
+  /** The guest was shut down, destroyed or saved, or its failover was cancelled. */
+  private static Decision stopped(GuestRecord record) {
+    if (record.isForgotten()) {
+      return Decision.of(DELETED, FORGOTTEN);
+    }
+    return record.isDeleted()
+        ? Decision.of(DELETED, UNDEFINED, record.run().host())
+        : Decision.of(STOPPED, PLAIN);
+  }
+
+  /** Whether the recorded process has exited here, although its leases were not lost. */
+  private boolean hasUnrecordedEnd(GuestRecord record) {
+    return record.run().end() == End.NONE
+        && view.isOfThisMachine(record)
+        && view.note()
+            .endingOf(record.run().pid())
+            .filter(it -> it.cause() != GuestNote.Cause.LEASES_LOST)
+            .isPresent();
+  }
+
+  /** Nothing is restarted before {@link Action#RECORD_STOP} has recorded why the process ended. */
+  private Decision justEnded(GuestRecord record, Liveness liveness) {
+    boolean isCauseOpen =
+        view.note().endingOf(record.run().pid()).orElseThrow().cause() == GuestNote.Cause.OPEN;
+    boolean isOverdue =
+        isCauseOpen
+            && liveness.isGone()
+            && !RestartRules.hasJoinedWithin(CAUSE_OF_END, view, record);
+    return Decision.of(unchanged().state(), END_UNRECORDED)
+        .doing(isOverdue ? Action.CANCEL_FAILOVER : Action.NONE);
+  }
+
+  /** Whether the guest's host has died in a cold move, before it had recorded the guest's end. */
+  private boolean isHandOverUnrecorded(GuestRecord record, Liveness liveness) {
+    return record.run().end() == End.NONE
+        && liveness.isGone()
+        && !record.tried()
+        && cluster().facts().policyOf(record).handOver().filter(it -> it.isOf(record)).isPresent();
+  }
+
+  /** The guest has a process on a host that renews its lease, or is only late with that. */
+  private Decision onLiveHost(GuestRecord record) {
+    Optional<Halt> halt = record.run().halt();
+    if (halt.isPresent()) {
+      return Decision.of(
+          halt.get() == Halt.PANIC ? FAILED : PAUSED,
+          HALTED,
+          halt.get().words(record.guest().name(), hasHa(record)));
+    }
+    if (!record.run().paused()) {
+      return Decision.of(RUNNING, PLAIN);
+    }
+    return Decision.of(PAUSED, hasHa(record) && !record.guest().wanted() ? SUSPENDED : PLAIN);
+  }
+
+  /** The guest's host has stopped renewing its lease, and still holds it. */
+  private Decision onUnresponsiveHost(GuestRecord record) {
+    if (record.wantsFailover() && !record.run().watchdog()) {
+      return Decision.of(
+          WAITING_FOR_FENCING, NOT_FENCED, record.run().host(), RestartRules.hostOperand(record));
+    }
+    Optional<String> obstacle = cluster().forecast().obstacle(record.uuid());
+    if (obstacle.isPresent()) {
+      return Decision.of(UNKNOWN, HOST_UNRESPONSIVE_WITH_OBSTACLE, obstacle.get());
+    }
+    return record.wantsFailover()
+        ? Decision.of(FAILING_OVER, HOST_UNRESPONSIVE).failingOverAt(freeAt(record))
+        : Decision.of(UNKNOWN, HOST_UNRESPONSIVE);
+  }
+
+  /** The guest's host has stopped it for the loss of an additional store, and is not dead there. */
+  private Decision storeLost(GuestRecord record, Liveness liveness) {
+    if (!record.guest().wanted()) {
+      return Decision.of(FAILED, STORE_LOST_WITHOUT_HA);
+    }
+    return Decision.of(FAILING_OVER, STORE_LOST)
+        .failingOverAt(freeAt(record).filter(_ -> liveness.isOverdue()))
+        .doing(RestartRules.isWorthFencing(view, record) ? Action.FENCE : Action.NONE);
+  }
+
+  /** The guest has crashed, or has ended with its host, and was not to be restarted then. */
+  private Decision endedWithoutHa(GuestRecord record) {
+    if (record.run().end().isMaintenance()) {
+      return Decision.of(STOPPED, PLAIN);
+    }
+    String when =
+        record.run().paused()
+            ? " while it was suspended, and HA restarts no suspended guest"
+            : " before its HA took effect";
+    return Decision.of(
+        FAILED,
+        record.run().end() == End.CRASHED ? CRASHED_WITHOUT_HA : LOST_WITHOUT_HA,
+        hasHa(record) ? when : "",
+        remedy(record));
+  }
+
+  /**
+   * Returns the advice for a guest that stays down. A start by hand is not checked, so it must not
+   * be advised on a host that lacks the guest's data.
+   */
+  private static String remedy(GuestRecord record) {
+    Traits guest = record.guest();
+    if (guest.unfit().isPresent()) {
+      return guest.unfit().get().words()
+          + ", so make sure that its definition names the images with its newest data before you"
+          + " start it by hand";
+    }
+    return guest.bound().isEmpty()
+        ? "start it by hand"
+        : "it has %s, so start it by hand only on host %s"
+            .formatted(guest.bound(), record.run().host());
+  }
+
+  /** Returns when the last lease of a guest on an unresponsive host expires. */
+  private Optional<Instant> freeAt(GuestRecord record) {
+    return RecordedLeases.owners(record)
+        .flatMap(owner -> Stream.ofNullable(cluster().freeAt().get(owner)))
+        .max(Comparator.naturalOrder())
+        .map(view.host()::timeOf);
+  }
+
+  private boolean hasHa(GuestRecord record) {
+    return cluster().hasHa(record.uuid(), record.guest().autostart());
+  }
+
+  private ClusterSnapshot cluster() {
+    return view.cluster().orElseThrow();
+  }
+}

@@ -1,0 +1,397 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.control;
+
+import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.guests.leases.Guest;
+import dev.leasehold.guests.record.Definition;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestRecord.RecordedLease;
+import dev.leasehold.lease.Member;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Queue;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+
+/**
+ * Has one {@link GuestController} for each guest that this host knows, and gives each its turn. A
+ * round tells the controllers what has changed, and lets those decide that are due, in the order of
+ * {@code restart_first}.
+ *
+ * <p>Two tasks drive it, each about twice a second. One calls {@link #readCluster}, which blocks
+ * for as long as the storage does. The other calls {@link #round}, which never waits for shared
+ * storage, so the ends of guests are noted even in an outage. Any task may call the other methods.
+ */
+public final class GuestScheduler {
+  /** How often the leases of all processes are listed while no process changes. */
+  private static final Duration LIST_LEASES = Duration.ofSeconds(3);
+
+  /** For this long after a change of a process, its leases may follow, as after a migration. */
+  private static final Duration AFTER_CHANGE = Duration.ofSeconds(20);
+
+  private final Ports ports;
+  private final ClusterReader cluster;
+  private final AutostartWindow autostarts;
+  private final GuestController.Shared shared;
+  private final Tasks.Signal woken;
+  private final Map<UUID, GuestController> controllers = new ConcurrentHashMap<>();
+  private final StartQueue queue;
+
+  /** What the engine has reported, for the next round. */
+  private final Queue<Runnable> news = new ConcurrentLinkedQueue<>();
+
+  /** When libvirt last asked about each guest. Its controller must outlast that call. */
+  private final Map<UUID, Long> askedAt = new ConcurrentHashMap<>();
+
+  private volatile boolean isRetired;
+  private volatile boolean isAnyWaiting;
+  private volatile boolean haveLeasesChanged;
+
+  // This object's monitor guards the following fields. No port blocks while it is held.
+  private List<GuestProcess> processes = List.of();
+  private Set<UUID> withProcess = Set.of();
+  private long processesChangedAt;
+  private long leasesListedAt;
+
+  // Only the task that calls round() uses the following fields.
+  private Optional<ClusterSnapshot> applied = Optional.empty();
+  private List<Object> circumstances = List.of();
+
+  /** A guest that has a record, with the last decision about it. */
+  public record Status(GuestRecord record, Decision decision, boolean hasHa) {}
+
+  /** Takes over the notes of the previous daemon, and lists the autostarts after a boot. */
+  public GuestScheduler(Ports ports) throws IOException {
+    this.ports = ports;
+    this.cluster = new ClusterReader(ports);
+    this.autostarts = new AutostartWindow(ports);
+    this.woken = ports.tasks().newSignal();
+    this.shared =
+        new GuestController.Shared(
+            ports,
+            cluster,
+            new PackingSlots(ports),
+            autostarts,
+            this::host,
+            woken::raise,
+            this::observeProcesses);
+    this.queue = new StartQueue(ports, controllers.values());
+    ports
+        .notes()
+        .readAll(ports::warn)
+        .forEach((guest, note) -> controllers.put(guest, new GuestController(guest, note, shared)));
+    if (ports.records().isPresent() && !ports.notes().areAutostartsListed()) {
+      ports
+          .definitions()
+          .autostarts()
+          .forEach((guest, due) -> controllerOf(guest).expectAutostart(due));
+      try {
+        ports.notes().noteAutostartsListed();
+      } catch (IOException e) {
+        // Only the next daemon needs the note, and a full /run must not end the failover.
+      }
+    }
+  }
+
+  private GuestController controllerOf(UUID guest) {
+    return controllers.computeIfAbsent(
+        guest, _ -> new GuestController(guest, GuestNote.NONE, shared));
+  }
+
+  private GuestView.Host host() {
+    return new GuestView.Host(
+        ports.settings(),
+        ports.nanos(),
+        ports.clock().wallTime(),
+        ports.cluster().primary().member(),
+        ports.site().fireTimeout(),
+        ports.site().obstacle(),
+        ports.starts().canCallLibvirt(),
+        isRetired,
+        ports.starts().hasLibvirtAnswered(),
+        ports.site().losses());
+  }
+
+  // ---- the two tasks ----
+
+  /** Reads the hosts, the records and the policies, if that is due. Blocks on storage. */
+  public void readCluster() throws IOException {
+    if ((ports.records().isPresent() || isAnyWaiting) && cluster.read(isAnyWaiting)) {
+      woken.raise();
+    }
+  }
+
+  /** Returns the signal that is raised when the next {@link #round} should begin at once. */
+  public Tasks.Signal woken() {
+    return woken;
+  }
+
+  /** Gives each guest its turn that is due. */
+  public void round() {
+    for (Runnable next = news.poll(); next != null; next = news.poll()) {
+      next.run();
+    }
+    observeProcesses();
+    cluster.last().ifPresent(this::apply);
+    Optional<ClusterSnapshot> snapshot = cluster.snapshot();
+    GuestView.Host host = host();
+    long definitions = ports.records().isPresent() ? ports.definitions().version() : 0;
+    stirAllOnChange(host, snapshot, definitions);
+    List<GuestController> due = new ArrayList<>();
+    for (GuestController guest : controllers.values()) {
+      if (guest.isDue(host.nanos())) {
+        due.add(guest);
+      }
+    }
+    queue.beginRound(due);
+    for (GuestController guest : inOrder(due)) {
+      try {
+        guest.step(host, snapshot, definitions, queue);
+      } catch (RuntimeException e) {
+        guest.stir(); // A fault in the record of one guest must not hold up the other guests.
+        ports
+            .site()
+            .log(
+                System.Logger.Level.DEBUG,
+                "guest " + guest.name() + " cannot be judged: " + Reason.of(e));
+      }
+    }
+    isAnyWaiting =
+        due.stream().anyMatch(it -> it.decision().flatMap(Decision::downtime).isPresent());
+    forgetObsolete(due, host.nanos());
+  }
+
+  /** Sorts guests as all hosts do. Names are taken first, because an action may change one. */
+  private static List<GuestController> inOrder(List<GuestController> due) {
+    record Place(int rank, String name, GuestController guest) {}
+    return due.stream()
+        .map(it -> new Place(it.rank(), it.name(), it))
+        .sorted(
+            Comparator.comparingInt(Place::rank)
+                .thenComparing(Place::name)
+                .thenComparing(it -> it.guest().uuid()))
+        .map(Place::guest)
+        .toList();
+  }
+
+  private synchronized void observeProcesses() {
+    LocalProcesses.Poll poll = ports.processes().poll();
+    List<StoreLoss> losses = ports.site().losses();
+    poll.exits().forEach(exit -> controllerOf(exit.last().guest().uuid()).hasExited(exit, losses));
+    long now = ports.nanos();
+    if (!poll.running().equals(processes)) {
+      processes = poll.running();
+      processesChangedAt = now;
+    }
+    boolean mayHaveChanged =
+        haveLeasesChanged
+            || now - processesChangedAt < AFTER_CHANGE.toNanos()
+            || losses.stream().anyMatch(it -> !it.isOver());
+    if (mayHaveChanged
+        || (ports.records().isPresent() && now - leasesListedAt >= LIST_LEASES.toNanos())) {
+      haveLeasesChanged = false;
+      leasesListedAt = now;
+      Map<Integer, List<RecordedLease>> held = RecordedLeases.byPid(ports.cluster().ownLeases());
+      Map<UUID, GuestProcess> byGuest = new LinkedHashMap<>();
+      // QEMU's user can invent a second process of a guest, but no lease for it.
+      processes.forEach(
+          it ->
+              byGuest.merge(
+                  it.guest().uuid(),
+                  it,
+                  (first, second) -> held.containsKey(first.guest().pid()) ? first : second));
+      byGuest.forEach(
+          (guest, it) ->
+              controllerOf(guest)
+                  .observe(Optional.of(it), held.getOrDefault(it.guest().pid(), List.of())));
+      withProcess.stream()
+          .filter(guest -> !byGuest.containsKey(guest))
+          .forEach(guest -> controllerOf(guest).observe(Optional.empty(), List.of()));
+      withProcess = byGuest.keySet();
+    }
+  }
+
+  /** Gives each controller its record from a snapshot. */
+  private void apply(ClusterSnapshot snapshot) {
+    List<GuestRecord> records = snapshot.facts().records();
+    boolean isSame = applied.filter(it -> it.facts().records().equals(records)).isPresent();
+    if (isSame && applied.orElseThrow().readAt() == snapshot.readAt()) {
+      return;
+    }
+    applied = Optional.of(snapshot);
+    Map<UUID, GuestRecord> listed = new HashMap<>();
+    records.forEach(record -> listed.put(record.uuid(), record));
+    if (!isSame) {
+      listed.keySet().forEach(this::controllerOf);
+    }
+    controllers.forEach(
+        (guest, controller) ->
+            controller.takeListed(Optional.ofNullable(listed.get(guest)), snapshot));
+  }
+
+  /** Has all guests decided anew if anything has changed that is in the view of each of them. */
+  private void stirAllOnChange(
+      GuestView.Host host, Optional<ClusterSnapshot> snapshot, long definitions) {
+    List<Object> now =
+        List.of(
+            host.member(),
+            host.mayStart(),
+            host.losses(),
+            definitions,
+            ports.site().hasWatchdog(),
+            ports.processes().halts(),
+            snapshot.map(it -> List.of(it.hosts(), it.facts().policies(), it.ha(), it.keys())));
+    if (!now.equals(circumstances)) {
+      circumstances = now;
+      controllers.values().forEach(GuestController::stir);
+    }
+  }
+
+  private void forgetObsolete(List<GuestController> decided, long now) {
+    for (GuestController guest : decided) {
+      controllers.computeIfPresent(
+          guest.uuid(), (uuid, it) -> it.isObsolete() && !askedAt.containsKey(uuid) ? null : it);
+    }
+    askedAt.forEach(
+        (guest, at) -> {
+          if (now - at > Duration.ofHours(1).toNanos() && askedAt.remove(guest, at)) {
+            controllerOf(guest).stir();
+          }
+        });
+  }
+
+  // ---- libvirt's calls ----
+
+  /** Returns the gate that checks the start of a process. */
+  public StartGate gateOf(Guest guest) {
+    askedAt.put(guest.uuid(), ports.nanos());
+    return controllerOf(guest.uuid()).gate();
+  }
+
+  /**
+   * Has the records written at once, because a guest has given up leases. If it ended before its
+   * record says that a block job is over, nobody would know which image has its data.
+   */
+  public void leasesHaveChanged() {
+    haveLeasesChanged = true;
+    woken.raise();
+  }
+
+  // ---- the engine's reports, which must not block ----
+
+  /** Notes that this host may soon stop the guests of a store that is in an outage. */
+  public void leasesAreAtRisk() {
+    tellNextRound(() -> controllers.values().forEach(GuestController::rememberImages));
+  }
+
+  /** Notes that this host stops the guests of a store, because its outage has lasted too long. */
+  public void outageStopsGuests(String lockspace) {
+    List<LeaseSnapshot> leases = ports.cluster().ownLeases();
+    Optional<Member> member =
+        leases.stream()
+            .filter(it -> it.where().id().lockspace().toString().equals(lockspace))
+            .map(LeaseSnapshot::member)
+            .findFirst();
+    Map<Integer, List<RecordedLease>> held = RecordedLeases.byPid(leases);
+    held.values().removeIf(own -> own.stream().noneMatch(it -> it.lockspace().equals(lockspace)));
+    member.ifPresent(
+        me ->
+            tellNextRound(
+                () -> controllers.values().forEach(it -> it.isStoppedByOutage(held, me))));
+  }
+
+  private void tellNextRound(Runnable report) {
+    news.add(report);
+    woken.raise();
+  }
+
+  /** Begins no further start, because the daemon is to exit. Records are still kept up to date. */
+  public void retire() {
+    isRetired = true;
+  }
+
+  // ---- what is known; nothing of this touches the storage ----
+
+  /** Returns the cluster as it was read last, however long ago that was. */
+  public Optional<ClusterSnapshot> lastSnapshot() {
+    return cluster.last();
+  }
+
+  /** Returns the guests that have a record, with their states. */
+  public List<Status> status() {
+    Optional<ClusterSnapshot> snapshot = cluster.last();
+    List<Status> all = new ArrayList<>();
+    for (GuestController guest : controllers.values()) {
+      guest
+          .shown()
+          .ifPresent(
+              shown -> {
+                GuestRecord record = shown.record();
+                boolean hasHa =
+                    ports.records().isPresent()
+                        && snapshot
+                            .filter(it -> it.hasHa(record.uuid(), record.guest().autostart()))
+                            .isPresent();
+                all.add(new Status(record, shown.decision(), hasHa));
+              });
+    }
+    return all;
+  }
+
+  /** Returns what is wrong with the records of this host's guests, sorted by their names. */
+  public List<RecordTrouble> troubles() {
+    return controllers.values().stream()
+        .flatMap(GuestController::troubles)
+        .sorted(Comparator.comparing(RecordTrouble::guest))
+        .toList();
+  }
+
+  /** Whether failover takes care of a guest of this host. */
+  public boolean failsOver(UUID guest, String name) {
+    return ports.records().isPresent()
+        && Optional.ofNullable(controllers.get(guest))
+            .flatMap(GuestController::wasWanted)
+            .orElseGet(
+                () -> {
+                  boolean autostart =
+                      ports
+                          .definitions()
+                          .find(guest, name)
+                          .filter(Definition.Local::hasAutostart)
+                          .isPresent();
+                  return cluster
+                      .last()
+                      .map(it -> it.hasHa(guest, autostart))
+                      .orElse(ports.settings().restarts().wants(autostart));
+                });
+  }
+
+  /** Whether a guest has ended here whose record does not say so yet. */
+  public boolean hasUnrecordedEnds() {
+    return controllers.values().stream().anyMatch(GuestController::hasUnrecordedEnd);
+  }
+
+  /**
+   * Whether libvirt may be busy with its autostart, so that it is no fault if it does not answer.
+   */
+  public boolean mayLibvirtBeAutostarting() {
+    return autostarts.mayBeOpen(
+        controllers.values().stream().anyMatch(it -> it.note().autostart().isPresent()));
+  }
+
+  /** Whether a guest waits for a start, so that the rounds must not pause. */
+  public boolean isAnyWaiting() {
+    return isAnyWaiting;
+  }
+}

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.control;
+
+import dev.leasehold.cluster.Membership;
+import dev.leasehold.guests.record.FailoverObstacle;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.lease.Member;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+
+/**
+ * All that this host knows of one guest at one moment, and all that {@link GuestMachine} decides
+ * by. Immutable.
+ *
+ * @param cluster the hosts, offers and policies; empty if this host has not read them lately
+ * @param record the guest's record, which may be some seconds old
+ * @param process the guest's process on this host
+ * @param note what this host has noted about the guest on its own disk
+ * @param findings what the last {@link Action#EXAMINE} has read from the storage
+ * @param turn the guest's place among the starts of this host
+ */
+public record GuestView(
+    UUID uuid,
+    Host host,
+    Optional<ClusterSnapshot> cluster,
+    Optional<GuestRecord> record,
+    Optional<Process> process,
+    GuestNote note,
+    Optional<Findings> findings,
+    Progress progress,
+    Turn turn) {
+
+  /**
+   * This host.
+   *
+   * @param nanos the boot-time clock
+   * @param member this host's id and generation; empty unless its delta lease is valid
+   * @param fireTimeout its {@code watchdog_fire_timeout}, in seconds
+   * @param obstacle why it can start no guest at all, such as a libvirt that hangs
+   * @param canCallLibvirt whether libvirt would answer a start now
+   * @param isRetired whether the daemon is about to exit
+   * @param hasLibvirtAnswered whether libvirt has finished its own autostart
+   * @param losses the stores that this host has lost
+   */
+  public record Host(
+      Ports.Settings settings,
+      long nanos,
+      Instant now,
+      Optional<Member> member,
+      int fireTimeout,
+      Optional<FailoverObstacle> obstacle,
+      boolean canCallLibvirt,
+      boolean isRetired,
+      boolean hasLibvirtAnswered,
+      List<StoreLoss> losses) {
+
+    /** Whether this host may begin a start now. */
+    boolean mayStart() {
+      return canCallLibvirt && !isRetired;
+    }
+
+    /** Whether a time has passed since a reading of the boot-time clock. */
+    boolean isOver(long since, Duration time) {
+      return nanos - since >= time.toNanos();
+    }
+
+    /** Converts a reading of the boot-time clock into a time of day, in whole seconds. */
+    Instant timeOf(long at) {
+      return now.plusNanos(at - nanos).truncatedTo(ChronoUnit.SECONDS);
+    }
+  }
+
+  /**
+   * A process of the guest on this host.
+   *
+   * @param isStarting whether libvirt is still setting it up, or loading its memory
+   * @param isSuspended whether it is suspended, or being saved
+   * @param hasLeases whether it holds an exclusive lease
+   * @param written the last record that this daemon has written of it
+   */
+  public record Process(
+      int pid,
+      boolean isStarting,
+      boolean isSuspended,
+      boolean hasLeases,
+      Optional<GuestRecord> written) {}
+
+  /**
+   * What the guest's controller has done so far.
+   *
+   * @param last its last decision
+   * @param underWay the action that it is carrying out
+   * @param isRecordDue whether something has changed that may belong into the guest's record
+   * @param hasEnabledAutostart whether libvirt was asked to enable autostart for this process
+   */
+  public record Progress(
+      Optional<Decision> last,
+      Action underWay,
+      boolean isRecordDue,
+      boolean hasEnabledAutostart,
+      Attempts attempts) {}
+
+  /**
+   * This host's attempts to start the guest in its present downtime.
+   *
+   * @param failure why the last start has failed
+   * @param notBefore the earliest time of the next attempt, by the boot-time clock
+   */
+  public record Attempts(int failures, Optional<String> failure, Optional<Long> notBefore) {
+    /** The attempts of a guest that this host has not tried to start. */
+    static final Attempts NONE = new Attempts(0, Optional.empty(), Optional.empty());
+  }
+
+  /**
+   * What the {@link StartQueue} says about the guest.
+   *
+   * @param room the memory in MiB that is left for the guest, after the starts that are under way
+   * @param areStartsUnderWay whether other guests are being started, which may leave more room
+   * @param isOpen whether a further start may begin
+   * @param earlierGuest a guest of an earlier group of {@code restart_first} that is yet to run
+   * @param takesReservedRoom whether the guest would use memory that is kept for other guests
+   * @param meetsMate whether the guest would meet another guest of its group here
+   * @param mayAskForFencing false if another guest has just asked for the fencing of its host
+   */
+  public record Turn(
+      long room,
+      boolean areStartsUnderWay,
+      boolean isOpen,
+      Optional<String> earlierGuest,
+      boolean takesReservedRoom,
+      boolean meetsMate,
+      boolean mayAskForFencing) {
+
+    /** The turn of a guest that waits for no start. */
+    static final Turn NONE = new Turn(0, false, false, Optional.empty(), false, false, false);
+  }
+
+  /** Returns the hosts, if this host may act on what it has read of them. */
+  Optional<Membership> hosts() {
+    return cluster
+        .map(ClusterSnapshot::hosts)
+        .filter(it -> host.member().equals(Optional.of(it.me())));
+  }
+
+  /** Whether the recorded run was on this machine. */
+  boolean isOfThisMachine(GuestRecord run) {
+    return run.run().machine().equals(host.settings().machine());
+  }
+
+  /** Returns the findings, if they were made for this very record. */
+  Optional<Findings> findingsFor(Optional<GuestRecord> examined) {
+    return findings.filter(it -> it.record().equals(examined));
+  }
+}

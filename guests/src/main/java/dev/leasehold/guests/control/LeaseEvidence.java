@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.control;
+
+import dev.leasehold.cluster.ClusterWatch;
+import dev.leasehold.cluster.LeaseVersion;
+import dev.leasehold.cluster.LeaseVersion.WithBallot;
+import dev.leasehold.cluster.Membership;
+import dev.leasehold.cluster.StoreWatch;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestRecord.End;
+import dev.leasehold.guests.record.GuestRecord.RecordedLease;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * What the leases in all stores say about a guest's record. docs/tla/SeveralStores.tla has the
+ * model of these rules.
+ *
+ * <p>A lease is <i>untouched</i> if no guest has used it since the recorded run, and the run has
+ * not released it on purpose. That is so if the run still has it, or if the host that tried to
+ * restart the guest (the record's starter) has acquired it: the record would have been replaced if
+ * the guest had run then. After a failed restart, it is also so if the next version has only a
+ * ballot that its host has abandoned: a lease is granted only after its leader record is written.
+ *
+ * <p>A lease that is free in the recorded version needs an explanation. A host that loses one store
+ * stops the guest, and releases its leases in the other stores as it does after a shutdown. It
+ * explains that in the record, as {@link GuestRecord.End#STORE_LOST}. It cannot do so if the lost
+ * store is the primary one, so a lease that was left behind there explains the free leases in
+ * additional stores. A lease that was left behind elsewhere explains nothing: a guest without a
+ * lease in the primary store may have outlived its record, and may have stopped using a disk since.
+ *
+ * @param untouched the untouched leases, in their present versions
+ * @param inUse whether a host that is not known to be dead holds one of the guest's leases
+ * @param isStillHeld whether the recorded run holds one of its leases
+ * @param wasUsedElsewhere whether a lease was last held by a host other than the recorded one and
+ *     this one. The guest may have run there under another UUID, or without a record
+ */
+public record LeaseEvidence(
+    List<RecordedLease> untouched, boolean inUse, boolean isStillHeld, boolean wasUsedElsewhere) {
+  /** The evidence of a guest whose leases were not read. */
+  static final LeaseEvidence NONE = new LeaseEvidence(List.of(), false, false, false);
+
+  /** Reads the leases of a record. Blocks on storage. */
+  static LeaseEvidence read(GuestRecord record, Membership hosts, ClusterWatch stores)
+      throws IOException {
+    Map<RecordedLease, WithBallot> states = new LinkedHashMap<>();
+    for (RecordedLease lease : record.leases()) {
+      Optional<StoreWatch> store = stores.require(lease.lockspace(), lease.disk());
+      if (store.isPresent()) {
+        read(record, lease, store.get()).ifPresent(state -> states.put(lease, state));
+      }
+    }
+    return of(record, hosts, states);
+  }
+
+  /**
+   * Reads a lease. Its leader record is enough, unless a restart may have left an unfinished
+   * ballot, or a late write has set the leader record back.
+   */
+  private static Optional<WithBallot> read(
+      GuestRecord record, RecordedLease lease, StoreWatch store) throws IOException {
+    if (record.tried()) {
+      return store.wholeLease(lease.name());
+    }
+    Optional<LeaseVersion> leader = store.leader(lease.name());
+    return leader.filter(it -> it.lver() < lease.lver()).isPresent()
+        ? store.wholeLease(lease.name())
+        : leader.map(it -> new WithBallot(it, Optional.empty()));
+  }
+
+  /** Judges the leases of a record that still exist. */
+  static LeaseEvidence of(
+      GuestRecord record, Membership hosts, Map<RecordedLease, WithBallot> states) {
+    End end = record.run().end();
+    boolean isExplained = record.tried() || end.isUnintended() || end == End.STORE_LOST;
+    List<RecordedLease> stillHeld =
+        states.entrySet().stream()
+            .filter(
+                it ->
+                    it.getValue()
+                        .newest()
+                        .equals(
+                            new LeaseVersion(
+                                record.ownerOf(it.getKey()), it.getKey().lver(), false)))
+            .map(Map.Entry::getKey)
+            .toList();
+    boolean hasLostPrimary = stillHeld.stream().anyMatch(it -> it.additional().isEmpty());
+    List<RecordedLease> untouched = new ArrayList<>();
+    boolean inUse = false;
+    boolean wasUsedElsewhere = false;
+    for (Map.Entry<RecordedLease, WithBallot> found : states.entrySet()) {
+      RecordedLease lease = found.getKey();
+      WithBallot state = found.getValue();
+      LeaseVersion newest = state.newest();
+      Optional<Membership> store = hosts.in(lease.lockspace());
+      boolean mayBeHeld =
+          !newest.free() && store.filter(it -> it.liveness(newest.owner()).isGone()).isEmpty();
+      inUse |= mayBeHeld && state.ballot().isEmpty();
+      long lastHost = state.leader().owner().hostId();
+      wasUsedElsewhere |=
+          lastHost != record.ownerOf(lease).hostId()
+              && store.filter(it -> it.me().hostId() == lastHost).isEmpty();
+      boolean mayBeFree = isExplained || (hasLostPrimary && lease.additional().isPresent());
+      boolean isNext = newest.lver() == lease.lver() + 1;
+      boolean isStarters = isNext && record.starterOf(lease).equals(Optional.of(newest.owner()));
+      // The write of a ballot can land after its host has recorded that the restart failed.
+      boolean isAbandoned = isNext && state.leader().lver() == lease.lver() && !mayBeHeld;
+      if (stillHeld.contains(lease)
+          || (mayBeFree && newest.lver() == lease.lver())
+          || isAbandoned
+          || isStarters) {
+        untouched.add(lease.with(newest.lver(), Optional.empty()));
+      }
+    }
+    return new LeaseEvidence(untouched, inUse, !stillHeld.isEmpty(), wasUsedElsewhere);
+  }
+
+  /** Whether all leases of a record are untouched. */
+  boolean coversAll(GuestRecord record) {
+    return untouched.size() == record.leases().size();
+  }
+
+  /** Returns the untouched leases for the record that this host writes when it starts the guest. */
+  List<RecordedLease> forStartBy(Membership hosts) {
+    return untouched.stream()
+        .map(lease -> lease.with(lease.lver(), hosts.in(lease.lockspace()).map(Membership::me)))
+        .toList();
+  }
+}

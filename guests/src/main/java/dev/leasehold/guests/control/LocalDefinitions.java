@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.control;
+
+import dev.leasehold.guests.record.Definition;
+import dev.leasehold.guests.record.GuestArchive;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestStore.Kept;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+
+/** The port to what this host has of guests that need not run. Thread-safe. */
+public interface LocalDefinitions {
+
+  /** Returns a number that grows when a definition or an autostart setting may have changed. */
+  long version();
+
+  /**
+   * Returns the persistent definition of a guest, under whichever name it is defined.
+   *
+   * @param name the name under which it is probably defined
+   */
+  Optional<Definition.Local> find(UUID guest, String name);
+
+  /** Returns the guests that libvirt is going to autostart; none if it has done so in this boot. */
+  Map<UUID, GuestNote.Autostart> autostarts() throws IOException;
+
+  /** Returns the disks of the persistent definition in an archive; empty for a transient guest. */
+  Optional<List<String>> disksDefinedIn(GuestArchive archive) throws IOException;
+
+  /**
+   * Puts the definition of a guest that is shut off into its archive, and its disks into its
+   * record. Blocks for as long as the storage of the disks does.
+   *
+   * @return empty if the definition names older images than the record does
+   */
+  Optional<Kept> withDefinition(Kept kept, Definition.Local edited) throws IOException;
+
+  /**
+   * Returns a record without its block job, if that job had switched to its target just before the
+   * guest ended. The persistent definition shows that.
+   */
+  GuestRecord afterPivot(GuestRecord record);
+
+  /** Returns this host's files for the firmware state of the recorded run. */
+  FirmwareFiles firmware(Kept recorded) throws IOException;
+
+  /** Returns what an administrator has chosen for the next start of a guest on this host. */
+  Optional<FirmwareChoice> firmwareChoice(UUID guest);
+
+  /** Forgets that choice, because the guest has started. */
+  void forgetFirmwareChoice(UUID guest);
+}

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.control;
+
+import dev.leasehold.cluster.ClusterWatch;
+import dev.leasehold.cluster.config.RestartPolicy;
+import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.guests.record.FailoverObstacle;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestRecord.RecordedLease;
+import dev.leasehold.guests.record.GuestRecords;
+import dev.leasehold.lease.Clock;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Executor;
+
+/**
+ * All that the controllers of one host reach outside this package. The daemon and the simulator
+ * each fill this in.
+ *
+ * @param actions runs each action on a task of its own, which may hang in the kernel
+ * @param records empty on a host without HA, which only restarts its guests after an outage
+ */
+public record Ports(
+    Settings settings,
+    Clock clock,
+    Tasks tasks,
+    Executor actions,
+    ClusterWatch cluster,
+    Optional<GuestRecords> records,
+    GuestNotes notes,
+    LocalProcesses processes,
+    LocalDefinitions definitions,
+    GuestStarts starts,
+    Site site) {
+
+  /**
+   * What does not change while the daemon runs.
+   *
+   * @param machine the id of this host; see {@link GuestRecord.Run#machine}
+   * @param name the name of this host
+   * @param store the path of the primary store, for messages
+   * @param rebootWait how long the guests of a host that was shut down wait for that host
+   */
+  public record Settings(
+      String machine, String name, String store, RestartPolicy restarts, Duration rebootWait) {}
+
+  /** The port to the rest of the daemon. Only {@link #claim} may block. Thread-safe. */
+  public interface Site {
+
+    /** Whether a watchdog resets this host before its leases are free. */
+    boolean hasWatchdog();
+
+    /** Returns this host's {@code watchdog_fire_timeout}, in seconds. */
+    int fireTimeout();
+
+    /** Returns the cluster's present default for HA. */
+    RestartPolicy haDefault();
+
+    /** Says why this host can start no guest at all, such as a libvirt that hangs. */
+    Optional<FailoverObstacle> obstacle();
+
+    /** Returns the stores that this host has lost lately. */
+    List<StoreLoss> losses();
+
+    /** Acquires the lease that lets only one host restart a guest; empty if another host has it. */
+    Optional<Claim> claim(GuestRecord guest) throws IOException;
+
+    /**
+     * Says that the disks of an unresponsive host are needed.
+     *
+     * @param until when its leases expire, by the boot-time clock
+     */
+    void wantFencing(ClusterSnapshot.StoreMember host, long until);
+
+    /** Formats a time for messages. */
+    String shown(Instant time);
+
+    /** Reports an event. */
+    void tell(GuestEvent event);
+
+    /** Reports that a guest which should run is down. */
+    void tellDown(GuestRecord lost, String cause);
+
+    /** Reports a new trouble with the record of a running guest. */
+    void tellTrouble(RecordTrouble trouble);
+
+    /** Writes a line to the log. */
+    void log(System.Logger.Level level, String line);
+  }
+
+  /** The right to restart one guest, until it is closed. */
+  public interface Claim extends AutoCloseable {
+    @Override
+    void close();
+  }
+
+  /** Returns the time of the boot-time clock, in nanoseconds. */
+  long nanos() {
+    return clock.bootNanos();
+  }
+
+  /** Returns the records of a host with HA. */
+  GuestRecords store() {
+    return records.orElseThrow();
+  }
+
+  /** Returns the exclusive leases that a process holds now. */
+  List<RecordedLease> leasesOf(int pid) {
+    return RecordedLeases.heldBy(pid, cluster.ownLeases());
+  }
+
+  void warn(String line) {
+    site.log(System.Logger.Level.WARNING, line);
+  }
+}

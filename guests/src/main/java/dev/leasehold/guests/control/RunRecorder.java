@@ -1,0 +1,514 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.control;
+
+import dev.leasehold.cluster.Membership;
+import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.guests.leases.Guest;
+import dev.leasehold.guests.libvirt.Halt;
+import dev.leasehold.guests.record.Definition;
+import dev.leasehold.guests.record.FirmwareKind;
+import dev.leasehold.guests.record.FirmwareVersion;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestRecord.End;
+import dev.leasehold.guests.record.GuestRecord.RecordedLease;
+import dev.leasehold.guests.record.GuestRecord.Run;
+import dev.leasehold.guests.record.GuestRecord.Traits;
+import dev.leasehold.guests.record.GuestRecords;
+import dev.leasehold.guests.record.PathLinks;
+import dev.leasehold.guests.record.Unfit;
+import dev.leasehold.lease.Member;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.stream.Stream;
+
+/**
+ * Writes the record of a guest's process on this host ({@link Action#RECORD_RUN}). If the record
+ * cannot be updated, as on a host without the right cluster key, the guest runs all the same, and
+ * its record is withdrawn from failover. Thread-safe; blocks on storage.
+ */
+final class RunRecorder {
+  /** How often a write that has failed is tried again while nothing changes. */
+  private static final Duration AFTER_FAULT = Duration.ofSeconds(20);
+
+  private final Ports ports;
+  private final GuestLedger ledger;
+  private final ClusterReader cluster;
+  private final PackingSlots slots;
+  private final PackingPause pause = new PackingPause();
+
+  private volatile Optional<Birth> birth = Optional.empty();
+  private volatile Optional<GuestRecord> written = Optional.empty();
+  private volatile Optional<Packing> packing = Optional.empty();
+  private volatile Optional<Compared> compared = Optional.empty();
+  private volatile Optional<String> fault = Optional.empty();
+
+  /** A process whose start this daemon has checked, and the symbolic links that it started with. */
+  private record Birth(int pid, List<PathLinks> links) {}
+
+  /**
+   * The result of packing the guest's files, without the archive itself.
+   *
+   * @param version a value that changes whenever the archive may
+   */
+  private record Packing(
+      List<Object> version,
+      Instant at,
+      long digest,
+      Map<FirmwareKind, Instant> firmware,
+      Optional<String> fault,
+      List<String> leftOut,
+      Optional<Unfit> unfit) {}
+
+  /**
+   * The process when it was last compared with its record.
+   *
+   * @param outline what decides whether a failover is safe, so a change of it is recorded at once
+   * @param details all else that goes into the record
+   * @param record the record after that comparison
+   * @param isStale whether the storage may have a record with another outline that is not withdrawn
+   * @param hasFailed whether the record could not be read or written
+   */
+  private record Compared(
+      List<Object> outline,
+      List<Object> details,
+      Optional<GuestRecord> record,
+      boolean isStale,
+      boolean hasFailed,
+      long at) {}
+
+  RunRecorder(Ports ports, GuestLedger ledger, ClusterReader cluster, PackingSlots slots) {
+    this.ports = ports;
+    this.ledger = ledger;
+    this.cluster = cluster;
+    this.slots = slots;
+  }
+
+  /** Notes that this daemon has checked the start of a process. */
+  void isBorn(int pid, List<PathLinks> links) {
+    birth = Optional.of(new Birth(pid, links));
+  }
+
+  boolean wasBornHere(int pid) {
+    return birth.filter(it -> it.pid() == pid).isPresent();
+  }
+
+  /** Returns the last record that this daemon has written of any process of the guest. */
+  Optional<GuestRecord> written() {
+    return written;
+  }
+
+  /** Returns the last record that this daemon has written of a process. */
+  Optional<GuestRecord> written(int pid) {
+    return written.filter(it -> it.run().pid() == pid);
+  }
+
+  /** Says why the guest's record cannot be written, or lacks its firmware state. */
+  Optional<String> fault() {
+    return fault;
+  }
+
+  /** Says what the record of a guest with HA lacks of its hardware and its snapshots. */
+  List<String> leftOut() {
+    return packing
+        .filter(_ -> written.filter(GuestRecord::wantsFailover).isPresent())
+        .map(Packing::leftOut)
+        .orElse(List.of());
+  }
+
+  /** Forgets what was known of a process that has exited. */
+  void hasExited(int pid) {
+    if (wasBornHere(pid)) {
+      birth = Optional.empty();
+    }
+    fault = Optional.empty();
+  }
+
+  /** Compares a process with its record, and writes the record if anything has changed. */
+  void follow(GuestProcess process, List<RecordedLease> held) {
+    Guest guest = process.guest();
+    List<Object> outline =
+        List.of(process.outline(), held, ports.site().hasWatchdog(), haltOf(guest));
+    List<Object> details = List.of(process.details(), cluster.settingsOf(guest.uuid()));
+    long now = ports.nanos();
+    Optional<Compared> alike = compared.filter(it -> it.outline().equals(outline));
+    boolean isSameRecord = alike.filter(it -> it.record().equals(ledger.record())).isPresent();
+    boolean isSettled =
+        alike
+            .filter(it -> it.details().equals(details))
+            .filter(it -> !it.hasFailed() || now - it.at() < AFTER_FAULT.toNanos())
+            .isPresent();
+    if (isSameRecord && (isSettled || pause.isPaused(now))) {
+      return;
+    }
+    boolean isStale = alike.map(Compared::isStale).orElse(true);
+    boolean hasFailed = true;
+    Optional<GuestRecord> record;
+    try {
+      record = keep(guest, false);
+      isStale = false;
+      hasFailed = false;
+    } catch (ClusterKeyException e) {
+      // The status reports the fault of the key. A guest without leases may run on another host, so
+      // its record is not withdrawn.
+      isStale = isStale && (held.isEmpty() || !withdraw(guest));
+      record = ledger.record();
+    } catch (IOException | RuntimeException e) {
+      fail(guest, e);
+      record = ledger.record();
+    }
+    compared = Optional.of(new Compared(outline, details, record, isStale, hasFailed, now));
+  }
+
+  /**
+   * Brings the record of a process up to date, and returns the record that the guest has
+   * afterwards.
+   *
+   * @param hasNewLease see {@link GuestProcess.History#hasNewLease}
+   */
+  Optional<GuestRecord> keep(Guest guest, boolean hasNewLease) throws IOException {
+    return ledger.exclusively(
+        () -> {
+          Optional<GuestRecord> stored = ledger.read();
+          Optional<GuestProcess> process = ports.processes().find(guest);
+          Optional<Member> me = ports.cluster().primary().member();
+          if (process.isEmpty() || me.isEmpty() || isCopy(guest, process.get(), stored)) {
+            return stored;
+          }
+          return new Update(guest, process.get(), me.get(), stored, hasNewLease).make();
+        });
+  }
+
+  /**
+   * Whether a process is another guest with the UUID of the recorded one, such as a copy that was
+   * restored from a backup. It has none of the recorded images, and either has another name or runs
+   * beside the recorded run. A copy gets no record, and is reported once.
+   */
+  boolean isCopy(Guest guest, GuestProcess process, Optional<GuestRecord> stored)
+      throws IOException {
+    Optional<GuestRecord> original =
+        stored.filter(it -> it.isListed() && !it.isOf(ports.settings().machine(), guest.pid()));
+    boolean wasCopy = ledger.note().isCopy(guest.pid());
+    boolean isCopy =
+        original.isPresent()
+            && (wasCopy || (written(guest.pid()).isEmpty() && differs(process, original.get())));
+    ledger.change(it -> it.withCopy(Optional.of(guest.pid()).filter(_ -> isCopy)));
+    if (isCopy) {
+      String name = original.get().guest().name();
+      String cause =
+          ("it has the UUID of guest %s on host %s, but other disks, so it has no HA; give it a"
+               + " UUID of its own, or, if it replaces that guest: leasehold guests %s --forget")
+              .formatted(name, original.get().run().host(), guest.uuid());
+      fault = Optional.of(cause);
+      if (!wasCopy) {
+        ports
+            .site()
+            .tell(
+                GuestEvent.of(
+                    GuestEvent.Kind.DUPLICATE_UUID,
+                    guest.uuid(),
+                    guest.name(),
+                    "guest %s on host %s is a copy: %s"
+                        .formatted(guest.name(), ports.settings().name(), cause)));
+      }
+    }
+    return isCopy;
+  }
+
+  private boolean differs(GuestProcess process, GuestRecord original) throws IOException {
+    Traits known = original.guest();
+    boolean isRelated =
+        known.disks().isEmpty()
+            || process.copiesStorage()
+            || Stream.of(known.disks(), known.below(), known.former())
+                .anyMatch(it -> !Collections.disjoint(it, process.disks()))
+            || !Collections.disjoint(known.disks(), process.below());
+    if (isRelated || !process.guest().name().equals(known.name())) {
+      return !isRelated;
+    }
+    Optional<Membership> hosts = cluster.snapshot().map(ClusterSnapshot::hosts);
+    return original.run().end() == End.NONE
+        && hosts.isPresent()
+        && LeaseEvidence.read(original, hosts.get(), ports.cluster()).inUse();
+  }
+
+  /** One update of the record. */
+  private final class Update {
+    private final Guest guest;
+    private final GuestProcess process;
+    private final Member me;
+    private final Optional<GuestRecord> stored;
+    private final boolean hasNewLease;
+
+    /** If the record was removed or refused, this daemon still knows the history of the process. */
+    private final Optional<GuestRecord> before;
+
+    private final Optional<GuestRecord> own;
+    private final List<RecordedLease> leases;
+    private final boolean hasAllLeases;
+    private final Instant now = ports.clock().wallTime();
+
+    Update(
+        Guest guest,
+        GuestProcess process,
+        Member me,
+        Optional<GuestRecord> stored,
+        boolean hasNewLease) {
+      this.guest = guest;
+      this.process = process;
+      this.me = me;
+      this.stored = stored;
+      this.hasNewLease = hasNewLease;
+      this.before = stored.or(() -> written(guest.pid()));
+      this.own = before.filter(it -> it.isOf(ports.settings().machine(), guest.pid()));
+      this.leases = process.neededForRestart(ports.leasesOf(guest.pid()));
+      this.hasAllLeases =
+          !leases.isEmpty()
+              && leases.stream().map(RecordedLease::disk).toList().containsAll(process.disks());
+    }
+
+    Optional<GuestRecord> make() throws IOException {
+      // A guest that lacks some of its leases may run on another host, so its record is left alone.
+      // The exception is a paused guest whose disks a snapshot has changed.
+      boolean mayRunElsewhere =
+          !hasAllLeases && (own.isEmpty() || withSameDisks().isPresent() || process.migrates());
+      if (mayRunElsewhere || (before.isEmpty() && process.isHelper())) {
+        return stored;
+      }
+      boolean isKnownRun =
+          hasNewLease
+              || wasBornHere(guest.pid())
+              || own.filter(it -> it.run().end() == End.NONE).isPresent();
+      if (!isKnownRun && !process.isGenuine(ledger.archive())) {
+        fail(
+            guest,
+            "its process has none of the disks of its persistent definition open; if the guest is"
+                + " transient, give it such a definition with \"virsh define\"");
+        return stored;
+      }
+      Traits traits = describe();
+      boolean isWanted =
+          cluster.hasHa(guest.uuid(), traits.autostart())
+              && !ports.processes().isSuspendedByPerson(process);
+      Function<Packing, GuestRecord> recordOf =
+          packed ->
+              recordOf(
+                  traits.packed(isWanted, packed.fault(), packed.unfit(), packed.digest()), packed);
+      Packing packed = storeIfChanged(recordOf);
+      packed
+          .fault()
+          .ifPresentOrElse(why -> fail(guest, "it has " + why), () -> fault = Optional.empty());
+      written = Optional.of(recordOf.apply(packed));
+      ledger.change(it -> it.asStarter(false));
+      return written;
+    }
+
+    private Optional<GuestRecord> withSameDisks() {
+      return own.filter(it -> it.guest().disks().equals(process.disks()));
+    }
+
+    private Optional<Run> runOnThisMachine() {
+      return before
+          .map(GuestRecord::run)
+          .filter(run -> run.machine().equals(ports.settings().machine()));
+    }
+
+    private Traits describe() throws IOException {
+      Optional<Definition.Local> defined = ports.definitions().find(guest.uuid(), guest.name());
+      Definition definition =
+          before
+              .map(it -> it.guest().definition())
+              .orElse(Definition.UNKNOWN)
+              .next(
+                  defined,
+                  runOnThisMachine().isPresent(),
+                  before.map(it -> it.run().since()).orElse(Instant.EPOCH));
+      Optional<List<PathLinks>> links =
+          birth.filter(it -> it.pid() == guest.pid()).map(Birth::links);
+      return process.describe(
+          new GuestProcess.History(
+              before, own.isPresent(), links, hasNewLease, definition, defined));
+    }
+
+    private GuestRecord recordOf(Traits traits, Packing packed) {
+      Run run =
+          new Run(
+              ports.settings().machine(),
+              ports.settings().name(),
+              hasAllLeases ? me : own.orElseThrow().run().member(),
+              ports.site().hasWatchdog(),
+              ports.site().fireTimeout(),
+              guest.pid(),
+              runOnThisMachine().map(Run::since).orElse(now),
+              withSameDisks().map(it -> it.run().noted()).orElse(now),
+              process.isPaused(),
+              End.NONE,
+              haltOf(guest));
+      return new GuestRecord(
+          traits,
+          run,
+          hasAllLeases ? leases : own.orElseThrow().leases(),
+          before.map(GuestRecord::restarts).orElse(List.of()),
+          false,
+          Optional.empty(),
+          firmwareVersion(packed));
+    }
+
+    /**
+     * Whether this host's files have the guest's firmware state. QEMU writes those of a guest that
+     * arrives by a migration only when its CPUs start, and until then the files may be stale.
+     */
+    private boolean ownsFirmware() {
+      return wasBornHere(guest.pid())
+          || ownVersion().isPresent()
+          || (!process.isArriving() && (process.isRunning() || before.isEmpty()));
+    }
+
+    private Optional<FirmwareVersion> ownVersion() {
+      return before
+          .map(GuestRecord::firmwareVersion)
+          .filter(it -> it.isOf(ports.settings().machine(), guest.pid()) && !it.isFinal());
+    }
+
+    private Optional<FirmwareVersion> firmwareVersion(Packing packed) {
+      if (!process.hasFirmware() && before.flatMap(GuestRecord::firmware).isEmpty()) {
+        return Optional.empty();
+      }
+      if (!ownsFirmware()) {
+        return before.map(GuestRecord::firmwareVersion);
+      }
+      boolean isUnchanged =
+          own.filter(it -> it.firmware().isPresent() && it.guest().digest() == packed.digest())
+              .isPresent();
+      return ownVersion()
+          .filter(_ -> isUnchanged)
+          .or(
+              () ->
+                  Optional.of(
+                      new FirmwareVersion(
+                          ports.settings().machine(),
+                          ports.settings().name(),
+                          guest.pid(),
+                          ownVersion().map(FirmwareVersion::since).orElse(packed.at()),
+                          packed.at(),
+                          packed.firmware(),
+                          false)));
+    }
+
+    /**
+     * Writes the record, unless the storage has it already. The files are packed only if that is
+     * needed, because a start calls this once for each disk.
+     */
+    private Packing storeIfChanged(Function<Packing, GuestRecord> recordOf) throws IOException {
+      boolean withFirmware = ownsFirmware();
+      List<Object> version = List.of(process.outline(), process.details(), withFirmware);
+      Optional<Packing> current =
+          packing
+              .filter(it -> it.version().equals(version) && it.fault().isEmpty())
+              .filter(it -> stored.equals(Optional.of(recordOf.apply(it))));
+      return current.isPresent()
+          ? current.get()
+          : slots.run(() -> store(version, withFirmware, recordOf));
+    }
+
+    private Packing store(
+        List<Object> version, boolean withFirmware, Function<Packing, GuestRecord> recordOf)
+        throws IOException {
+      long begunAt = ports.nanos();
+      try {
+        GuestProcess.Packed files = process.pack(ledger.archive(), withFirmware);
+        Packing next =
+            new Packing(
+                version,
+                ports.clock().wallTime(),
+                files.archive().digest(),
+                files.firmware(),
+                files.fault(),
+                files.leftOut(),
+                files.unfit());
+        if (!next.leftOut().isEmpty()
+            && !packing.map(Packing::leftOut).equals(Optional.of(next.leftOut()))) {
+          ports
+              .site()
+              .tellTrouble(
+                  new RecordTrouble(
+                      RecordTrouble.Kind.INCOMPLETE,
+                      guest.name(),
+                      String.join("; ", next.leftOut())));
+        }
+        GuestRecord record = recordOf.apply(next);
+        if (!stored.equals(Optional.of(record))) {
+          if (hasAllLeases) {
+            ports.processes().watch(process);
+            // The pid may be that of an earlier process, whose end must not count for this one.
+            ledger.change(it -> it.withEnding(Optional.empty()));
+          }
+          ledger.write(record, files.archive());
+        }
+        packing = Optional.of(next);
+        return next;
+      } finally {
+        pause.packed(begunAt, ports.nanos());
+      }
+    }
+  }
+
+  /**
+   * Withdraws the guest's record. A guest may run without failover, but not with a stale record by
+   * which another host would restart it.
+   *
+   * @return false if such a record may still be there
+   */
+  boolean withdraw(Guest guest) {
+    try {
+      return ledger.note().isCopy(guest.pid()) || ledger.exclusively(() -> withdrawOrRemove(guest));
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private boolean withdrawOrRemove(Guest guest) throws IOException {
+    GuestRecords store = ports.store();
+    try {
+      store.withdraw(guest.uuid());
+    } catch (IOException e) {
+      // A removal works even on a full storage. The record of an earlier run may stay, because its
+      // lease versions are old, unless a failover has begun with it.
+      if (store.hasForeignKey(guest.uuid())) {
+        return false;
+      }
+      if (ledger
+          .read()
+          .map(it -> it.isOf(ports.settings().machine(), guest.pid()) || it.tried())
+          .orElse(true)) {
+        store.remove(guest.uuid());
+      }
+    }
+    written = written.map(GuestRecord::withdrawn);
+    return true;
+  }
+
+  /** Reports that the record cannot be written. The status reports a fault of the key only once. */
+  void fail(Guest guest, Exception why) {
+    if (!(why instanceof ClusterKeyException)) {
+      fail(guest, Reason.of(why));
+    }
+  }
+
+  private void fail(Guest guest, String why) {
+    if (!fault.equals(Optional.of(why))) {
+      fault = Optional.of(why);
+      ports.site().tellTrouble(new RecordTrouble(RecordTrouble.Kind.NOT_KEPT, guest.name(), why));
+    }
+  }
+
+  private Optional<Halt> haltOf(Guest guest) {
+    return Optional.ofNullable(ports.processes().halts().get(guest));
+  }
+}

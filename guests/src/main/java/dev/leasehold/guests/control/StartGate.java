@@ -1,0 +1,418 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.control;
+
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.guests.leases.Guest;
+import dev.leasehold.guests.record.Definition;
+import dev.leasehold.guests.record.FirmwareVersion;
+import dev.leasehold.guests.record.GuestArchive;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestRecord.RecordedLease;
+import dev.leasehold.guests.record.GuestStore.Kept;
+import dev.leasehold.ondisk.LastWriter;
+import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * Checks each start of one guest on this host while libvirt waits for the guest's leases, whoever
+ * has asked for that start. libvirt's calls arrive in the order of the methods. A {@link
+ * LeaseFailure} refuses the start.
+ *
+ * <p>A record names a lease before the guest is granted that lease, so no guest writes to a disk
+ * that its record does not list. Thread-safe; blocks on storage.
+ */
+public final class StartGate {
+  /** How long a start waits for another host to record the guest's newest firmware state. */
+  private static final Duration FIRMWARE_WAIT = Duration.ofSeconds(10);
+
+  private static final Duration FIRMWARE_POLL = Duration.ofMillis(250);
+
+  private final Ports ports;
+  private final GuestController controller;
+  private final GuestLedger ledger;
+  private final RunRecorder runs;
+  private final ClusterReader cluster;
+  private final AutostartWindow autostarts;
+
+  /** The process that libvirt's own autostart was let start. */
+  private volatile Optional<Guest> admitted = Optional.empty();
+
+  StartGate(
+      Ports ports,
+      GuestController controller,
+      GuestLedger ledger,
+      RunRecorder runs,
+      ClusterReader cluster,
+      AutostartWindow autostarts) {
+    this.ports = ports;
+    this.controller = controller;
+    this.ledger = ledger;
+    this.runs = runs;
+    this.cluster = cluster;
+    this.autostarts = autostarts;
+  }
+
+  // ---- a new process ----
+
+  /**
+   * Judges a process of libvirt's autostart, and admits any other. libvirt answers nobody until its
+   * autostart has ended, so a start that arrives before libvirt's first answer is an autostart.
+   *
+   * @return false if the start must wait, so that this method is called again in a moment
+   */
+  public boolean admits(Guest guest) throws LeaseFailure {
+    controller.catchUpBefore(guest);
+    if (ledger.note().autostart().isEmpty() || ports.starts().hasLibvirtAnswered()) {
+      if (!isAutostart(guest)) {
+        ledger.change(
+            it -> it.withAutostart(Optional.empty())); // A person or a failover has taken charge.
+      }
+      return true;
+    }
+    boolean mayWait = autostarts.mayWait();
+    AutostartRules.Verdict verdict = controller.judgeAutostart();
+    if (verdict == AutostartRules.Verdict.STARTS) {
+      admitted = Optional.of(guest);
+      return true;
+    }
+    if (verdict == AutostartRules.Verdict.LATER && mayWait) {
+      return false;
+    }
+    String cause =
+        switch (verdict) {
+          case MOVED -> "this host is not known to be the last one that has run it";
+          case LOST -> "it has HA, so Leasehold restarts it";
+          default -> "its last host is not known yet; Leasehold starts it once that is known";
+        };
+    throw LeaseFailure.unavailable(
+        "the autostart of guest %s is refused, because %s; see \"leasehold guests\""
+            .formatted(guest.name(), cause));
+  }
+
+  private boolean isAutostart(Guest guest) {
+    return admitted.equals(Optional.of(guest)) || controller.underWay() == Action.AUTOSTART;
+  }
+
+  /** Whether no person has asked for this start. */
+  private boolean isUnattended(Guest guest) {
+    return ledger.note().restart().isPresent() || isAutostart(guest);
+  }
+
+  /** Notes that a process is the destination of a migration. Does not block. */
+  public void arrives(Guest guest) {
+    controller.expectArrival(guest);
+  }
+
+  /**
+   * Refuses an unattended start whose status file cannot be read. Whoever can write an image can
+   * make that file invalid XML, by the name of a backing file. Does not block.
+   */
+  public void startsUnchecked(Guest guest) throws LeaseFailure {
+    if (isUnattended(guest)) {
+      throw LeaseFailure.unavailable(
+          ("libvirt's status file of guest %s cannot be read, so its images cannot be checked; look"
+               + " at their backing files with \"qemu-img info\", and start the guest by hand")
+              .formatted(guest.name()));
+    }
+  }
+
+  // ---- before it has leases ----
+
+  /** Refuses a boot or a restore by a definition that is older than the guest's record. */
+  public void starts(Guest guest, GuestProcess process) throws LeaseFailure {
+    // A failover has checked the links before. They are checked again at this last moment before
+    // libvirt changes the owners of the files.
+    runs.isBorn(guest.pid(), process.links(ledger.note().restart()));
+    Optional<GuestRecord> last;
+    boolean isCopy;
+    try {
+      last = lastRecord(guest, process);
+      // A guest of the same name is compared first, because it may just have an outdated
+      // definition.
+      isCopy =
+          last.filter(it -> !it.guest().name().equals(guest.name())).isPresent()
+              && runs.isCopy(guest, process, last);
+    } catch (IOException e) {
+      throw LeaseFailure.unavailable(
+          "the last definition of guest %s cannot be read in %s: %s; check the storage"
+              .formatted(guest.name(), ports.settings().store(), Reason.of(e)));
+    }
+    if (isUnattended(guest)) {
+      requireKnownBackingFiles(guest, process, last.isPresent());
+    }
+    Optional<String> older =
+        last.filter(_ -> !isCopy)
+            .flatMap(
+                it ->
+                    process
+                        .olderDisks(StopRecorder.afterPivot(it, runs, ports))
+                        .or(() -> olderHardware(it, guest, process)));
+    if (older.isPresent()) {
+      throw LeaseFailure.unavailable(older.get());
+    }
+  }
+
+  /**
+   * Reads the guest's record. Disk leases need no key, so without one the guest starts unchecked.
+   */
+  private Optional<GuestRecord> lastRecord(Guest guest, GuestProcess process) throws IOException {
+    if (isWithoutPrimary()) {
+      return ledger.record();
+    }
+    String cause;
+    try {
+      Optional<GuestRecord> last = ledger.read();
+      if (last.isPresent() || !ports.store().hasForeignKey(guest.uuid())) {
+        return last;
+      }
+      cause = "the record is sealed with another cluster key; see \"leasehold key\"";
+    } catch (ClusterKeyException e) {
+      cause = Reason.of(e);
+    }
+    String firmware =
+        process.hasFirmware()
+            ? ", and its UEFI variables or TPM state on this host may be old or empty"
+            : "";
+    ports.warn(
+        "guest %s starts although its definition is not compared with its record%s: %s"
+            .formatted(guest.name(), firmware, cause));
+    return Optional.empty();
+  }
+
+  /**
+   * Whether the guest is handled without access to the primary store. That is so if that store is
+   * unavailable, and the guest was last known to have all its leases in additional stores.
+   */
+  private boolean isWithoutPrimary() {
+    return ports.cluster().isPrimaryAway()
+        && ledger.record().filter(it -> RecordedLeases.areAllAdditional(it.leases())).isPresent();
+  }
+
+  private void requireKnownBackingFiles(Guest guest, GuestProcess process, boolean hasRecord)
+      throws LeaseFailure {
+    Optional<String> unknown;
+    try {
+      boolean isReadable = hasRecord && !ports.cluster().isPrimaryAway();
+      unknown = process.unknownBackingFile(isReadable ? ledger.archive() : GuestArchive.EMPTY);
+    } catch (IOException e) {
+      unknown =
+          Optional.of(
+              "the backing files of guest %s cannot be checked: %s; start it by hand"
+                  .formatted(guest.name(), Reason.of(e)));
+    }
+    if (unknown.isPresent()) {
+      throw LeaseFailure.unavailable(unknown.get());
+    }
+  }
+
+  /**
+   * Says why the start is refused if this host's definition has older hardware than the record.
+   * There is no objection to a failover, which starts the guest as it ran, or to a process that has
+   * the record's hardware, for example by {@code virsh create}.
+   */
+  private Optional<String> olderHardware(GuestRecord last, Guest guest, GuestProcess process) {
+    Definition newest = last.guest().definition();
+    if (ledger.note().restart().isPresent() || process.hardware().equals(newest.hardware())) {
+      return Optional.empty();
+    }
+    return ports.definitions().find(guest.uuid(), guest.name()).flatMap(last::olderHardware);
+  }
+
+  /**
+   * Whether the guest's free leases may move to other stores. A failover must get exactly the next
+   * version of each lease, and a moved lease does not have that version. Does not block.
+   */
+  public boolean mayMoveLeases() {
+    return ledger.note().restart().isEmpty();
+  }
+
+  // ---- with its leases, before QEMU is executed ----
+
+  /**
+   * Gives the guest its newest UEFI variables and TPM state, or refuses the start. swtpm runs
+   * already, but reads its state only when QEMU tells it to.
+   */
+  public void beforeExec(Guest guest, GuestProcess process) throws LeaseFailure {
+    if (ledger.note().restart().isPresent()) {
+      requireNextVersions(guest); // The restart has installed the state before it called libvirt.
+    } else if (process.hasFirmware()) {
+      try {
+        installFirmware(guest, process);
+      } catch (ClusterKeyException e) {
+        // starts() has already warned that the record cannot be read.
+      } catch (IOException e) {
+        throw LeaseFailure.unavailable(
+            ("guest %s does not get its newest UEFI variables or TPM state: %s; fix that, or start"
+                 + " it with what this host has, which may be older or empty: leasehold guests %s"
+                 + " --firmware local")
+                .formatted(guest.name(), Reason.of(e), ShellWord.of(guest.name())));
+      }
+    }
+  }
+
+  private void installFirmware(Guest guest, GuestProcess process) throws IOException, LeaseFailure {
+    Optional<FirmwareChoice> choice = ports.definitions().firmwareChoice(guest.uuid());
+    Optional<LastWriter> writer = ledger.lastWriter(ports.leasesOf(guest.pid()));
+    if (choice.equals(Optional.of(FirmwareChoice.LOCAL))) {
+      ports.warn(
+          "guest %s starts with this host's UEFI variables and TPM state, as an administrator has chosen"
+              .formatted(guest.name()));
+      return;
+    }
+    if (isWithoutPrimary()
+        && rules(guest, ledger.record(), false, writer, process.firmware(Optional.empty()), choice)
+            .areAllNewest()) {
+      return;
+    }
+    long begun = ports.nanos();
+    while (true) {
+      Optional<Kept> kept = ports.store().kept(guest.uuid());
+      Optional<GuestRecord> record = kept.map(Kept::record);
+      Findings.RecordFile file = ledger.fileOf(record);
+      if (file == Findings.RecordFile.LOCKED || runs.isCopy(guest, process, record)) {
+        return;
+      }
+      FirmwareFiles files = process.firmware(kept);
+      switch (rules(guest, record, file == Findings.RecordFile.REFUSED, writer, files, choice)
+          .judge()) {
+        case FirmwareRules.Start start -> {
+          files.restore(kept.map(Kept::archive).orElse(GuestArchive.EMPTY), start.fromRecord());
+          return;
+        }
+        case FirmwareRules.Refusal refusal -> {
+          if (!refusal.mayPass() || ports.nanos() - begun >= FIRMWARE_WAIT.toNanos()) {
+            throw LeaseFailure.unavailable(refusal.words());
+          }
+          ports.tasks().sleep(FIRMWARE_POLL);
+        }
+      }
+    }
+  }
+
+  private FirmwareRules rules(
+      Guest guest,
+      Optional<GuestRecord> record,
+      boolean isRefused,
+      Optional<LastWriter> writer,
+      FirmwareFiles files,
+      Optional<FirmwareChoice> choice) {
+    Optional<FirmwareVersion> version =
+        record
+            .map(GuestRecord::firmwareVersion)
+            .map(
+                it ->
+                    it.machine().equals(ports.settings().machine())
+                        ? StopRecorder.untilExit(it, ledger.note().ending())
+                        : it);
+    boolean mayBeRecorded =
+        record
+            .flatMap(it -> cluster.snapshot().map(hosts -> hosts.mayRecordFirmware(it)))
+            .orElse(true);
+    Optional<Instant> defined =
+        ports.definitions().find(guest.uuid(), guest.name()).map(Definition.Local::written);
+    return new FirmwareRules(
+        guest.name(),
+        ports.settings(),
+        version,
+        isRefused,
+        mayBeRecorded,
+        writer,
+        files.copies(),
+        defined,
+        choice);
+  }
+
+  /** Refuses a restart if the guest may have run since it was found lost. */
+  private void requireNextVersions(Guest guest) throws LeaseFailure {
+    List<RecordedLease> held = ports.leasesOf(guest.pid());
+    if (ledger.note().restart().filter(it -> !RecordedLeases.follow(it, held)).isPresent()) {
+      throw refuseRestart(
+          "somebody else has had a disk of guest %s since it was lost".formatted(guest.name()));
+    }
+  }
+
+  private LeaseFailure refuseRestart(String cause) {
+    ledger.change(it -> it.withRestart(Optional.empty()));
+    return LeaseFailure.unavailable(cause + "; start it by hand if it should run");
+  }
+
+  // ---- before its CPUs run, and at each new disk ----
+
+  /** Writes a new exclusive disk into the guest's record, or refuses the disk. */
+  public void got(Guest guest, String disk) throws LeaseFailure {
+    if (ledger.note().restart().isPresent()
+        && ports.processes().find(guest).filter(GuestProcess::migrates).isEmpty()) {
+      requireNextVersions(guest);
+      if (isForgotten()) {
+        throw refuseRestart(
+            "guest %s was forgotten while it was being restarted".formatted(guest.name()));
+      }
+    }
+    if (!ports.cluster().isPrimaryAway() || !mayRunUnrecorded(guest, disk)) {
+      record(guest, disk);
+      // A delta lease may have expired meanwhile, and another host may have read the old record.
+      if (ports.cluster().primary().member().isEmpty() && !mayRunUnrecorded(guest, disk)) {
+        throw LeaseFailure.unavailable(
+            "disk %s cannot be recorded for the other hosts, because this host has lost the primary store %s; try again when it has joined there"
+                .formatted(disk, ports.settings().store()));
+      }
+    }
+    ledger.change(GuestNote::running);
+    ports.definitions().forgetFirmwareChoice(guest.uuid());
+  }
+
+  private boolean isForgotten() {
+    try {
+      return !ports.cluster().isPrimaryAway()
+          && ledger.read().filter(GuestRecord::isForgotten).isPresent();
+    } catch (IOException e) {
+      return false; // The record is read again when it is written, and that reports the failure.
+    }
+  }
+
+  /**
+   * Whether a guest may get a disk while the primary store is unavailable, so that its record
+   * cannot be updated. A new process may, because its leases have new versions, and so the old
+   * record causes no failover. A process that has a record gets no further disk, because another
+   * host would restart it without that disk.
+   */
+  private boolean mayRunUnrecorded(Guest guest, String disk) {
+    List<RecordedLease> held = ports.leasesOf(guest.pid());
+    if (!RecordedLeases.areAllAdditional(held) || ledger.note().isStarter()) {
+      return false;
+    }
+    return runs.written(guest.pid())
+        .map(record -> record.leases().containsAll(held) && record.guest().disks().contains(disk))
+        .orElseGet(
+            () ->
+                runs.wasBornHere(guest.pid())
+                    || ports
+                        .processes()
+                        .find(guest)
+                        .filter(it -> it.isStarting() || it.migrates())
+                        .isPresent());
+  }
+
+  private void record(Guest guest, String disk) throws LeaseFailure {
+    try {
+      if (runs.keep(guest, true)
+          .filter(it -> it.isOf(ports.settings().machine(), guest.pid()))
+          .isPresent()) {
+        ledger.change(it -> it.withRestart(Optional.empty()));
+      }
+    } catch (IOException e) {
+      runs.fail(guest, e);
+      if (!runs.withdraw(guest)) {
+        throw LeaseFailure.unavailable(
+            "disk %s cannot be recorded for the other hosts in %s: %s; check the storage"
+                .formatted(disk, ports.settings().store(), Reason.of(e)));
+      }
+    }
+  }
+}

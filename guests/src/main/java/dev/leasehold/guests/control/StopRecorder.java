@@ -1,0 +1,379 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.control;
+
+import dev.leasehold.cluster.Membership;
+import dev.leasehold.guests.record.Definition;
+import dev.leasehold.guests.record.FirmwareKind;
+import dev.leasehold.guests.record.FirmwareVersion;
+import dev.leasehold.guests.record.GuestArchive;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestRecord.End;
+import dev.leasehold.guests.record.GuestRecord.Run;
+import dev.leasehold.guests.record.GuestRecord.Traits;
+import dev.leasehold.guests.record.GuestStore.Kept;
+import dev.leasehold.ondisk.LastWriter;
+import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+
+/**
+ * Brings the record of a guest up to date that has no process on this host ({@link
+ * Action#RECORD_STOP}). If this host is the guest's last one, the record gets how the run has
+ * ended, the firmware state that it has left, and each later change of its definition or firmware
+ * state. The leases never wait for this. One task at a time calls {@link #record}, which blocks on
+ * storage.
+ */
+final class StopRecorder {
+  private final Ports ports;
+  private final GuestLedger ledger;
+  private final ClusterReader cluster;
+  private final RunRecorder runs;
+  private final PackingSlots slots;
+
+  private Optional<Compared> compared = Optional.empty();
+
+  /** What the last call has found, so that the next one need not read the storage. */
+  private record Compared(
+      List<Object> inputs, Optional<FirmwareFiles> firmware, List<FirmwareFiles.Copy> copies) {}
+
+  StopRecorder(
+      Ports ports,
+      GuestLedger ledger,
+      ClusterReader cluster,
+      RunRecorder runs,
+      PackingSlots slots) {
+    this.ports = ports;
+    this.ledger = ledger;
+    this.cluster = cluster;
+    this.runs = runs;
+    this.slots = slots;
+  }
+
+  /** Whether this host may have something to add to a record. */
+  boolean isConcernedWith(GuestRecord record) {
+    return isOwnRun(record)
+        || hasOwnFirmware(record)
+        || (record.firmware().isPresent() && isOver(record) && ledger.note().ending().isPresent());
+  }
+
+  /** Whether this host has the files of the newest firmware state, and so must watch them. */
+  boolean hasOwnFirmware(GuestRecord record) {
+    return record
+        .firmware()
+        .filter(it -> it.machine().equals(ports.settings().machine()))
+        .isPresent();
+  }
+
+  private boolean isOwnRun(GuestRecord record) {
+    return record.run().machine().equals(ports.settings().machine());
+  }
+
+  /** Whether the recorded run has ended, and no live host is restarting the guest. */
+  private boolean isOver(GuestRecord record) {
+    Optional<Membership> hosts = cluster.snapshot().map(ClusterSnapshot::hosts);
+    return (record.run().end() != End.NONE
+            || hosts.filter(it -> RecordedLeases.liveness(record, it).isGone()).isPresent())
+        && record
+            .starter()
+            .filter(starter -> hosts.filter(it -> it.liveness(starter).isGone()).isEmpty())
+            .isEmpty();
+  }
+
+  /**
+   * Records what has changed.
+   *
+   * @return false if something is left that has to be tried again in a moment
+   */
+  boolean record() throws IOException {
+    Optional<GuestRecord> known = ledger.record();
+    if (known.isEmpty()) {
+      return true;
+    }
+    if (isStillThere(known.get())) {
+      return false;
+    }
+    noteUnseenEnd(known.get());
+    Optional<Definition.Local> defined =
+        ports.definitions().find(ledger.uuid(), known.get().guest().name());
+    if (compared
+        .filter(it -> it.inputs().equals(inputs(known.get(), defined)))
+        .filter(
+            it -> it.copies().equals(it.firmware().map(FirmwareFiles::copies).orElse(List.of())))
+        .isPresent()) {
+      return true;
+    }
+    return ledger.exclusively(() -> slots.run(() -> update(known.get(), defined)));
+  }
+
+  private List<Object> inputs(GuestRecord record, Optional<Definition.Local> defined) {
+    return List.of(
+        record,
+        isOver(record),
+        ledger.note().ending(),
+        defined.map(it -> List.of(it.name(), it.written(), it.hasAutostart())));
+  }
+
+  /**
+   * A process that is not listed may be there all the same: QEMU's user can remove its status file.
+   */
+  private boolean isStillThere(GuestRecord record) {
+    UUID guest = ledger.uuid();
+    FirmwareVersion version = record.firmwareVersion();
+    return (isOwnRun(record)
+            && record.run().end() == End.NONE
+            && ports.processes().isAlive(guest, record.run().pid()))
+        || (hasOwnFirmware(record)
+            && !version.isFinal()
+            && ports.processes().isAlive(guest, version.pid()))
+        || ports.processes().hasProcess(guest, record.guest().name());
+  }
+
+  /**
+   * Notes the end of a process that no daemon has seen end. It is the guest's own end if the delta
+   * lease under which the guest ran is still valid, and if the guest has lost no lease in another
+   * store. That is why the delta lease is checked after the process.
+   */
+  private void noteUnseenEnd(GuestRecord record) {
+    Run run = record.run();
+    if (isOwnRun(record)
+        && run.end() == End.NONE
+        && ports.cluster().primary().member().equals(Optional.of(run.member()))
+        && ports.site().losses().stream().noneMatch(loss -> loss.pids().contains(run.pid()))) {
+      GuestNote.Ending unseen =
+          GuestNote.Ending.unseen(record.guest().name(), run.pid(), GuestNote.Cause.OPEN);
+      ledger.change(it -> it.withEnding(it.endingOf(run.pid()).or(() -> Optional.of(unseen))));
+    }
+  }
+
+  private boolean update(GuestRecord known, Optional<Definition.Local> defined) throws IOException {
+    Optional<GuestNote.Ending> ending = ledger.note().ending();
+    Optional<Kept> stored = ledger.readKept().filter(it -> it.record().equals(known));
+    if (stored.isEmpty()) {
+      return false;
+    }
+    Optional<GuestNote.Ending> ofRun =
+        ending.filter(
+            it ->
+                known.isOf(ports.settings().machine(), it.pid()) && known.run().end() == End.NONE);
+    Kept next =
+        new Kept(ofRun.isPresent() ? ended(known, ofRun.get()) : known, stored.get().archive());
+    Optional<FirmwareVersion> version =
+        ofRun.isPresent() || isOver(known) ? ownVersion(known, ending) : Optional.empty();
+    Optional<FirmwareFiles> files =
+        version.isPresent() ? Optional.of(ports.definitions().firmware(next)) : Optional.empty();
+    List<FirmwareFiles.Copy> copies = files.map(FirmwareFiles::copies).orElse(List.of());
+    if (files.isPresent()) {
+      next = withFirmware(next, version.orElseThrow(), files.get(), copies, defined);
+    }
+    next = withDefinition(next, defined);
+    if (!next.record().equals(known)
+        || next.archive().digest() != stored.get().archive().digest()) {
+      // Packing takes time, in which the guest's next host may have written its record.
+      if (!ledger.read().equals(Optional.of(known))) {
+        return false;
+      }
+      ledger.write(next.record(), next.archive());
+      ofRun.ifPresent(it -> tell(known, it.cause()));
+    }
+    boolean isEndingUnchanged = ledger.note().ending().equals(ending);
+    compared =
+        isEndingUnchanged
+            ? Optional.of(new Compared(inputs(next.record(), defined), files, copies))
+            : Optional.empty();
+    return true;
+  }
+
+  // ---- the end ----
+
+  /** Returns the record with the end of its run. Forged leases then cannot restart the guest. */
+  private GuestRecord ended(GuestRecord record, GuestNote.Ending ending) throws IOException {
+    End end = ending.cause().end();
+    if (end == End.NONE) {
+      return record;
+    }
+    if (end == End.ON_PURPOSE) {
+      Instant now = ports.clock().wallTime();
+      boolean isHandedOver =
+          ports
+              .store()
+              .policy(record.uuid().toString())
+              .handOver()
+              .filter(it -> it.isOf(record) && now.isBefore(it.until()))
+              .isPresent();
+      return afterPivot(record, runs, ports).ended(isHandedOver ? End.DRAINED : end);
+    }
+    // While the primary store was unavailable, the guest may have stopped using a recorded disk.
+    boolean isStale = ending.disks().filter(it -> !it.equals(record.guest().disks())).isPresent();
+    return (isStale ? record.withdrawn() : record).ended(end);
+  }
+
+  /**
+   * Applies {@link LocalDefinitions#afterPivot} to a run whose end is not recorded yet. Later, a
+   * definition that names the block job's target may be a mistaken edit.
+   */
+  static GuestRecord afterPivot(GuestRecord record, RunRecorder runs, Ports ports) {
+    boolean hasJustEnded =
+        record.run().end() == End.NONE && runs.written().filter(record::isOfSameRun).isPresent();
+    return hasJustEnded && record.guest().unfit().isPresent()
+        ? ports.definitions().afterPivot(record)
+        : record;
+  }
+
+  private void tell(GuestRecord record, GuestNote.Cause cause) {
+    String name = record.guest().name();
+    String host = ports.settings().name();
+    String start = "start it: virsh start " + ShellWord.of(name);
+    if (cause == GuestNote.Cause.CRASHED) {
+      String outcome =
+          record.guest().wanted()
+              ? "it has HA, and is restarted"
+              : "it is not restarted, because it has no HA or was suspended; " + start;
+      ports
+          .site()
+          .tell(
+              GuestEvent.of(
+                  GuestEvent.Kind.CRASHED,
+                  record.uuid(),
+                  name,
+                  "the QEMU of guest %s has crashed or was killed on host %s; %s"
+                      .formatted(name, host, outcome)));
+    } else if (cause == GuestNote.Cause.UNKNOWN && record.guest().wanted()) {
+      ports
+          .site()
+          .tell(
+              GuestEvent.of(
+                  GuestEvent.Kind.DOWN,
+                  record.uuid(),
+                  name,
+                  "guest %s has ended on host %s, and libvirt cannot say whether somebody has stopped it, so it is not restarted; if it should run, %s"
+                      .formatted(name, host, start)));
+    }
+  }
+
+  // ---- the firmware state ----
+
+  /**
+   * Returns the version of the guest's newest firmware state, if this host has its files. That is
+   * the recorded version, unless the last process of this host has run after it without recording
+   * its own, as when the primary store was away.
+   */
+  private Optional<FirmwareVersion> ownVersion(
+      GuestRecord record, Optional<GuestNote.Ending> ending) throws IOException {
+    if (record.firmware().isEmpty()) {
+      return Optional.empty();
+    }
+    Ports.Settings host = ports.settings();
+    FirmwareVersion recorded = record.firmware().get();
+    Optional<FirmwareVersion> version = Optional.of(recorded);
+    Optional<LastWriter> later =
+        ending.filter(it -> !recorded.isOf(host.machine(), it.pid())).isPresent()
+            ? ledger.lastWriter(record.leases()).filter(it -> FirmwareRules.isLater(it, recorded))
+            : Optional.empty();
+    if (later.isPresent()) {
+      version =
+          later
+              .filter(
+                  it -> it.hostName().equals(host.name()) && it.pid() == ending.orElseThrow().pid())
+              .map(
+                  it ->
+                      new FirmwareVersion(
+                          host.machine(),
+                          host.name(),
+                          (int) it.pid(),
+                          it.since(),
+                          it.since(),
+                          Map.of(),
+                          false));
+    }
+    return version
+        .filter(it -> it.machine().equals(host.machine()))
+        .map(it -> untilExit(it, ending));
+  }
+
+  /** Returns a version of this host whose files count up to the exit of its process. */
+  static FirmwareVersion untilExit(FirmwareVersion version, Optional<GuestNote.Ending> ending) {
+    return ending
+        .filter(it -> it.pid() == version.pid() && !version.isFinal())
+        .flatMap(GuestNote.Ending::at)
+        .map(version::lastingUntil)
+        .orElse(version);
+  }
+
+  private Kept withFirmware(
+      Kept kept,
+      FirmwareVersion version,
+      FirmwareFiles files,
+      List<FirmwareFiles.Copy> copies,
+      Optional<Definition.Local> defined) {
+    Optional<Instant> definedAt = defined.map(Definition.Local::written);
+    List<FirmwareFiles.Copy> own = FirmwareRules.ownCopies(copies, version, definedAt);
+    Map<FirmwareKind, Instant> changed = new EnumMap<>(FirmwareKind.class);
+    for (FirmwareFiles.Copy copy : own) {
+      Instant written = copy.written().orElseThrow();
+      // A file can change twice within one tick of its clock, so the first save trusts no time.
+      if (!version.isFinal() || !written.equals(version.written().get(copy.kind()))) {
+        changed.put(copy.kind(), written);
+      }
+    }
+    try {
+      GuestArchive archive =
+          changed.isEmpty() ? kept.archive() : files.save(kept.archive(), changed.keySet());
+      // Files that have outlived an edit of the definition were not removed with that definition.
+      Instant until = definedAt.filter(_ -> own.size() == copies.size()).orElse(version.until());
+      return new Kept(
+          kept.record().with(version.savedAfterEnd(changed).lastingUntil(until)), archive);
+    } catch (IOException e) {
+      ports.warn(
+          "guest %s has %s, so other hosts do not start it"
+              .formatted(kept.record().guest().name(), Reason.of(e)));
+      return kept;
+    }
+  }
+
+  // ---- the definition ----
+
+  /**
+   * Returns the record with the definition that this host has now. The definitions on other hosts
+   * are ignored, because they may be stale.
+   */
+  private Kept withDefinition(Kept kept, Optional<Definition.Local> defined) throws IOException {
+    GuestRecord record = kept.record();
+    if (!isOwnRun(record) || record.wantsFailover() || !isOver(record)) {
+      return kept;
+    }
+    Traits guest = record.guest();
+    Definition next = guest.definition().next(defined, true, record.run().since());
+    if (defined.isEmpty()) {
+      // A transient guest that has failed stays listed, because nobody has taken note of that yet.
+      if (record.run().end() != End.ON_PURPOSE
+          && next.presence() != Definition.Presence.UNDEFINED) {
+        return kept;
+      }
+      Definition deleted =
+          next.deletedSince(guest.definition().deleted().orElseGet(ports.clock()::wallTime));
+      return new Kept(
+          record.with(guest.defined(guest.name(), deleted)).ended(End.ON_PURPOSE), kept.archive());
+    }
+    boolean counts =
+        record.run().end() == End.ON_PURPOSE
+            && guest.unfit().isEmpty()
+            && !guest.definition().isOlder(defined.get());
+    Optional<Kept> edited =
+        counts ? ports.definitions().withDefinition(kept, defined.get()) : Optional.empty();
+    if (edited.isEmpty()) {
+      return new Kept(
+          record.with(guest.defined(guest.name(), guest.definition().present())), kept.archive());
+    }
+    Traits withDisks = edited.get().record().guest();
+    Traits renamed =
+        withDisks.defined(
+            defined.get().name(), next.withUnplugged(withDisks.definition().unplugged()));
+    return new Kept(edited.get().record().with(renamed), edited.get().archive());
+  }
+}

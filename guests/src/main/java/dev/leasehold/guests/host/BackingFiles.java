@@ -1,0 +1,294 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.host;
+
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.guests.domain.DomainDisk;
+import dev.leasehold.guests.domain.DomainStatus;
+import dev.leasehold.guests.domain.DomainXml;
+import dev.leasehold.guests.domain.ImageRights;
+import dev.leasehold.guests.domain.TrustedDefinitions;
+import dev.leasehold.guests.domain.TrustedDefinitions.Vetted;
+import dev.leasehold.linux.OpenDirectory;
+import dev.leasehold.linux.Target;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Decides which backing files a guest gets when Leasehold starts it by its persistent definition.
+ * That definition seldom names them. libvirt then reads their names from the headers of the images,
+ * and gives the files to QEMU's user. So whoever can write an image could get any file of root's.
+ *
+ * <p>The methods block for as long as the storage of the images does.
+ */
+public final class BackingFiles {
+  /** The offset of the version in a qcow2 header, by QEMU's specification of that format. */
+  private static final int VERSION = 4;
+
+  /** The offset of the incompatible features, which a header has from version 3 on. */
+  private static final int FEATURES = 72;
+
+  private static final long HAS_DATA_FILE = 1 << 2;
+
+  /** The offset of the length of the header, which the header extensions follow. */
+  private static final int HEADER_LENGTH = 100;
+
+  /** The type of the header extension that has the name of the data file. */
+  private static final int DATA_FILE_NAME = 0x44415441;
+
+  /** How much of an image is searched for that extension, which QEMU writes near the start. */
+  private static final int HEADER_BYTES = 8192;
+
+  /** The most open files of a guest that {@link #lastRun} notes. */
+  private static final int MOST_WRITTEN_FILES = 256;
+
+  private BackingFiles() {}
+
+  /**
+   * Notes what {@link #asInLastRun} needs to know of a running guest, as XML. Does not touch the
+   * storage of the images. libvirt gives a data file back to root when the guest ends, so only the
+   * open files of QEMU can show later that the guest has had that file.
+   *
+   * @param earlier the last result for this guest, whose open files count if QEMU has ended by now;
+   *     the empty string if there is none
+   */
+  public static Optional<String> lastRun(DomainStatus status, String earlier) {
+    Optional<QemuUser> user;
+    try {
+      user = QemuUser.ofThisHost();
+    } catch (IOException e) {
+      user = Optional.empty();
+    }
+    return lastRun(status, earlier, user);
+  }
+
+  static Optional<String> lastRun(DomainStatus status, String earlier, Optional<QemuUser> user) {
+    boolean hasDataFile =
+        status.domain().disks().stream().anyMatch(it -> !it.dataFiles().isEmpty());
+    List<String> open =
+        user.filter(_ -> hasDataFile)
+            .map(it -> it.of(status.pid()).writtenFiles())
+            .orElse(List.of());
+    List<String> written =
+        hasDataFile && open.isEmpty()
+            ? parse(earlier).map(DomainXml::writtenFiles).orElse(List.of())
+            : open.stream()
+                .filter(path -> path.chars().noneMatch(Character::isISOControl))
+                .limit(MOST_WRITTEN_FILES)
+                .toList();
+    return parse(status.domainXml())
+        .map(it -> it.disksOnly().withWrittenFiles(written).text().strip());
+  }
+
+  private static Optional<DomainXml> parse(String xml) {
+    return DomainXml.parse(xml.getBytes(StandardCharsets.UTF_8));
+  }
+
+  /**
+   * Returns the definition for a guest that an outage has stopped. It has the backing files that
+   * the guest has just run with, so libvirt reads no header.
+   *
+   * @param ran the result of {@link #lastRun}; empty if the guest's last run is not known
+   */
+  public static Vetted asInLastRun(DomainXml persistent, Optional<DomainXml> ran)
+      throws IOException {
+    return asInLastRun(persistent, ran, QemuUser.ofThisHost());
+  }
+
+  static Vetted asInLastRun(
+      DomainXml persistent, Optional<DomainXml> ran, Optional<QemuUser> user) {
+    Path guests = ConfigFiles.RUNNING_GUESTS;
+    DomainXml wanted = ran.map(it -> persistent.withChainsOf(it, guests)).orElse(persistent);
+    List<String> written = ran.map(DomainXml::writtenFiles).orElse(List.of());
+    Set<String> dataFiles =
+        disksOf(wanted)
+            .flatMap(disk -> disk.dataFiles().stream().filter(it -> wasWritten(it, disk, written)))
+            .collect(Collectors.toSet());
+    ImageRights rights =
+        path ->
+            user.isEmpty() || dataFiles.contains(path)
+                ? ImageRights.Right.OWNERSHIP
+                : user.get().rights().to(path);
+    Vetted vetted =
+        new TrustedDefinitions(Optional.of(persistent), Optional.empty(), guests)
+            .vet(wanted, rights);
+    return new Vetted(
+        vetted.xml(), vetted.leftOut(), vetted.unfit().or(() -> hiddenDataFile(vetted.xml())));
+  }
+
+  /** Whether QEMU was writing to a data file, so that libvirt may give it to QEMU's user again. */
+  private static boolean wasWritten(String dataFile, DomainDisk disk, List<String> written) {
+    Path real = QemuUser.withoutLinks(dataFile);
+    return written.contains(real.toString())
+        && (isBlockDevice(real)
+            ? !QemuUser.leadsThroughProc(dataFile)
+            : isPlainNeighbour(dataFile, disk.path()));
+  }
+
+  /**
+   * Whether a path names a regular file that lies beside an image or on shared storage, and that is
+   * no link.
+   */
+  private static boolean isPlainNeighbour(String file, String image) {
+    Path path = QemuUser.pathOf(file);
+    return path.isAbsolute()
+        && isWithinReach(file, image)
+        && isWithinReach(
+            QemuUser.withoutLinks(file).toString(), QemuUser.withoutLinks(image).toString())
+        && Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS);
+  }
+
+  /**
+   * Says why a start at boot must not continue, if a header names a file of this host that the
+   * guest has never had. Such a start is checked, and gets no chain prescribed, because an
+   * administrator may have rebased an image while the guest was shut off. The writer of a header
+   * gains nothing by a file on shared storage, or by one beside the image.
+   *
+   * @param starting the definition that libvirt is starting, with the chains that it has found
+   * @param trusted the persistent definition and the definition in the guest's record, if there are
+   *     any
+   */
+  public static Optional<String> refusal(DomainXml starting, List<DomainXml> trusted) {
+    Set<String> known = new HashSet<>(starting.imagesWithoutRelabel(ConfigFiles.RUNNING_GUESTS));
+    for (DomainXml definition : trusted) {
+      Set<String> neverGiven = definition.imagesWithoutRelabel(ConfigFiles.RUNNING_GUESTS);
+      disksOf(definition)
+          .flatMap(disk -> Stream.concat(Stream.of(disk.path()), disk.below().stream()))
+          .filter(image -> !neverGiven.contains(image))
+          .forEach(known::add);
+    }
+    Set<String> indirect = starting.indirectBackingImages(ConfigFiles.RUNNING_GUESTS);
+    trusted.forEach(it -> indirect.removeAll(it.indirectBackingImages(ConfigFiles.RUNNING_GUESTS)));
+    Stream<String> ofHost =
+        disksOf(starting)
+            .flatMap(
+                disk ->
+                    disk.below().stream()
+                        .filter(it -> !known.contains(it) && !isWithinReach(it, disk.path())));
+    return Stream.concat(ofHost, indirect.stream())
+        .findFirst()
+        .map(
+            "an image of the guest now depends on %s, which the guest has not had before"
+                ::formatted)
+        .or(() -> hiddenDataFile(starting))
+        .map(
+            why ->
+                why
+                    + "; if that is right, start the guest by hand, else find out who has changed"
+                    + " the image");
+  }
+
+  /**
+   * Names an image whose header has an external data file that the definition lacks, as every
+   * definition does before libvirt 10.10. QEMU itself opens that file, which may be a local disk or
+   * the UEFI variables of another guest. The writer of the header gains nothing by a file on shared
+   * storage, or by one beside the image.
+   */
+  private static Optional<String> hiddenDataFile(DomainXml definition) {
+    return definition.qcow2WithoutDataFile(ConfigFiles.RUNNING_GUESTS).stream()
+        .filter(image -> dataFileOf(image).filter(it -> !isPlainNeighbour(it, image)).isPresent())
+        .findFirst()
+        .map(
+            ("the image %s keeps its data in another file, which no definition names, and which"
+                    + " lies neither beside the image nor on shared storage")
+                ::formatted);
+  }
+
+  /**
+   * Returns the name of the data file in the header of an image, if the image has a data file. The
+   * name is the empty string unless the header has exactly one, in printable ASCII.
+   */
+  private static Optional<String> dataFileOf(String image) {
+    try (FileChannel file = open(QemuUser.withoutLinks(image))) {
+      ByteBuffer header = ByteBuffer.wrap(Channels.newInputStream(file).readNBytes(HEADER_BYTES));
+      boolean hasDataFile =
+          header.limit() >= FEATURES + Long.BYTES
+              && header.getInt(VERSION) >= 3
+              && (header.getLong(FEATURES) & HAS_DATA_FILE) != 0;
+      return hasDataFile ? Optional.of(dataFileNameIn(header)) : Optional.empty();
+    } catch (IOException e) {
+      return Optional.empty(); // The image is missing, or only the guest's own user may read it.
+    }
+  }
+
+  /** Reads the header extensions. Each has a type, a length, and data that is padded to 8 bytes. */
+  private static String dataFileNameIn(ByteBuffer header) {
+    List<String> names = new ArrayList<>();
+    long at =
+        header.limit() < HEADER_LENGTH + Integer.BYTES
+            ? header.limit()
+            : Integer.toUnsignedLong(header.getInt(HEADER_LENGTH));
+    while (at + Long.BYTES <= header.limit()) {
+      int type = header.getInt((int) at);
+      if (type == 0) {
+        return names.size() == 1 && names.getFirst().matches("[ -~]+") ? names.getFirst() : "";
+      }
+      long length = Integer.toUnsignedLong(header.getInt((int) at + Integer.BYTES));
+      at += Long.BYTES;
+      if (type == DATA_FILE_NAME && at + length <= header.limit()) {
+        ByteBuffer name = header.slice((int) at, (int) length);
+        names.add(StandardCharsets.ISO_8859_1.decode(name).toString());
+      }
+      at += Math.ceilDiv(length, Long.BYTES) * Long.BYTES;
+    }
+    return ""; // QEMU may find another name further on.
+  }
+
+  private static boolean isBlockDevice(Path path) {
+    try {
+      return path.startsWith("/dev") && Target.of(path) instanceof Target.Block;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private static FileChannel open(Path image) throws IOException {
+    if (isBlockDevice(image)) {
+      return FileChannel.open(image);
+    }
+    try (OpenDirectory directory = OpenDirectory.open(image.resolveSibling("."))) {
+      String name = String.valueOf(image.getFileName());
+      // A file server that squashes root lets only QEMU's user read the image.
+      Optional<QemuUser> user = QemuUser.ofThisHost();
+      return user.isPresent() ? directory.readAlsoAs(name, user.get().uid()) : directory.read(name);
+    }
+  }
+
+  private static Stream<DomainDisk> disksOf(DomainXml definition) {
+    return definition.interpret(ConfigFiles.RUNNING_GUESTS).stream()
+        .flatMap(it -> it.disks().stream());
+  }
+
+  /**
+   * Whether a backing file lies beside its disk or on shared storage, judged by the text of the
+   * paths. libvirt drops control characters from a path when it writes a status file, so with ".."
+   * the path that Leasehold sees may lead elsewhere than libvirt's.
+   */
+  private static boolean isWithinReach(String image, String disk) {
+    Path path = QemuUser.pathOf(image);
+    boolean isBesideDisk =
+        Objects.equals(path.getParent(), QemuUser.pathOf(disk).getParent())
+            && !path.startsWith("/dev");
+    return isBesideDisk || isShared(image);
+  }
+
+  /** Whether a path leads to a file on shared storage, without a link and without "..". */
+  static boolean isShared(String file) {
+    Path path = QemuUser.pathOf(file);
+    return Sharing.ofFile(file) == Sharing.SHARED && QemuUser.withoutLinks(file).equals(path);
+  }
+}

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.host;
+
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.guests.control.GuestScheduler;
+import dev.leasehold.guests.domain.DomainStatus;
+import dev.leasehold.guests.leases.DiskLeases;
+import dev.leasehold.guests.leases.Guest;
+
+/** Passes libvirt's requests for leases to the {@link StartGate} of each guest. Thread-safe. */
+public record ControlledStarts(GuestScheduler scheduler, LocalGuests guests)
+    implements DiskLeases.Witness {
+
+  @Override
+  public boolean admits(Guest guest) throws LeaseFailure {
+    return scheduler.gateOf(guest).admits(guest);
+  }
+
+  @Override
+  public void arrives(Guest guest) {
+    scheduler.gateOf(guest).arrives(guest);
+  }
+
+  @Override
+  public void starts(Guest guest, DomainStatus status) throws LeaseFailure {
+    scheduler.gateOf(guest).starts(guest, guests.processOf(guest.name(), status));
+  }
+
+  @Override
+  public void startsUnchecked(Guest guest) throws LeaseFailure {
+    scheduler.gateOf(guest).startsUnchecked(guest);
+  }
+
+  @Override
+  public void beforeExec(Guest guest, DomainStatus status) throws LeaseFailure {
+    scheduler.gateOf(guest).beforeExec(guest, guests.processOf(guest.name(), status));
+  }
+
+  @Override
+  public void got(Guest guest, String disk) throws LeaseFailure {
+    scheduler.gateOf(guest).got(guest, disk);
+  }
+
+  @Override
+  public void gaveUpLeases() {
+    scheduler.leasesHaveChanged();
+  }
+
+  @Override
+  public boolean mayMoveLeases(Guest guest) {
+    return scheduler.gateOf(guest).mayMoveLeases();
+  }
+}

@@ -1,0 +1,453 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.host;
+
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.naming.DiskFacts;
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.guests.GuestDisks;
+import dev.leasehold.guests.control.GuestProcess;
+import dev.leasehold.guests.domain.Domain;
+import dev.leasehold.guests.domain.Domain.Feature;
+import dev.leasehold.guests.domain.DomainDisk;
+import dev.leasehold.guests.domain.DomainStatus;
+import dev.leasehold.guests.domain.DomainXml;
+import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.guests.domain.SnapshotList;
+import dev.leasehold.guests.domain.TrustedDefinitions;
+import dev.leasehold.guests.domain.TrustedDefinitions.Vetted;
+import dev.leasehold.guests.record.GuestArchive;
+import dev.leasehold.guests.record.Unfit;
+import dev.leasehold.linux.ProcFile;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.stream.Stream;
+
+/**
+ * A guest with a process on this host, as libvirt's files describe it (docs/spec/libvirt-lockd.md
+ * 7.4, 7.6).
+ *
+ * @param name the guest's name, which is also that of its files
+ */
+public record GuestFiles(String name, DomainStatus status) {
+
+  /** Where libvirt keeps definitions. */
+  public static final Path DEFINITIONS = ConfigFiles.LIBVIRT.resolve("qemu");
+
+  /** The directory that has a link for each guest with autostart enabled. */
+  public static final Path AUTOSTART = DEFINITIONS.resolve("autostart");
+
+  /**
+   * A guest with a longer status file gets no record, because the vetting of that file needs many
+   * times its size.
+   */
+  private static final int MOST_DEFINITION_BYTES = 1 << 20;
+
+  /** A definition with more paths gets no record, because each of them is searched for links. */
+  private static final int MOST_PATHS = 2000;
+
+  /**
+   * The most messages in a guest's archive that name a device or setting which the vetting has
+   * removed.
+   */
+  private static final int MOST_LEFT_OUT = 10;
+
+  private static final String XML = ".xml";
+  private static final DiskFacts FACTS = new DiskFacts();
+  private static final Path VARIABLES = Path.of("/var/lib/libvirt/qemu/nvram");
+
+  /** Returns the guest with this name, if it has a process. */
+  public static Optional<GuestFiles> of(String name) {
+    return DomainStatus.read(ConfigFiles.RUNNING_GUESTS, name)
+        .map(status -> new GuestFiles(name, status))
+        .filter(GuestFiles::lives);
+  }
+
+  /** The guest's UUID. */
+  public UUID uuid() {
+    return domain().uuid();
+  }
+
+  /** The process id of the guest's QEMU. */
+  public int pid() {
+    return status.pid();
+  }
+
+  /** The definition that the guest runs with. */
+  public Domain domain() {
+    return status.domain();
+  }
+
+  /** Parses a definition from a {@link GuestArchive}; empty if it is no definition of a guest. */
+  public static Optional<Domain> parse(byte[] xml) {
+    return Domain.parse(new String(xml, StandardCharsets.UTF_8), DEFINITIONS);
+  }
+
+  /** Returns the path of a guest's definition, whether the file exists or not. */
+  public static Path defined(String name) {
+    return DEFINITIONS.resolve(name + XML);
+  }
+
+  /** The UUID of the guest that is defined under a name. */
+  public static Optional<UUID> uuidOf(String name) {
+    return definitionOf(name).map(Domain::uuid);
+  }
+
+  /** Returns the definition of the named guest, if there is one that this user may read. */
+  public static Optional<Domain> definitionOf(String name) {
+    return Domain.read(DEFINITIONS, name);
+  }
+
+  /** Returns the exclusive disks of the named guest, according to its definition on this host. */
+  public static List<String> definedDisks(String name) {
+    return own(GuestDisks.ofGuest(name).orElse(List.of())).map(DomainDisk::path).toList();
+  }
+
+  /** Returns when libvirt last wrote the status file of the named guest. */
+  public static Optional<Instant> noted(String name) {
+    return LibvirtFiles.written(ConfigFiles.RUNNING_GUESTS, name);
+  }
+
+  /** When a file was changed last, if it is there. */
+  public static Optional<Instant> changed(Path file) {
+    return Optional.ofNullable(file.getParent())
+        .flatMap(directory -> LibvirtFiles.changed(directory, String.valueOf(file.getFileName())));
+  }
+
+  /** Whether the guest's process still exists. */
+  public boolean lives() {
+    return Files.exists(ProcFile.of(pid()));
+  }
+
+  /** Whether the guest has autostart enabled. */
+  public boolean autostart() {
+    return hasAutostart(name);
+  }
+
+  /** Whether the named guest, which need not be running, has autostart enabled. */
+  public static boolean hasAutostart(String name) {
+    return Files.exists(AUTOSTART.resolve(name + XML), LinkOption.NOFOLLOW_LINKS);
+  }
+
+  private static Stream<DomainDisk> own(List<DomainDisk> disks) {
+    return disks.stream().filter(disk -> !disk.shared());
+  }
+
+  /** The disks that the guest alone writes to, without the targets of block jobs. */
+  public List<String> disks() {
+    return GuestDisks.exclusive(domain());
+  }
+
+  /** Whether a path is the external data file of one of the guest's disks. */
+  public boolean isDataFile(String path) {
+    return domain().disks().stream().anyMatch(disk -> disk.dataFiles().contains(path));
+  }
+
+  /** The backing files of the {@link #disks}. */
+  public List<String> below() {
+    return GuestDisks.belowExclusive(domain());
+  }
+
+  /**
+   * Returns the guest's memory in MiB, or 0 if it uses huge pages. Those are reserved in advance,
+   * and libvirt refuses a guest for which there are too few.
+   */
+  public long memory() {
+    return domain().has(Feature.HUGE_PAGES) ? 0 : domain().memoryKiB() / 1024;
+  }
+
+  /**
+   * Names what binds the guest to this host, such as a local disk; empty if nothing does. libvirt
+   * would not always refuse such a guest elsewhere, where the same path or address may be something
+   * else. Blocks for as long as the disks' storage does.
+   */
+  public String bound(LeaseholdConfig config) {
+    if (domain().has(Feature.HOST_DEVICE)) {
+      return "a device of the host";
+    }
+    if (domain().has(Feature.HOST_TPM)) {
+      return "a TPM of the host";
+    }
+    if (domain().has(Feature.EXTERNAL_VIRTIOFS)) {
+      return "a directory from a virtiofsd that libvirt does not run";
+    }
+    boolean isCluster =
+        isDevice(config.diskLeaseDir()) || Sharing.ofFile(config.diskLeaseDir()) != Sharing.LOCAL;
+    Optional<String> variables = domain().nvram().map(Path::toString);
+    for (String disk : DiskIdentities.dataOf(domain())) {
+      if (variables.equals(Optional.of(disk))) {
+        continue;
+      }
+      if (isDevice(disk)
+          ? FACTS.key(disk).isEmpty()
+          : (isCluster && Sharing.ofFile(disk) == Sharing.LOCAL)
+              || !config.localDisks().leaseName(disk).equals(LeaseName.ofPath(disk))) {
+        return (domain().directories().contains(disk) ? "the local directory " : "the local disk ")
+            + disk;
+      }
+    }
+    return domain()
+        .nvram()
+        .filter(file -> variables(domain()).isEmpty() && Sharing.ofFile(file + "") == Sharing.LOCAL)
+        .map(file -> "UEFI variables in the local file " + file)
+        .orElse("");
+  }
+
+  /**
+   * Says why the guest's definition might not name the images with its current data; empty if it
+   * does name them.
+   */
+  public Optional<Unfit> unfit() {
+    if (domain().has(Feature.MIRROR)) {
+      return Optional.of(Unfit.IN_BLOCK_JOB);
+    }
+    return Optional.of(Unfit.ofDisk("it has a transient disk"))
+        .filter(_ -> domain().has(Feature.TRANSIENT_DISK));
+  }
+
+  /**
+   * Whether the guest is the transient helper of a program, such as the appliance of libguestfs.
+   * Such a guest is of no use without that program, so it gets no record and no failover.
+   */
+  public boolean isHelper() {
+    return domain().has(Feature.ONE_SHOT) && !Files.exists(defined(name));
+  }
+
+  private static boolean isDevice(String disk) {
+    try {
+      return Files.readAttributes(Path.of(disk), BasicFileAttributes.class).isOther();
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /** The file with the UEFI variables of a definition, if it is in libvirt's own directory. */
+  public static Optional<Path> variables(Domain domain) {
+    return domain.nvram().filter(path -> VARIABLES.equals(path.getParent()));
+  }
+
+  /** See {@link GuestProcess#details}. Reads the contents of no file. */
+  public List<Object> details() {
+    return List.of(this, FirmwareState.version(domain()), changed(SnapshotList.directoryOf(name)));
+  }
+
+  /** See {@link GuestProcess#outline}. */
+  public List<Object> outline() {
+    return List.of(
+        pid(),
+        domain().disks(),
+        domain().networkDisks(),
+        domain().directories(),
+        status.backupFiles(),
+        domain().features(),
+        status.isSuspended(),
+        autostart(),
+        changed(defined(name)));
+  }
+
+  /**
+   * Puts this guest's definitions, its snapshots and its {@link FirmwareState} into an archive.
+   * Whatever QEMU's user can have written is vetted first. Blocks for as long as the storage of an
+   * image does that is new to the guest.
+   *
+   * @param recorded the archive in the guest's sealed record; empty if it has none
+   * @param withFirmware see {@link GuestProcess#pack}
+   */
+  public GuestProcess.Packed pack(GuestArchive recorded, boolean withFirmware) throws IOException {
+    Optional<Persistent> persistent = persistent();
+    // libvirt 9.0 keeps the directory of status files for root, but not that of the snapshots.
+    Optional<QemuUser> ofStatus = QemuUser.owning(ConfigFiles.RUNNING_GUESTS);
+    Optional<QemuUser> ofSnapshots = QemuUser.ofThisHost();
+    Optional<byte[]> recordedXml = recorded.xml(GuestArchive.RUNNING);
+    Optional<TrustedDefinitions> trusted =
+        ofStatus.isPresent() ? Optional.of(trusting(persistent, recordedXml)) : Optional.empty();
+    DomainXml claimed = runningXml();
+    Vetted running =
+        trusted
+            .map(it -> it.vet(claimed, ofStatus.orElseThrow().of(pid())))
+            .orElse(new Vetted(claimed, List.of(), Optional.empty()));
+    Optional<byte[]> earlier = recorded.xml(GuestArchive.SNAPSHOTS);
+    RecordedSnapshots snapshots =
+        RecordedSnapshots.of(
+            SnapshotList.directoryOf(name),
+            listed ->
+                ofSnapshots.isEmpty()
+                    ? listed
+                    : trusted
+                        .orElseGet(() -> trusting(persistent, recordedXml))
+                        .vet(
+                            listed,
+                            running.xml(),
+                            SnapshotList.parse(earlier.orElse(new byte[0])),
+                            ofSnapshots.get().rights(),
+                            BackingFiles::isShared));
+    String xml = running.xml().indentedText();
+    Map<String, byte[]> parts = new HashMap<>();
+    parts.put(GuestArchive.RUNNING, xml.getBytes(StandardCharsets.UTF_8));
+    persistent.ifPresent(defined -> parts.put(GuestArchive.DEFINED, defined.bytes));
+    if (!snapshots.kept().snapshots().isEmpty()) {
+      parts.put(GuestArchive.SNAPSHOTS, snapshots.kept().toBytes());
+    }
+    List<String> leftOut =
+        Stream.concat(
+                running.leftOut().stream().distinct().limit(MOST_LEFT_OUT),
+                snapshots.leftOut().stream())
+            .map(GuestFiles::oneLine)
+            .toList();
+    if (!leftOut.isEmpty()) {
+      parts.put(GuestArchive.LEFT_OUT, String.join("\n", leftOut).getBytes(StandardCharsets.UTF_8));
+    }
+    Optional<Unfit> unfit = running.unfit().map(GuestFiles::oneLine).map(Unfit::ofDisk);
+    Domain vetted =
+        running.xml().interpret(ConfigFiles.RUNNING_GUESTS).orElseThrow(this::unreadable);
+    List<FirmwareFile> files = withFirmware ? FirmwareFile.of(vetted) : List.of();
+    try {
+      FirmwareState.Saved saved =
+          FirmwareState.read(files, own -> recorded.firmwareWith(together(parts, own)));
+      return new GuestProcess.Packed(
+          saved.archive(), saved.written(), Optional.empty(), leftOut, unfit);
+    } catch (IOException e) {
+      Optional<String> fault = Optional.of(String.valueOf(e.getMessage()));
+      return new GuestProcess.Packed(
+          recorded.firmwareWith(together(parts, Map.of())), Map.of(), fault, leftOut, unfit);
+    }
+  }
+
+  private static Map<String, InputStream> together(
+      Map<String, byte[]> definitions, Map<String, InputStream> firmware) {
+    Map<String, InputStream> parts = new HashMap<>(firmware);
+    definitions.forEach((part, xml) -> parts.put(part, new ByteArrayInputStream(xml)));
+    return parts;
+  }
+
+  private static TrustedDefinitions trusting(
+      Optional<Persistent> persistent, Optional<byte[]> recorded) {
+    return new TrustedDefinitions(
+        persistent.flatMap(it -> it.xml),
+        recorded.flatMap(DomainXml::parse),
+        ConfigFiles.RUNNING_GUESTS);
+  }
+
+  /**
+   * Shortens a message and replaces its control characters, because it may quote a forged status
+   * file.
+   */
+  private static String oneLine(String clause) {
+    return clause.substring(0, Math.min(clause.length(), 500)).replaceAll("\\p{Cc}", "?");
+  }
+
+  /**
+   * See {@link BackingFiles#refusal}.
+   *
+   * @param recorded the archive in the guest's sealed record; empty if it has none
+   */
+  public Optional<String> unknownBackingFile(GuestArchive recorded) throws IOException {
+    return BackingFiles.refusal(runningXml(), trusted(recorded));
+  }
+
+  /** Fails for a status file whose examination would hold up the records of the other guests. */
+  public void requireOrdinarySize() throws IOException {
+    if (status.length() > MOST_DEFINITION_BYTES || domain().paths().size() > MOST_PATHS) {
+      throw new IOException(
+          "its status file has more than 1 MiB or %d paths; shorten its backing chains"
+              .formatted(MOST_PATHS));
+    }
+  }
+
+  private DomainXml runningXml() throws IOException {
+    requireOrdinarySize();
+    return DomainXml.parse(status.domainXml().getBytes(StandardCharsets.UTF_8))
+        .filter(
+            xml -> xml.interpret(ConfigFiles.RUNNING_GUESTS).filter(this::isThisGuest).isPresent())
+        .orElseThrow(this::unreadable);
+  }
+
+  /**
+   * Whether a definition equals the parsed one of this guest. A forged status file can contain two
+   * definitions, so the text that is cut out of it may differ from the parsed one.
+   */
+  private boolean isThisGuest(Domain definition) {
+    return definition.equals(domain()) && definition.name().equals(name);
+  }
+
+  private IOException unreadable() {
+    return new IOException(
+        "libvirt's status file of it in %s is not as libvirt writes it; find out who has changed it"
+            .formatted(ConfigFiles.RUNNING_GUESTS));
+  }
+
+  /** The file of a persistent definition, which is parsed once. */
+  private static final class Persistent {
+    final byte[] bytes;
+
+    /** Empty if the file is no definition. */
+    final Optional<DomainXml> xml;
+
+    Persistent(byte[] bytes) {
+      this.bytes = bytes;
+      this.xml = DomainXml.parse(bytes);
+    }
+  }
+
+  /** Reads the persistent definition of this guest; empty if the guest is transient. */
+  private Optional<Persistent> persistent() throws IOException {
+    Persistent file;
+    try (InputStream in = Files.newInputStream(defined(name))) {
+      file = new Persistent(in.readNBytes(GuestArchive.MOST_XML_BYTES + 1));
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
+    }
+    if (file.xml
+        .flatMap(it -> it.interpret(DEFINITIONS))
+        .filter(it -> !it.uuid().equals(uuid()))
+        .isPresent()) {
+      throw unreadable();
+    }
+    return Optional.of(file);
+  }
+
+  /** The definitions of this guest that only root can have written, the persistent one first. */
+  private List<DomainXml> trusted(GuestArchive recorded) throws IOException {
+    return Stream.concat(
+            persistent().flatMap(it -> it.xml).stream(),
+            recorded.xml(GuestArchive.RUNNING).flatMap(DomainXml::parse).stream())
+        .toList();
+  }
+
+  /**
+   * Whether the process is the QEMU of this guest, for a caller to whom libvirt has not said so.
+   * QEMU's user could otherwise invent a run of a guest that is shut off, and have it "restarted".
+   * Blocks for as long as the storage of the disks does.
+   *
+   * @param recorded the archive in the guest's sealed record; empty if it has none
+   */
+  public boolean isGenuine(GuestArchive recorded) throws IOException {
+    requireOrdinarySize();
+    Optional<QemuUser> user = QemuUser.owning(ConfigFiles.RUNNING_GUESTS);
+    if (user.isEmpty()) {
+      return true;
+    }
+    List<Domain> trusted =
+        trusted(recorded).stream()
+            .flatMap(it -> it.interpret(ConfigFiles.RUNNING_GUESTS).stream())
+            .toList();
+    List<String> images =
+        trusted.stream().flatMap(it -> own(it.disks())).map(DomainDisk::path).toList();
+    return !trusted.isEmpty()
+        && (images.isEmpty() || images.stream().anyMatch(user.get().of(pid())::hasWritable));
+  }
+}

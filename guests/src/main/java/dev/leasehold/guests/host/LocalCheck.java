@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.host;
+
+import dev.leasehold.cluster.ClusterWatch;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.guests.host.GuestChecker.Examination;
+import dev.leasehold.guests.libvirt.Capabilities;
+import dev.leasehold.guests.record.FailoverObstacle;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestStore;
+import dev.leasehold.guests.record.GuestStore.Kept;
+import dev.leasehold.guests.record.Verdicts.Verdict;
+import dev.leasehold.linux.Mounts;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
+
+/** Connects the {@link GuestChecker} to this host, its storage and its libvirt. Not thread-safe. */
+public final class LocalCheck implements GuestChecker.Site {
+  private static final Duration EXAMINATION = Duration.ofSeconds(10);
+
+  private final GuestStore store;
+  private final ClusterWatch stores;
+  private final String machine;
+  private final Path leases;
+  private final LongSupplier nanos;
+  private final Hypervisor libvirt;
+  private final HostInventory firstInventory = new HostInventory();
+  private final Examinations examinations = new Examinations();
+
+  /** Reads nothing yet. */
+  public LocalCheck(
+      LeaseholdConfig config,
+      GuestStore store,
+      ClusterWatch stores,
+      String machine,
+      Capabilities libvirt,
+      LongSupplier nanos) {
+    this.stores = stores;
+    this.store = store;
+    this.machine = machine;
+    this.leases = Path.of(config.diskLeaseDir());
+    this.nanos = nanos;
+    this.libvirt = new Hypervisor(libvirt, nanos);
+  }
+
+  @Override
+  public long nanos() {
+    return nanos.getAsLong();
+  }
+
+  @Override
+  public Optional<Kept> kept(UUID guest) throws IOException {
+    return store.kept(guest);
+  }
+
+  @Override
+  public Examination examine(Kept guest) {
+    try {
+      return examinations.run(() -> mountsOf(guest.record()), EXAMINATION, () -> onStorage(guest));
+    } catch (IOException e) {
+      Verdict failed = Verdict.on(guest.record(), Optional.of(FailoverObstacle.of(Reason.of(e))));
+      return _ -> failed;
+    }
+  }
+
+  private Examination onStorage(Kept guest) throws IOException {
+    GuestRecord record = guest.record();
+    if (record.run().machine().equals(machine)) {
+      Verdict own = OwnGuestCheck.of(guest, Mounts.own(), inventory());
+      return _ -> own;
+    }
+    StartPlan plan = StartPlan.of(guest, false, leases);
+    StartCheck check = new StartCheck(record, plan);
+    boolean ejects = plan.ejects();
+    return host ->
+        Verdict.on(record, missingStore(record).or(() -> check.forecast(host, libvirt)))
+            .ejecting(ejects);
+  }
+
+  /**
+   * Returns an obstacle if this host cannot use the store of one of the guest's leases. A real
+   * failover would meet that obstacle when it reads the leases.
+   */
+  private Optional<FailoverObstacle> missingStore(GuestRecord guest) {
+    for (GuestRecord.RecordedLease lease : guest.leases()) {
+      if (stores.in(lease.lockspace()).isEmpty()) {
+        return Optional.of(
+            new FailoverObstacle(
+                "the lease store of its disk " + lease.disk() + " cannot be used",
+                "run \"leasehold status\" there"));
+      }
+    }
+    return Optional.empty();
+  }
+
+  private static Set<String> mountsOf(GuestRecord guest) {
+    Mounts table = Mounts.own();
+    return guest.guest().paths().stream()
+        .flatMap(path -> table.above(path.path()).stream())
+        .map(Mounts.Mount::point)
+        .collect(Collectors.toSet());
+  }
+
+  @Override
+  public HostInventory inventory() {
+    return firstInventory.next();
+  }
+
+  @Override
+  public Object storageVersion() {
+    return List.of(inventory().storageVersion(), examinations.hanging());
+  }
+}

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.host;
+
+import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.guests.domain.SnapshotList;
+import dev.leasehold.guests.domain.SnapshotList.Snapshot;
+import dev.leasehold.guests.placement.Placement;
+import dev.leasehold.guests.record.GuestArchive;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+
+/**
+ * The snapshots of a guest that get into its record.
+ *
+ * @param leftOut which snapshots the record lacks and why, each as a clause for people
+ */
+record RecordedSnapshots(SnapshotList kept, List<String> leftOut) {
+  /** The most bytes of a guest's snapshots in its archive. */
+  private static final int MOST_BYTES = 1 << 20;
+
+  /**
+   * Reads, vets and selects the snapshots in libvirt's directory for one guest.
+   *
+   * @param vetting is called only if there are snapshots
+   */
+  static RecordedSnapshots of(Path directory, UnaryOperator<SnapshotList> vetting) {
+    List<String> leftOut = new ArrayList<>();
+    // The files are counted first, so that a snapshot that is just being taken is not reported.
+    int files = 0;
+    try {
+      files = LibvirtFiles.count(directory);
+    } catch (IOException e) {
+      leftOut.add(
+          "its list of snapshots was left out, because %s cannot be read: %s"
+              .formatted(directory, Reason.of(e)));
+    }
+    int admitted = LibvirtFiles.names(directory).size();
+    if (admitted < files) {
+      leftOut.add(
+          ("%d of its snapshots were left out, because their files in %s do not belong to root or"
+               + " are too large (if \"chown -R\" has changed their owner, give them back to root,"
+               + " and touch that directory)")
+              .formatted(files - admitted, directory));
+    }
+    SnapshotList listed = SnapshotList.read(directory, GuestArchive.MOST_XML_BYTES);
+    SnapshotList vetted = listed.snapshots().isEmpty() ? listed : vetting.apply(listed);
+    Set<String> passed =
+        vetted.snapshots().stream().map(Snapshot::name).collect(Collectors.toSet());
+    List<String> refused =
+        listed.snapshots().stream().map(Snapshot::name).filter(it -> !passed.contains(it)).toList();
+    if (!refused.isEmpty()) {
+      leftOut.add(
+          ("%d of its snapshots were left out, because they name an image or a device that the"
+               + " guest is not known to have had (delete them, or copy them by hand with \"virsh"
+               + " snapshot-dumpxml\"): %s")
+              .formatted(refused.size(), Placement.listed(refused)));
+    }
+    SnapshotList kept = vetted.newest(MOST_BYTES, listed);
+    int surplus = admitted - refused.size() - kept.snapshots().size();
+    if (surplus > 0) {
+      leftOut.add(
+          ("%d of its snapshots were left out, because its record has room only for the newest %d"
+                  + " (delete old snapshots)")
+              .formatted(surplus, kept.snapshots().size()));
+    }
+    return new RecordedSnapshots(kept, List.copyOf(leftOut));
+  }
+}

@@ -1,0 +1,513 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.record;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.naming.GuestLease;
+import dev.leasehold.guests.GuestDisks;
+import dev.leasehold.guests.domain.Domain;
+import dev.leasehold.guests.libvirt.Halt;
+import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.ShellWord;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * What all hosts know of the last run of a guest, which is the life of one QEMU process. The leases
+ * say whether the guest is lost, so a record of an earlier run causes no failover, because its
+ * lease versions are old. Leases can be forged, however. That is why the record also says when the
+ * run has {@linkplain Run#end ended}.
+ *
+ * @param leases the exclusive leases of the guest's disks
+ * @param restarts the times of the last few failovers of the guest
+ * @param tried whether a host has found the guest lost and has tried to start it, without success
+ *     so far
+ * @param starter the host that is trying to start the guest, or that has died in that attempt
+ * @param firmware the run that has written the guest's UEFI variables and TPM state; empty if the
+ *     guest has never had either, or if version 0.2.0 has written the record
+ */
+public record GuestRecord(
+    Traits guest,
+    Run run,
+    List<RecordedLease> leases,
+    List<Instant> restarts,
+    boolean tried,
+    Optional<Member> starter,
+    Optional<FirmwareVersion> firmware) {
+
+  /** The most restarts of one guest within an hour. */
+  public static final int MOST_RESTARTS = 3;
+
+  private static final int MOST_FORMER = 64;
+
+  /** Copies the lists. */
+  public GuestRecord {
+    leases = List.copyOf(leases);
+    restarts = List.copyOf(restarts);
+  }
+
+  /**
+   * What the definition of the guest says.
+   *
+   * @param wanted whether the guest is to be restarted: it has high availability, and no person has
+   *     suspended it
+   * @param memory the MiB that the guest takes of a host's free memory
+   * @param disks the disks that only this guest writes to
+   * @param network the writable network disks, which have no leases
+   * @param below the images that its disks are based on
+   * @param former the disks that it had earlier, the latest first
+   * @param identities what its disks, directories and media were on its host
+   * @param paths where each path of the definition led when libvirt opened it
+   * @param bound what binds the guest to its host, such as a local disk; empty if nothing does
+   * @param unfit why the definition might not name the images with the guest's data, as during a
+   *     block job; empty if it names them
+   * @param digest the digest of the archive that was last packed while the guest ran
+   */
+  public record Traits(
+      UUID uuid,
+      String name,
+      boolean wanted,
+      Definition definition,
+      long memory,
+      List<String> disks,
+      List<String> network,
+      List<String> below,
+      List<String> former,
+      List<DiskIdentity> identities,
+      List<PathLinks> paths,
+      String bound,
+      Optional<Unfit> unfit,
+      long digest) {
+    /** Whether the guest has autostart enabled. */
+    public boolean autostart() {
+      return definition.autostart();
+    }
+
+    /** Returns these traits with another name and definition. */
+    public Traits defined(String newName, Definition next) {
+      return new Traits(
+          uuid,
+          newName,
+          wanted,
+          next,
+          memory,
+          disks,
+          network,
+          below,
+          former,
+          identities,
+          paths,
+          bound,
+          unfit,
+          digest);
+    }
+
+    /** Returns these traits with another value of {@link #unfit}. */
+    public Traits withUnfit(Optional<Unfit> why) {
+      return new Traits(
+          uuid,
+          name,
+          wanted,
+          definition,
+          memory,
+          disks,
+          network,
+          below,
+          former,
+          identities,
+          paths,
+          bound,
+          why,
+          digest);
+    }
+
+    /**
+     * Returns these traits with what is known only once the guest's archive is packed.
+     *
+     * @param fault why the archive lacks the guest's firmware state, which binds it to its host
+     */
+    public Traits packed(
+        boolean isWanted, Optional<String> fault, Optional<Unfit> why, long ofArchive) {
+      return new Traits(
+          uuid,
+          name,
+          isWanted,
+          definition,
+          memory,
+          disks,
+          network,
+          below,
+          former,
+          identities,
+          paths,
+          fault.orElse(bound),
+          unfit.or(() -> why),
+          ofArchive);
+    }
+
+    /** Returns the traits of a guest with HA of which only its disks are known. */
+    public static Traits of(UUID uuid, String name, long memory, List<String> disks) {
+      List<String> none = List.of();
+      return new Traits(
+          uuid,
+          name,
+          true,
+          Definition.UNKNOWN,
+          memory,
+          disks,
+          none,
+          none,
+          none,
+          List.of(),
+          List.of(),
+          "",
+          Optional.empty(),
+          0);
+    }
+  }
+
+  /**
+   * Where the guest ran.
+   *
+   * @param machine an id of the host that stays the same at every boot
+   * @param host the name of the host, for people
+   * @param watchdog whether a watchdog resets that host before its leases are free
+   * @param fireTimeout the {@code watchdog_fire_timeout} of that host, in seconds
+   * @param since when the guest came to that host
+   * @param noted since when the guest has had these disks in this run
+   * @param paused whether the CPUs of the guest are stopped
+   * @param end how the process has ended, as far as its host has recorded that
+   * @param halt why libvirt has halted the guest, if it has. It is only shown, and decides nothing
+   */
+  public record Run(
+      String machine,
+      String host,
+      Member member,
+      boolean watchdog,
+      int fireTimeout,
+      int pid,
+      Instant since,
+      Instant noted,
+      boolean paused,
+      End end,
+      Optional<Halt> halt) {
+    /** A run that is not halted. */
+    public Run(
+        String machine,
+        String host,
+        Member member,
+        boolean watchdog,
+        int fireTimeout,
+        int pid,
+        Instant since,
+        Instant noted,
+        boolean paused,
+        End end) {
+      this(
+          machine,
+          host,
+          member,
+          watchdog,
+          fireTimeout,
+          pid,
+          since,
+          noted,
+          paused,
+          end,
+          Optional.empty());
+    }
+  }
+
+  /** How the process of a run has ended. */
+  public enum End {
+    /** The process runs, or it was lost together with its host or its leases. */
+    NONE,
+    /** The guest was shut down, destroyed or saved, or it has migrated. No host restarts it. */
+    ON_PURPOSE,
+    /**
+     * The host has stopped the guest because it lost an additional store, and has released the
+     * guest's leases in the other stores. The guest is lost once the host is dead in that store.
+     */
+    STORE_LOST,
+    /** QEMU has crashed, or a signal that libvirt did not send has ended it. */
+    CRASHED,
+    /** The guest was stopped only because its host was shut down. */
+    HOST_SHUTDOWN,
+    /** {@code leasehold drain --cold} has shut the guest down, for another host to start it. */
+    DRAINED;
+
+    /** Whether the guest releases its leases in the usual way, although it should be running. */
+    public boolean isUnintended() {
+      return this == CRASHED || isMaintenance();
+    }
+
+    /** Whether the guest was stopped for work on its host, which is no fault of the guest. */
+    public boolean isMaintenance() {
+      return this == HOST_SHUTDOWN || this == DRAINED;
+    }
+  }
+
+  /**
+   * The lease of a disk, in the version that the guest had. Versions are comparable only within one
+   * store, because a lease that moves to another store starts to count anew.
+   *
+   * @param additional its additional store; empty if the lease lies in the primary store
+   */
+  public record RecordedLease(String name, String disk, long lver, Optional<InStore> additional) {
+    /** A lease in the primary store. */
+    public RecordedLease(String name, String disk, long lver) {
+      this(name, disk, lver, Optional.empty());
+    }
+
+    /** The lockspace of the store in which the lease lies. */
+    public String lockspace() {
+      return additional.map(InStore::lockspace).orElse(LeaseholdConfig.LOCKSPACE);
+    }
+
+    /**
+     * This lease in another version, with the host that is about to acquire the next version, if
+     * any.
+     */
+    public RecordedLease with(long version, Optional<Member> starter) {
+      return new RecordedLease(
+          name,
+          disk,
+          version,
+          additional.map(it -> new InStore(it.lockspace(), it.owner(), starter)));
+    }
+  }
+
+  /**
+   * The additional store of a lease. A host has another host id and generation in each store, and
+   * {@link Run#member} and {@link GuestRecord#starter} are those of the primary store.
+   *
+   * @param owner the guest's host, as a member of this store
+   * @param starter the record's starter, as a member of this store
+   */
+  public record InStore(String lockspace, Member owner, Optional<Member> starter) {}
+
+  /** Returns the first record of a guest that has no firmware state. */
+  public static GuestRecord of(Traits guest, Run run, List<RecordedLease> leases) {
+    return new GuestRecord(
+        guest, run, leases, List.of(), false, Optional.empty(), Optional.empty());
+  }
+
+  /** The guest's host, as a member of the store in which a lease lies. */
+  public Member ownerOf(RecordedLease lease) {
+    return lease.additional().map(InStore::owner).orElse(run.member());
+  }
+
+  /** The {@link #starter}, as a member of the store in which a lease lies. */
+  public Optional<Member> starterOf(RecordedLease lease) {
+    return lease.additional().map(InStore::starter).orElse(starter);
+  }
+
+  /** The UUID of the guest. */
+  public UUID uuid() {
+    return guest.uuid();
+  }
+
+  /**
+   * Whether the definition and the leases name the same disks. They do not during a snapshot or a
+   * block job.
+   */
+  public boolean isWhole() {
+    return leases.stream()
+        .map(RecordedLease::disk)
+        .collect(Collectors.toSet())
+        .equals(Set.copyOf(guest.disks()));
+  }
+
+  /** Whether leases protect all that the guest writes to. Network disks need a lease element. */
+  public boolean isProtected() {
+    return guest.network().isEmpty() || leases.stream().anyMatch(it -> GuestLease.is(it.disk()));
+  }
+
+  /** The guest's restarts in the hour before {@code now}, the oldest first. */
+  public List<Instant> recentRestarts(Instant now) {
+    return restarts.stream().filter(now.minusSeconds(3600)::isBefore).toList();
+  }
+
+  /** Returns the value of {@code former} for the guest's next record, which has these disks. */
+  public List<String> leftFor(List<String> disks) {
+    return Stream.concat(guest.disks().stream(), guest.former().stream())
+        .filter(disk -> !disks.contains(disk))
+        .distinct()
+        .limit(MOST_FORMER)
+        .toList();
+  }
+
+  /** Whether the guest is to be restarted if its leases say that it is lost. */
+  public boolean wantsFailover() {
+    return run.end() == End.DRAINED || (guest.wanted() && run.end() != End.ON_PURPOSE);
+  }
+
+  /** This record after the guest's process has ended in the given way. */
+  public GuestRecord ended(End end) {
+    Run over =
+        new Run(
+            run.machine(),
+            run.host(),
+            run.member(),
+            run.watchdog(),
+            run.fireTimeout(),
+            run.pid(),
+            run.since(),
+            run.noted(),
+            run.paused(),
+            end);
+    return new GuestRecord(guest, over, leases, restarts, tried, starter, firmware);
+  }
+
+  /** This record as it counts after {@link GuestRecords#withdraw}: no host restarts the guest. */
+  public GuestRecord withdrawn() {
+    return with(guest.withUnfit(Optional.of(Unfit.WITHDRAWN)));
+  }
+
+  /** Returns this record with other traits. */
+  public GuestRecord with(Traits traits) {
+    return new GuestRecord(traits, run, leases, restarts, tried, starter, firmware);
+  }
+
+  /** Returns this record with another version of the firmware state. */
+  public GuestRecord with(FirmwareVersion version) {
+    return new GuestRecord(guest, run, leases, restarts, tried, starter, Optional.of(version));
+  }
+
+  /**
+   * Returns this record during or after an attempt to restart the guest.
+   *
+   * @param present the leases in the versions that they have now
+   * @param by the host whose attempt is under way; empty once it has failed
+   */
+  public GuestRecord attempted(
+      List<RecordedLease> present, List<Instant> times, Optional<Member> by) {
+    return new GuestRecord(guest, run, present, times, true, by, firmware);
+  }
+
+  /**
+   * Returns {@link #firmware}, or else the version that follows from the run. Version 0.2.0 saved
+   * the state together with the end of a run, unless a file could not be copied.
+   */
+  public FirmwareVersion firmwareVersion() {
+    return firmware.orElseGet(
+        () ->
+            new FirmwareVersion(
+                run.machine(),
+                run.host(),
+                run.pid(),
+                run.noted(),
+                run.noted(),
+                Map.of(),
+                run.end() != End.NONE && guest.bound().isEmpty()));
+  }
+
+  /**
+   * This record after an administrator has given the guest other disks while it was shut off. It
+   * keeps the leases of the disks that the guest still has.
+   */
+  public GuestRecord withDisksOf(Domain defined) {
+    List<String> disks = GuestDisks.exclusive(defined);
+    Traits edited =
+        new Traits(
+            guest.uuid(),
+            guest.name(),
+            guest.wanted(),
+            guest.definition().withUnplugged(List.of()),
+            guest.memory(),
+            disks,
+            defined.networkDisks(),
+            GuestDisks.belowExclusive(defined),
+            leftFor(disks),
+            guest.identities(),
+            guest.paths(),
+            guest.bound(),
+            guest.unfit(),
+            guest.digest());
+    List<RecordedLease> remaining =
+        leases.stream().filter(it -> disks.contains(it.disk())).toList();
+    return new GuestRecord(edited, run, remaining, restarts, tried, starter, firmware);
+  }
+
+  /**
+   * Returns a record that names no host and no disks, so that no host restarts the guest, and none
+   * refuses a definition of it. It still names the version of the firmware state.
+   */
+  public GuestRecord forgotten() {
+    return new GuestRecord(
+        Traits.of(uuid(), guest.name(), 0, List.of())
+            .packed(false, Optional.empty(), Optional.empty(), 0),
+        new Run("", "", run.member(), false, 0, 0, run.since(), run.noted(), false, End.ON_PURPOSE),
+        List.of(),
+        List.of(),
+        false,
+        Optional.empty(),
+        Optional.of(firmwareVersion()));
+  }
+
+  /** Whether the guest is stopped, and its last host has no definition of it. */
+  public boolean isDeleted() {
+    return run.end() == End.ON_PURPOSE && guest.definition().deleted().isPresent();
+  }
+
+  /** Whether the guest belongs into lists of the cluster's guests. */
+  public boolean isListed() {
+    return !isForgotten() && !isDeleted();
+  }
+
+  /** Whether the recorded run is that of a process on a machine. */
+  public boolean isOf(String machine, int pid) {
+    return run.machine().equals(machine) && run.pid() == pid;
+  }
+
+  /** Whether two records are about the same run, with the same disks. */
+  public boolean isOfSameRun(GuestRecord other) {
+    return other.isOf(run.machine(), run.pid()) && other.run.noted().equals(run.noted());
+  }
+
+  /** Whether an administrator has run {@code leasehold guests --forget} for the guest. */
+  public boolean isForgotten() {
+    return run.machine().isEmpty();
+  }
+
+  /**
+   * Whether the guest ran on this machine under this host id. The id counts too, because cloned
+   * hosts have the same machine id.
+   */
+  public boolean isAtHome(String machine, Member member) {
+    return run.machine().equals(machine) && run.member().hostId() == member.hostId();
+  }
+
+  /**
+   * Whether the guest was stopped for a shutdown of this very host. Starting it here is then no
+   * failover, but only what libvirt-guests would do.
+   */
+  public boolean isAfterRebootOf(String machine, Member member) {
+    return run.end() == End.HOST_SHUTDOWN && isAtHome(machine, member);
+  }
+
+  /** Whether {@code name} is the guest's name or its UUID. */
+  public boolean isCalled(String name) {
+    return guest.name().equals(name) || guest.uuid().toString().equals(name);
+  }
+
+  /** Says why a definition must not be started, if it lacks a change of the guest's hardware. */
+  public Optional<String> olderHardware(Definition.Local local) {
+    Definition newest = guest.definition();
+    return Optional.of(local)
+        .filter(newest::isOlder)
+        .flatMap(it -> newest.hardware().differenceFrom(it.hardware()))
+        .map(
+            difference ->
+                ("the definition of guest %s on this host is OLDER than the cluster's: the guest"
+                     + " last ran on host %s, and now %s; to get the newer definition: leasehold"
+                     + " guests %4$s --xml | virsh define /dev/stdin; or, to keep this definition:"
+                     + " leasehold guests %4$s --forget")
+                    .formatted(local.name(), run.host(), difference, ShellWord.of(guest.name())));
+  }
+}

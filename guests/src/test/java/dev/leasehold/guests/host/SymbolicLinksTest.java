@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.host;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.guests.domain.Domain;
+import dev.leasehold.guests.record.PathLinks;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What a writer of the shared storage can do to the paths of a guest before its failover. */
+class SymbolicLinksTest {
+  private static final String DEFINITION =
+      """
+      <domain><uuid>%1$s</uuid><os><kernel>%2$s/kernel</kernel></os><devices>
+        <disk><source file='%2$s/images/web'/>
+          <backingStore><source file='%2$s/base'/></backingStore></disk>
+        <disk><source file='%2$s/iso'/><readonly/></disk>
+        <serial><log file='%2$s/log'/></serial>
+      </devices></domain>
+      """;
+
+  @TempDir private Path share;
+  private Domain domain;
+
+  @BeforeEach
+  void defineTheGuest() {
+    String xml = DEFINITION.formatted(new UUID(1, 1), share);
+    domain = Domain.parse(xml, Path.of("/no/libvirt")).orElseThrow();
+  }
+
+  private Path link(String name, String target) throws IOException {
+    Files.deleteIfExists(share.resolve(name));
+    return Files.createSymbolicLink(share.resolve(name), Path.of(target));
+  }
+
+  private List<PathLinks> start() {
+    return SymbolicLinks.of(domain, List.of(), share);
+  }
+
+  private Optional<String> refusal(List<PathLinks> recorded) {
+    return SymbolicLinks.refusal(domain, recorded, share);
+  }
+
+  @Test
+  void aNewLinkOnAnyPathOfTheDefinitionIsRefused() throws IOException {
+    List<PathLinks> recorded = start();
+    for (String name : List.of("images", "base", "iso", "kernel", "log")) {
+      assertThat(refusal(recorded)).isEmpty();
+      Path link = link(name, "/etc");
+      assertThat(refusal(recorded).orElseThrow()).contains(link + " -> /etc");
+      Files.delete(link);
+    }
+  }
+
+  @Test
+  void aLinkOfQemusUserIsNotLearntFromTheStatusFile() throws IOException {
+    int owner =
+        (int) Files.getAttribute(link("log", "/etc"), "unix:uid", LinkOption.NOFOLLOW_LINKS);
+
+    assertThat(
+            refusal(
+                SymbolicLinks.ofRunning(
+                    domain, List.of(), share, Optional.of(new QemuUser(owner)))))
+        .isPresent();
+    assertThat(
+            refusal(
+                SymbolicLinks.ofRunning(
+                    domain, List.of(), share, Optional.of(new QemuUser(owner + 1)))))
+        .isEmpty();
+  }
+
+  @Test
+  void linksWithWhichTheGuestWasStartedMustStillLeadTheSameWay() throws IOException {
+    Files.createDirectories(share.resolve("pool/2026/may"));
+    link("current", "pool/2026/may");
+    link("base", "current/../golden");
+    List<PathLinks> recorded = start();
+    assertThat(refusal(recorded)).isEmpty();
+
+    Path target = link("pool/2026/golden", "/etc/shadow");
+    assertThat(refusal(recorded).orElseThrow()).contains("/etc/shadow");
+    Files.delete(target);
+
+    // No link is new, but ".." leads elsewhere now.
+    Files.delete(share.resolve("current"));
+    Files.createDirectory(share.resolve("current"));
+    assertThat(refusal(recorded)).isPresent();
+  }
+
+  @Test
+  void aLinkThatIsPlantedUnderARunningGuestIsNotRecorded() throws IOException {
+    List<PathLinks> recorded = start();
+    link("base", "/etc/shadow");
+
+    assertThat(refusal(SymbolicLinks.of(domain, recorded, share))).isPresent();
+    assertThat(refusal(SymbolicLinks.onlyKnown(domain, List.of()))).isPresent();
+  }
+
+  @Test
+  void aFileServerTakesAGuestWhoseEmulatorIsALinkOfTheSystem() {
+    assumeTrue(Sharing.ofFile("/") == Sharing.LOCAL, "needs a local root file system");
+    String xml = "<domain><uuid>%s</uuid><devices><emulator>/bin/sh</emulator></devices></domain>";
+    Domain guest = Domain.parse(xml.formatted(new UUID(1, 1)), share).orElseThrow();
+
+    assertThat(guest.paths()).containsExactly("/bin/sh");
+    assertThat(SymbolicLinks.refusal(guest, List.of(), Path.of("/"))).isEmpty();
+  }
+
+  @Test
+  void theLinksOfTheHostsDevicesAreNotComparedAndALoopEnds() throws IOException {
+    Path device = link("base", "/dev/fd");
+    link("iso", "iso");
+
+    assertThat(start()).contains(new PathLinks(device + "", List.of(device + " -> /dev/fd")));
+  }
+}
