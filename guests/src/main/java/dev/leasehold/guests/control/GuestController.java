@@ -417,10 +417,8 @@ final class GuestController {
       starter.expireRestart();
     }
     List<Object> inputs = inputsOfRecord(snapshot, definitions);
-    boolean isRecordDue =
-        hasRecordToKeep()
-            && (!lastCompared.equals(Optional.of(inputs)) || here.nanos() - compareAt >= 0);
-    GuestView view = view(here, snapshot, busy, isRecordDue, queue.turnOf(this, snapshot));
+    GuestView view =
+        view(here, snapshot, busy, comparison(inputs, here), queue.turnOf(this, snapshot));
     Decision next = GuestMachine.decide(view);
     enter(view, next);
     boolean begins =
@@ -437,6 +435,18 @@ final class GuestController {
     if (isRestless(next, snapshot) || (next.action() != Action.NONE && !begins)) {
       stir();
     }
+  }
+
+  private GuestView.Comparison comparison(List<Object> inputs, GuestView.Host here) {
+    if (!hasRecordToKeep()) {
+      return GuestView.Comparison.NOT_DUE;
+    }
+    if (!lastCompared.equals(Optional.of(inputs))) {
+      return GuestView.Comparison.URGENT;
+    }
+    return here.nanos() - compareAt >= 0
+        ? GuestView.Comparison.ROUTINE
+        : GuestView.Comparison.NOT_DUE;
   }
 
   /** Whether the next decision may differ only because time passes. */
@@ -505,7 +515,7 @@ final class GuestController {
       GuestView.Host here,
       Optional<ClusterSnapshot> snapshot,
       Action busy,
-      boolean isRecordDue,
+      GuestView.Comparison comparison,
       GuestView.Turn turn) {
     Optional<GuestView.Process> running =
         process.map(
@@ -518,28 +528,28 @@ final class GuestController {
                     runs.written(it.guest().pid())));
     boolean hasEnabledAutostart = running.map(GuestView.Process::pid).equals(autostartEnabledFor);
     GuestView.Progress progress =
-        new GuestView.Progress(decision, busy, isRecordDue, hasEnabledAutostart, attempts);
+        new GuestView.Progress(decision, busy, comparison, hasEnabledAutostart, attempts);
     return new GuestView(uuid, here, snapshot, record(), running, note(), findings, progress, turn);
   }
 
   /** Makes a decision the present one, and tells of what has changed. */
   private void enter(GuestView view, Decision next) {
     Optional<Decision> last = decision;
-    boolean hadRecord = shown.isPresent();
+    Optional<Shown> listed = shown;
     decision = Optional.of(next);
     shown =
         view.record()
             .or(() -> view.note().outage().map(GuestNote.Outage::run))
             .map(it -> new Shown(it, next));
     Supplier<String> words = () -> next.words(ports.site()::shown);
-    if (last.filter(it -> it.state() != next.state()).isPresent() && hadRecord) {
+    if (last.filter(it -> it.state() != next.state()).isPresent() && listed.isPresent()) {
       ports
           .site()
           .log(
               System.Logger.Level.INFO,
               "guest %s: %s -> %s%s"
                   .formatted(
-                      name(),
+                      shown.orElse(listed.get()).record().guest().name(),
                       last.get().state().words(),
                       next.state().words(),
                       words.get().isEmpty() ? "" : ": " + words.get()));
@@ -591,6 +601,8 @@ final class GuestController {
     if (action == Action.ENABLE_AUTOSTART) {
       autostartEnabledFor = running.map(it -> it.guest().pid());
     }
+    boolean isRoutine =
+        isComparison && view.progress().comparison() == GuestView.Comparison.ROUTINE;
     underWay = action;
     ports
         .actions()
@@ -599,24 +611,31 @@ final class GuestController {
               try {
                 carryOut(view, next, running);
               } catch (IOException | RuntimeException e) {
-                pausedUntil = ports.nanos() + AGAIN.toNanos();
-                compareAt = pausedUntil;
-                ports
-                    .site()
-                    .log(
-                        e instanceof IOException
-                            ? System.Logger.Level.DEBUG
-                            : System.Logger.Level.WARNING,
-                        "guest %s: %s has failed, and is tried again: %s"
-                            .formatted(name(), action, Reason.of(e)));
+                hasFailed(e);
               } finally {
                 underWay = Action.NONE;
                 // A routine comparison that has changed nothing need not wake the scheduler.
-                if (!isComparison || isStirred) {
+                if (!isRoutine || isStirred) {
                   hurry();
                 }
               }
             });
+  }
+
+  /**
+   * Pauses after a decision or an action that has failed. A fault of the storage is reported
+   * elsewhere.
+   */
+  void hasFailed(Exception e) {
+    boolean isBug = !(e instanceof IOException);
+    pausedUntil = ports.nanos() + (isBug ? ROUTINE : AGAIN).toNanos();
+    compareAt = pausedUntil;
+    ports
+        .site()
+        .log(
+            isBug ? System.Logger.Level.ERROR : System.Logger.Level.DEBUG,
+            "the controller of guest %s has failed, and tries again: %s"
+                .formatted(name(), isBug ? e : Reason.of(e)));
   }
 
   // ---- the actions, each on a task of its own ----
@@ -662,7 +681,11 @@ final class GuestController {
     examine(view);
     GuestView.Progress progress =
         new GuestView.Progress(
-            Optional.of(chosen), Action.NONE, false, true, view.progress().attempts());
+            Optional.of(chosen),
+            Action.NONE,
+            GuestView.Comparison.NOT_DUE,
+            true,
+            view.progress().attempts());
     GuestView fresh =
         new GuestView(
             uuid,
@@ -827,7 +850,12 @@ final class GuestController {
     Optional<ClusterSnapshot> snapshot = cluster.snapshot();
     Optional<Findings> found = snapshot.map(it -> examiner.examine(Optional.empty(), it.hosts()));
     GuestView.Progress none =
-        new GuestView.Progress(Optional.empty(), Action.NONE, false, true, GuestView.Attempts.NONE);
+        new GuestView.Progress(
+            Optional.empty(),
+            Action.NONE,
+            GuestView.Comparison.NOT_DUE,
+            true,
+            GuestView.Attempts.NONE);
     GuestView view =
         new GuestView(
             uuid,

@@ -10,6 +10,7 @@ import static dev.leasehold.guests.control.GuestReason.HOST_UNRESPONSIVE;
 import static dev.leasehold.guests.control.GuestReason.HOST_UNRESPONSIVE_WITH_OBSTACLE;
 import static dev.leasehold.guests.control.GuestReason.LOST_WITHOUT_HA;
 import static dev.leasehold.guests.control.GuestReason.NOT_FENCED;
+import static dev.leasehold.guests.control.GuestReason.NO_RECORD;
 import static dev.leasehold.guests.control.GuestReason.PLAIN;
 import static dev.leasehold.guests.control.GuestReason.STORE_LOST;
 import static dev.leasehold.guests.control.GuestReason.STORE_LOST_WITHOUT_HA;
@@ -55,6 +56,9 @@ final class GuestMachine {
    */
   private static final Duration CAUSE_OF_END = Duration.ofSeconds(30);
 
+  /** An end that is recorded within this time is one transition, without a state in between. */
+  private static final Duration USUAL_DELAY = Duration.ofSeconds(5);
+
   private final GuestView view;
 
   private GuestMachine(GuestView view) {
@@ -71,7 +75,7 @@ final class GuestMachine {
     if (view.progress().underWay().isStart() && last.flatMap(Decision::downtime).isPresent()) {
       return RestartRules.whileStarting(view, last.get());
     }
-    Decision byRecord = view.record().map(this::byRecord).orElse(Decision.of(DELETED, PLAIN));
+    Decision byRecord = view.record().map(this::byRecord).orElse(Decision.of(UNKNOWN, NO_RECORD));
     return view.process()
         .map(process -> withProcess(process, byRecord))
         .orElseGet(() -> withoutProcess(byRecord));
@@ -89,13 +93,20 @@ final class GuestMachine {
     if (isLeftOver(process)) {
       return decision.doing(Action.KILL);
     }
+    Decision next = lacksAutostart(process) ? decision.doing(Action.ENABLE_AUTOSTART) : decision;
     // A process that is starting has leases, but its start may still fail.
-    if (view.progress().isRecordDue()
-        && !process.isStarting()
-        && view.host().member().isPresent()) {
-      return decision.doing(Action.RECORD_RUN);
-    }
-    return lacksAutostart(process) ? decision.doing(Action.ENABLE_AUTOSTART) : decision;
+    return process.isStarting() ? next : orComparing(next, Action.RECORD_RUN);
+  }
+
+  /** Replaces the action of a decision if the guest is to be compared with its record first. */
+  private Decision orComparing(Decision decision, Action comparison) {
+    boolean goesFirst =
+        switch (view.progress().comparison()) {
+          case NOT_DUE -> false;
+          case ROUTINE -> decision.action() == Action.NONE;
+          case URGENT -> true;
+        };
+    return goesFirst && view.host().member().isPresent() ? decision.doing(comparison) : decision;
   }
 
   /**
@@ -144,9 +155,7 @@ final class GuestMachine {
     } else if (view.note().autostart().isPresent() && view.host().hasLibvirtAnswered()) {
       decision = AutostartRules.catchUp(view, byRecord);
     }
-    return view.progress().isRecordDue() && view.host().member().isPresent()
-        ? decision.doing(Action.RECORD_STOP)
-        : decision;
+    return orComparing(decision, Action.RECORD_STOP);
   }
 
   // ---- the state of the guest, by its record ----
@@ -212,13 +221,17 @@ final class GuestMachine {
 
   /** Nothing is restarted before {@link Action#RECORD_STOP} has recorded why the process ended. */
   private Decision justEnded(GuestRecord record, Liveness liveness) {
-    boolean isCauseOpen =
-        view.note().endingOf(record.run().pid()).orElseThrow().cause() == GuestNote.Cause.OPEN;
+    GuestNote.Ending ending = view.note().endingOf(record.run().pid()).orElseThrow();
+    if (ending.at().filter(it -> view.host().now().isBefore(it.plus(USUAL_DELAY))).isPresent()
+        && !liveness.isGone()) {
+      return unchanged();
+    }
+    boolean isCauseOpen = ending.cause() == GuestNote.Cause.OPEN;
     boolean isOverdue =
         isCauseOpen
             && liveness.isGone()
             && !RestartRules.hasJoinedWithin(CAUSE_OF_END, view, record);
-    return Decision.of(unchanged().state(), END_UNRECORDED)
+    return Decision.of(UNKNOWN, END_UNRECORDED)
         .doing(isOverdue ? Action.CANCEL_FAILOVER : Action.NONE);
   }
 

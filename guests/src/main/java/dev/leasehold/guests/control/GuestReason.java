@@ -18,6 +18,7 @@ public enum GuestReason {
   UNDEFINED("its last host %s has no definition of it"),
   FORGOTTEN("it was forgotten"),
   CLUSTER_UNREADABLE("this host cannot read the records of guests"),
+  NO_RECORD("it has no record that this host can read"),
   END_UNRECORDED("its QEMU has exited, and the cause is not recorded yet"),
   DISKS_RELEASED("it has released its disks, or they were used since"),
   AUTOSTART_DUE("its autostart has yet to start it"),
@@ -62,7 +63,7 @@ public enum GuestReason {
           + " somebody has used one of them since; its images were %s. Make sure that its"
           + " definition names the images with its newest data, and start it by hand"),
   BOUND("it has %s, which stays with host %s; bring that host back"),
-  NOT_FENCED("%s has no watchdog. Once its power is off, run: leasehold fenced %s"),
+  NOT_FENCED("host %s has no watchdog. Once its power is off, run: leasehold fenced %s"),
   STORE_LOST_NOT_FENCED(
       "host %s has lost a store and has no watchdog, so writes of the guest may still arrive; give"
           + " that host its storage back, or power it off and run: leasehold fenced %s"),

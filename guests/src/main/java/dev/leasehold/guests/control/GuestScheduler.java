@@ -8,7 +8,6 @@ import dev.leasehold.guests.record.Definition;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.RecordedLease;
 import dev.leasehold.lease.Member;
-import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -159,12 +158,7 @@ public final class GuestScheduler {
       try {
         guest.step(host, snapshot, definitions, queue);
       } catch (RuntimeException e) {
-        guest.stir(); // A fault in the record of one guest must not hold up the other guests.
-        ports
-            .site()
-            .log(
-                System.Logger.Level.DEBUG,
-                "guest " + guest.name() + " cannot be judged: " + Reason.of(e));
+        guest.hasFailed(e); // A fault in the record of one guest must not hold up the other guests.
       }
     }
     isAnyWaiting =

@@ -32,13 +32,13 @@ public enum GuestState {
   /** The guest has crashed or was lost, and is not restarted. */
   FAILED,
 
-  /** The guest's host is unresponsive, or this host cannot read the storage. */
+  /** The guest's host is unresponsive, or its record is unreadable or not up to date. */
   UNKNOWN,
 
   /** The guest has a process on this host, but no record that tells more. */
   ACTIVE,
 
-  /** The guest was undefined or forgotten, or has no record. It is not listed. */
+  /** The guest was stopped, and then undefined or forgotten. It is not listed. */
   DELETED;
 
   /** Returns the name for people, such as {@code failing over}. */

@@ -94,15 +94,26 @@ public record GuestView(
    *
    * @param last its last decision
    * @param underWay the action that it is carrying out
-   * @param isRecordDue whether something has changed that may belong into the guest's record
+   * @param comparison whether the guest is to be compared with its record
    * @param hasEnabledAutostart whether libvirt was asked to enable autostart for this process
    */
   public record Progress(
       Optional<Decision> last,
       Action underWay,
-      boolean isRecordDue,
+      Comparison comparison,
       boolean hasEnabledAutostart,
       Attempts attempts) {}
+
+  /** Whether a guest is to be compared with its record, and how urgent that is. */
+  public enum Comparison {
+    NOT_DUE,
+
+    /** Only time has passed. Any other action goes first, or it might never get its turn. */
+    ROUTINE,
+
+    /** Something has changed that may belong into the record. */
+    URGENT
+  }
 
   /**
    * This host's attempts to start the guest in its present downtime.

@@ -352,6 +352,9 @@ final class RestartRules {
     if (host.obstacle().isPresent()) {
       return Optional.of(blocked(HOST_UNFIT, here, host.obstacle().get().words()));
     }
+    if (view.process().filter(GuestView.Process::isStarting).isPresent()) {
+      return Optional.of(waiting(QUEUED)); // libvirt is starting it, which may be refused.
+    }
     if (view.process().isPresent()) {
       return Optional.of(
           blocked(
@@ -369,8 +372,7 @@ final class RestartRules {
     }
     Optional<Instant> paused = found.policies().pausedUntil(host.now());
     // A host rejoins only after its guests have ended. If the record was tried before, the host
-    // that
-    // tried it has checked the end.
+    // that tried it has checked the end.
     boolean hasEnded =
         record.run().end().isUnintended()
             || liveness() == Liveness.FENCED

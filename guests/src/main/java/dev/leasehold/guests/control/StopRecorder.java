@@ -37,6 +37,7 @@ final class StopRecorder {
   private final PackingSlots slots;
 
   private Optional<Compared> compared = Optional.empty();
+  private Optional<Integer> warnedOfPid = Optional.empty();
 
   /** What the last call has found, so that the next one need not read the storage. */
   private record Compared(
@@ -329,9 +330,12 @@ final class StopRecorder {
       return new Kept(
           kept.record().with(version.savedAfterEnd(changed).lastingUntil(until)), archive);
     } catch (IOException e) {
-      ports.warn(
-          "guest %s has %s, so other hosts do not start it"
-              .formatted(kept.record().guest().name(), Reason.of(e)));
+      if (!warnedOfPid.equals(Optional.of(version.pid()))) {
+        warnedOfPid = Optional.of(version.pid());
+        ports.warn(
+            "guest %s has %s, so other hosts do not start it"
+                .formatted(kept.record().guest().name(), Reason.of(e)));
+      }
       return kept;
     }
   }

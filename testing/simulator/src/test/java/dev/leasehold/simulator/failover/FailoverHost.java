@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.failover;
+
+import dev.leasehold.simulator.kernel.Dice;
+import java.util.EnumSet;
+import java.util.Optional;
+import java.util.Set;
+
+/** One machine of a {@link World}, with what outlives a reset of it. */
+final class FailoverHost {
+  private final World world;
+  private final int id;
+  private final String name;
+  private final Dice dice;
+  private final boolean hasWatchdog;
+  private final long memory;
+  private final HostFiles files;
+  private final LocalDisk notes = new LocalDisk();
+  private final Set<Trait> traits = EnumSet.noneOf(Trait.class);
+  private Optional<SimDaemon> daemon = Optional.empty();
+  private int boots;
+  private boolean isDeadForGood;
+
+  /** When the other hosts may last have counted this host as dead. */
+  private long lastDeath = -1;
+
+  /** How a host differs from the usual one. */
+  enum Trait {
+    NO_HA,
+    NO_KEY,
+    FENCE_COMMAND,
+    /** The host stays off after a reset, until it is booted. */
+    STAYS_OFF
+  }
+
+  FailoverHost(World world, int id, String name, boolean hasWatchdog, long memory, Dice dice) {
+    this.world = world;
+    this.id = id;
+    this.name = name;
+    this.dice = dice;
+    this.hasWatchdog = hasWatchdog;
+    this.memory = memory;
+    this.files = new HostFiles(world, this);
+  }
+
+  int id() {
+    return id;
+  }
+
+  String machine() {
+    return "m" + id;
+  }
+
+  boolean hasWatchdog() {
+    return hasWatchdog;
+  }
+
+  Set<Trait> traits() {
+    return traits;
+  }
+
+  boolean isDeadForGood() {
+    return isDeadForGood;
+  }
+
+  /** The daemon; empty while the host is off. */
+  Optional<SimDaemon> daemon() {
+    return daemon;
+  }
+
+  /** The definitions and the firmware state on the host's own disk. */
+  HostFiles files() {
+    return files;
+  }
+
+  /** The controllers' notes on the host's own disk. */
+  LocalDisk notes() {
+    return notes;
+  }
+
+  /** The memory that no guest uses. */
+  long room() {
+    return memory - daemon.map(it -> it.libvirt().usedMemory()).orElse(0L);
+  }
+
+  /** Notes that the other hosts may count this host as dead now. */
+  void mayCountAsDead() {
+    lastDeath = world.scheduler().now();
+  }
+
+  /** Whether the host is, or has been since a time, in a state in which it may count as dead. */
+  boolean mayHaveDiedSince(long time) {
+    return lastDeath >= time
+        || daemon.filter(it -> !it.group().paused() && !it.watch().isPrimaryAway()).isEmpty();
+  }
+
+  void boot() {
+    if (!isDeadForGood && daemon.isEmpty()) {
+      say("boots" + (hasWatchdog ? "" : " without a watchdog"));
+      daemon = Optional.of(new SimDaemon(world, this, ++boots, new Dice(dice.any())));
+      daemon.get().start();
+    }
+  }
+
+  /** Cuts the power. The host boots again after a while, which may be a long one. */
+  void reset(String cause) {
+    daemon.ifPresent(
+        running -> {
+          say("is reset: " + cause);
+          world.count("reset: " + cause);
+          daemon = Optional.empty();
+          mayCountAsDead();
+          running.kill();
+          if (!traits.contains(Trait.STAYS_OFF)) {
+            world.scheduler().after(dice.between(10, 300) * World.SECOND, this::boot);
+          }
+        });
+  }
+
+  void dieForGood() {
+    isDeadForGood = true;
+    reset("power cut");
+  }
+
+  /** The daemon stands still, and its guests run on until the watchdog, if any, resets the host. */
+  void freeze(long nanos) {
+    daemon
+        .map(SimDaemon::group)
+        .filter(group -> !group.paused())
+        .ifPresent(
+            group -> {
+              say("its daemon stands still for " + nanos / World.SECOND + " s");
+              group.pause();
+              world
+                  .scheduler()
+                  .after(
+                      nanos,
+                      () -> {
+                        mayCountAsDead();
+                        group.resume();
+                      });
+            });
+  }
+
+  /** Adds a line to the timeline. */
+  void say(String line) {
+    world.say(this, line);
+  }
+
+  /** Adds a line to the timeline that an administrator would see, too. */
+  void tell(String line) {
+    say(line);
+    world.driver().hears(this, line);
+  }
+
+  @Override
+  public String toString() {
+    return name;
+  }
+}

@@ -1,0 +1,332 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.failover;
+
+import dev.leasehold.cluster.config.RestartPolicy;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.guests.record.FirmwareKind;
+import dev.leasehold.guests.record.GuestRecord.End;
+import dev.leasehold.guests.record.GuestStore.Kept;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.simulator.disk.DiskFaults;
+import dev.leasehold.simulator.kernel.Dice;
+import dev.leasehold.simulator.kernel.Scheduler;
+import dev.leasehold.simulator.kernel.Trace;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/**
+ * A {@link World} of two to four hosts that a seed drives. An administrator starts, stops,
+ * migrates, redefines and forgets guests, the guests change their firmware state, QEMU crashes,
+ * daemons are restarted, and hosts lose their power, their storage, or stand still. Then all faults
+ * end, except that one host may stay dead.
+ */
+public final class FailoverRun implements World.Driver {
+  private static final long MILLI = World.MILLI;
+  private static final long SECOND = World.SECOND;
+  private static final int BUSY_SECONDS = 400;
+
+  /** Within this time every host has booted and joined, and has tried each lost guest again. */
+  private static final int RECOVERY_SECONDS = 1200;
+
+  /** The real daemon polls twice a second, which would make a seed several times as expensive. */
+  private static final Duration POLL = Duration.ofSeconds(2);
+
+  private final Dice dice;
+  private final Timing timing;
+  private final World world;
+  private final Scheduler scheduler;
+  private final List<StoreAddress> stores;
+  private final List<FailoverHost> hosts;
+  private final List<Vm> guests;
+  private final Map<Vm, SimDefinition> definitions = new HashMap<>();
+
+  /** How likely a fault follows at once when a host begins something. */
+  private double ambushChance;
+
+  /**
+   * What became of one seed.
+   *
+   * @param violation the invariant that did not hold, a colon, and the details
+   * @param counts how often each kind of event has happened
+   * @param timeline what has happened, if it was recorded
+   */
+  public record Result(
+      Optional<String> violation, Map<String, Integer> counts, List<Trace.Line> timeline) {}
+
+  private FailoverRun(long seed, boolean isRecorded) {
+    this.dice = Dice.named(seed, "failover");
+    this.timing = new Timing(dice.pick(List.of(10, 20)), dice.pick(List.of(30, 60)));
+    RestartPolicy restarts =
+        new RestartPolicy(
+            RestartPolicy.Which.ALL, dice.chance(0.3) ? List.of("g2", "g1") : List.of(), 0, false);
+    this.world =
+        new World(
+            seed,
+            isRecorded,
+            new World.Settings(timing, POLL, restarts, dice.chance(0.4), false),
+            this);
+    this.scheduler = world.scheduler();
+    this.stores = world.stores();
+    this.hosts = world.hosts();
+    this.guests = world.guests();
+  }
+
+  /** Plays one seed. */
+  public static Result play(long seed, boolean isRecorded) {
+    FailoverRun run = new FailoverRun(seed, isRecorded);
+    try (World world = run.world) {
+      run.setUp();
+      run.suffer();
+      run.recover();
+      return new Result(
+          world.violation(),
+          new TreeMap<>(world.counts()),
+          List.copyOf(world.scheduler().trace().lines()));
+    }
+  }
+
+  // ---- the course of a run ----
+
+  private void setUp() {
+    int hostCount = dice.pick(List.of(2, 2, 3, 3, 4));
+    for (int id = 1; id <= hostCount; id++) {
+      world.addHost("host" + id, dice.chance(0.75), dice.between(3, 9));
+    }
+    int guestCount = 2 + dice.below(2 * hostCount - 1);
+    for (int number = 1; number <= guestCount; number++) {
+      List<StoreAddress> disks =
+          Stream.generate(() -> dice.pick(stores)).limit(1 + dice.below(2)).toList();
+      Vm guest = world.addGuest("g" + number, Optional.empty(), disks, dice.chance(0.6));
+      definitions.put(
+          guest, new SimDefinition(guest, guest.toString(), dice.pick(List.of(1, 1, 2)), ""));
+      if (dice.chance(0.2)) {
+        world.records().change(guest.uuid().toString(), it -> it.withApart("replicas"));
+      }
+    }
+    hosts.forEach(FailoverHost::boot);
+    pass(2 * timing.ioTimeout() + 5);
+    guests.forEach(
+        guest -> dice.pick(hosts).daemon().ifPresent(daemon -> startByHand(daemon, guest)));
+    pass(5);
+  }
+
+  private void suffer() {
+    if (dice.chance(0.4)) {
+      world.faults().rates(new DiskFaults.Rates(0.004, 0.01, 0.002, 0, 0.2, 0.2));
+    }
+    ambushChance = dice.pick(List.of(0.0, 0.1, 0.3));
+    double faultChance = dice.pick(List.of(0.03, 0.06, 0.12));
+    double commandChance = dice.pick(List.of(0.1, 0.3, 0.6));
+    for (int second = 0; second < BUSY_SECONDS; second += 10) {
+      if (dice.chance(faultChance)) {
+        scheduler.after(dice.between(0, 10 * SECOND), this::strikeSomewhere);
+      }
+      if (dice.chance(commandChance)) {
+        scheduler.after(dice.between(0, 10 * SECOND), () -> command(dice.pick(guests)));
+      }
+      scheduler.after(dice.between(0, 10 * SECOND), () -> writeFirmware(dice.pick(guests)));
+      pass(10);
+    }
+  }
+
+  private void strikeSomewhere() {
+    switch (dice.below(10)) {
+      case 0 -> hosts.forEach(host -> host.reset("power cut"));
+      case 1 -> hosts.forEach(this::cutPaths);
+      default -> strike(dice.pick(hosts));
+    }
+  }
+
+  private void strike(FailoverHost host) {
+    switch (dice.below(8)) {
+      case 0, 1, 2 -> host.reset("power cut");
+      case 3, 4 -> cutPaths(host);
+      case 5 -> host.daemon().ifPresent(SimDaemon::shutDown);
+      case 6 -> host.daemon().ifPresent(it -> it.restartControllers(dice.between(0, 3 * SECOND)));
+      default -> host.freeze(dice.between(1, 300) * SECOND);
+    }
+  }
+
+  private void cutPaths(FailoverHost host) {
+    if (dice.chance(0.3)) {
+      stores.forEach(store -> cutPath(host, store));
+    } else {
+      cutPath(host, dice.pick(stores));
+    }
+  }
+
+  private void cutPath(FailoverHost host, StoreAddress store) {
+    int lane = world.lane(host, store);
+    if (!world.disk().pathDown(lane)) {
+      DiskFaults.Outage kind = dice.pick(List.of(DiskFaults.Outage.values()));
+      long seconds = dice.between(1, dice.pick(List.of(30, 300)));
+      world.say(host, "its path to " + store.path() + " " + kind + " for " + seconds + " s");
+      world.disk().takeDown(lane, kind);
+      scheduler.after(seconds * SECOND, () -> world.disk().bringUp(lane));
+    }
+  }
+
+  @Override
+  public void ambush(FailoverHost host, Vm guest) {
+    if (dice.chance(ambushChance)) {
+      long delay = dice.between(0, dice.pick(List.of(20, 100, 1000)) * MILLI);
+      scheduler.after(delay, dice.chance(0.6) ? () -> strike(host) : () -> command(guest));
+    }
+  }
+
+  @Override
+  public long delayOfWrite(FailoverHost host, Vm guest) {
+    if (!dice.chance(ambushChance / 2)) {
+      return 0;
+    }
+    long delay = dice.between(0, dice.pick(List.of(3, 30, 200)) * SECOND);
+    world.say(host, "its write of the record of " + guest + " waits for " + delay / SECOND + " s");
+    for (int i = dice.below(3); i > 0; i--) {
+      scheduler.after(dice.between(0, Math.min(delay, 10 * SECOND)), () -> command(guest));
+    }
+    return delay;
+  }
+
+  @Override
+  public int staleListings(Dice ofHost) {
+    return ofHost.pick(List.of(2, 20));
+  }
+
+  @Override
+  public boolean failsToStart() {
+    return dice.chance(ambushChance / 2);
+  }
+
+  private void writeFirmware(Vm guest) {
+    guest.writeFirmware(dice.pick(List.of(FirmwareKind.values())));
+  }
+
+  /** Something happens to a guest: by the administrator, or because its QEMU crashes. */
+  private void command(Vm guest) {
+    Optional<SimDaemon> somewhere = dice.pick(hosts).daemon();
+    Optional<Qemu> running = guest.running();
+    int choice = dice.below(11);
+    if (choice == 0) {
+      Instant until = world.now().plusSeconds(dice.between(10, 200));
+      world
+          .records()
+          .change(
+              dice.chance(0.5) ? guest.uuid().toString() : dice.pick(hosts).machine(),
+              it -> it.withPause(until));
+    } else if (choice == 1) {
+      somewhere.ifPresent(
+          daemon -> hosts.stream().filter(it -> it.daemon().isEmpty()).forEach(daemon::fence));
+    } else if (running.isEmpty() || choice == 2) {
+      if (guest.isAtRest() && dice.chance(0.5)) {
+        beCareless(guest);
+      }
+      somewhere.ifPresent(daemon -> startByHand(daemon, guest));
+    } else if (choice < 5) {
+      boolean isPersistent = dice.chance(0.6);
+      somewhere.ifPresent(
+          daemon ->
+              byHand(
+                  daemon,
+                  guest,
+                  "virsh migrate",
+                  () -> daemon.libvirt().receive(running.get(), isPersistent)));
+    } else {
+      writeFirmware(guest); // A guest changes its TPM in the last moment of a shutdown.
+      running.get().end(choice < 9 ? End.ON_PURPOSE : End.CRASHED);
+      if (choice == 5) {
+        somewhere.ifPresent(daemon -> startByHand(daemon, guest));
+      }
+      ambush(running.get().host(), guest);
+    }
+  }
+
+  /** The administrator forgets a stopped guest, or undefines it on its last host. */
+  private void beCareless(Vm guest) {
+    Optional<FailoverHost> lastHost =
+        guest.lastRun().map(Qemu::host).filter(it -> it.daemon().isPresent());
+    if (dice.chance(0.5)) {
+      world.count("forget");
+      guest.isForgotten();
+      world
+          .records()
+          .kept(guest.uuid())
+          .ifPresent(it -> world.records().put(new Kept(it.record().forgotten(), it.archive())));
+    } else if (lastHost.isPresent()) {
+      world.count("undefine");
+      lastHost.get().say("virsh undefine " + guest);
+      lastHost.get().files().undefine(guest.uuid());
+      lastHost.get().files().removeFirmware(guest);
+    }
+  }
+
+  /** The administrator starts a guest on a host, and defines it there first if that is needed. */
+  private void startByHand(SimDaemon daemon, Vm guest) {
+    HostFiles files = daemon.host().files();
+    byHand(
+        daemon,
+        guest,
+        "virsh start",
+        () -> {
+          if (files.defined(guest.uuid()).isEmpty()) {
+            files.define(definitions.get(guest));
+          }
+          daemon.libvirt().startByHand(definitions.get(guest));
+        });
+  }
+
+  private void byHand(SimDaemon daemon, Vm guest, String command, SimDaemon.Work work) {
+    if (daemon.host().room() >= definitions.get(guest).memory()) {
+      daemon.spawn(
+          command + " " + guest,
+          () -> {
+            daemon.host().say(command + " " + guest);
+            work.run();
+          });
+    }
+  }
+
+  private void recover() {
+    ambushChance = 0;
+    world.faults().rates(DiskFaults.Rates.HEALTHY);
+    pass(2);
+    FailoverHost victim = dice.pick(hosts);
+    // Without a watchdog, the guests of a host's earlier generations would wait for a person.
+    if (victim.hasWatchdog() && dice.chance(0.5)) {
+      victim.dieForGood();
+    }
+    // A guest that is started wrongly would be started within this time.
+    pass((int) timing.hostDead(0).toSeconds() + 100);
+    for (int second = 0; second < RECOVERY_SECONDS && missing().isPresent(); second += 20) {
+      pass(20);
+    }
+    missing().ifPresent(guest -> scheduler.fail("stays-down", guest.describe()));
+    for (Vm guest : guests) {
+      world.count(
+          guest.isDown()
+              ? "end: down, " + excuse(guest).orElse("without an excuse")
+              : "end: as it should be");
+    }
+  }
+
+  private Optional<Vm> missing() {
+    return guests.stream().filter(guest -> guest.isDown() && excuse(guest).isEmpty()).findFirst();
+  }
+
+  private Optional<String> excuse(Vm guest) {
+    boolean hasRoom =
+        hosts.stream()
+            .anyMatch(
+                host -> !host.isDeadForGood() && host.room() >= definitions.get(guest).memory());
+    return guest.excuse().or(() -> hasRoom ? Optional.empty() : Optional.of("no room"));
+  }
+
+  private void pass(int seconds) {
+    world.pass(seconds * SECOND);
+  }
+}

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.failover;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.simulator.kernel.Trace;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Plays simulated {@link FailoverRun}s. {@code -Dleasehold.simulate.failovers=N} sets how many, and
+ * {@code -Dleasehold.simulate.failovers.from=SEED} the first seed. The timeline of the first seed
+ * that fails is printed.
+ */
+class FailoverSeedsTest {
+  private static final long FIRST = Long.getLong("leasehold.simulate.failovers.from", 1);
+  private static final int USUAL_SEEDS = 200;
+  private static final int SEEDS = Integer.getInteger("leasehold.simulate.failovers", USUAL_SEEDS);
+
+  @Test
+  void everyGuestThatShouldRunDoesSoOnceAndNoneThatWasStopped() {
+    Map<String, Integer> counts = new TreeMap<>();
+    List<String> violations = new ArrayList<>();
+    for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
+      FailoverRun.Result result = FailoverRun.play(seed, false);
+      if (result.violation().isPresent()) {
+        if (violations.isEmpty()) {
+          FailoverRun.play(seed, true).timeline().forEach(FailoverSeedsTest::print);
+        }
+        violations.add("seed " + seed + ": " + result.violation().get());
+        System.out.println(violations.getLast());
+      }
+      result.counts().forEach((event, count) -> counts.merge(event, count, Integer::sum));
+    }
+    System.out.println(SEEDS + " clusters from seed " + FIRST + ": " + counts);
+    assertThat(violations).isEmpty();
+    if (SEEDS >= USUAL_SEEDS) {
+      assertThat(counts)
+          .as("the seeds reach what they are meant to test")
+          .containsKeys(
+              "restart after a loss at home",
+              "restart after a loss elsewhere",
+              "restart after CRASHED at home",
+              "restart after CRASHED elsewhere",
+              "restart after HOST_SHUTDOWN at home",
+              "restart after HOST_SHUTDOWN elsewhere",
+              "restart after STORE_LOST elsewhere",
+              "stop on purpose",
+              "migration",
+              "forget",
+              "undefine",
+              "firmware: the newest",
+              "firmware: the last recorded",
+              "fenced: MARKED",
+              "reset: watchdog",
+              "write over an unseen record");
+    }
+  }
+
+  @Test
+  void aSeedAlwaysPlaysTheSame() {
+    assertThat(FailoverRun.play(FIRST, true)).isEqualTo(FailoverRun.play(FIRST, true));
+  }
+
+  private static void print(Trace.Line line) {
+    System.out.printf("%9.3f s  %2d  %s%n", line.nanos() / 1e9, line.lane(), line.text());
+  }
+}

@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.failover;
+
+import dev.leasehold.guests.control.FirmwareChoice;
+import dev.leasehold.guests.control.FirmwareFiles;
+import dev.leasehold.guests.control.GuestNote;
+import dev.leasehold.guests.control.LocalDefinitions;
+import dev.leasehold.guests.record.Definition;
+import dev.leasehold.guests.record.FirmwareKind;
+import dev.leasehold.guests.record.GuestArchive;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestStore.Kept;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.stream.Stream;
+
+/**
+ * libvirt's files on the own disk of a simulated host: definitions, UEFI variables and TPM states.
+ */
+final class HostFiles implements LocalDefinitions {
+  private final World world;
+  private final FailoverHost host;
+  private final Map<UUID, Defined> definitions = new TreeMap<>();
+  private final Map<UUID, Map<FirmwareKind, FirmwareFile>> firmware = new TreeMap<>();
+  private final Map<UUID, FirmwareChoice> choices = new TreeMap<>();
+  private long version;
+
+  /** A persistent definition. */
+  record Defined(SimDefinition definition, Instant written, boolean hasAutostart) {}
+
+  /**
+   * @param value what the guest has written; 0 in a file that libvirt has just made
+   */
+  record FirmwareFile(int value, Instant written) {}
+
+  HostFiles(World world, FailoverHost host) {
+    this.world = world;
+    this.host = host;
+  }
+
+  // ---- what libvirt and the administrator do ----
+
+  Optional<Defined> defined(UUID guest) {
+    return Optional.ofNullable(definitions.get(guest));
+  }
+
+  List<Defined> allDefined() {
+    return List.copyOf(definitions.values());
+  }
+
+  void define(SimDefinition definition) {
+    UUID guest = definition.guest().uuid();
+    definitions.put(
+        guest,
+        new Defined(
+            definition, world.now(), defined(guest).filter(Defined::hasAutostart).isPresent()));
+    version++;
+  }
+
+  void setAutostart(UUID guest) {
+    definitions.computeIfPresent(
+        guest, (_, it) -> new Defined(it.definition(), it.written(), true));
+    version++;
+  }
+
+  void undefine(UUID guest) {
+    definitions.remove(guest);
+    version++;
+  }
+
+  Map<FirmwareKind, FirmwareFile> firmwareOf(UUID guest) {
+    return firmware.computeIfAbsent(guest, _ -> new EnumMap<>(FirmwareKind.class));
+  }
+
+  void writeFirmware(UUID guest, FirmwareKind kind, int value) {
+    firmwareOf(guest).put(kind, new FirmwareFile(value, world.now()));
+  }
+
+  /** Removes the firmware state of a guest, as libvirt does together with its last definition. */
+  void removeFirmware(Vm guest) {
+    guest.losesFirmwareOn(host);
+    firmware.remove(guest.uuid());
+  }
+
+  void choose(UUID guest, FirmwareChoice choice) {
+    choices.put(guest, choice);
+  }
+
+  // ---- the port ----
+
+  @Override
+  public long version() {
+    return version;
+  }
+
+  @Override
+  public Optional<Definition.Local> find(UUID guest, String name) {
+    return defined(guest)
+        .map(
+            it ->
+                new Definition.Local(
+                    it.definition().name(),
+                    it.definition().xml(),
+                    it.definition().guest().diskNames(),
+                    it.written(),
+                    it.hasAutostart()));
+  }
+
+  @Override
+  public Map<UUID, GuestNote.Autostart> autostarts() {
+    Map<UUID, GuestNote.Autostart> due = new TreeMap<>();
+    definitions.forEach(
+        (guest, it) -> {
+          if (it.hasAutostart()) {
+            due.put(guest, new GuestNote.Autostart(it.definition().name(), false, true));
+          }
+        });
+    return due;
+  }
+
+  @Override
+  public Optional<List<String>> disksDefinedIn(GuestArchive archive) {
+    return SimArchive.of(archive, world).defined().map(it -> it.guest().diskNames());
+  }
+
+  @Override
+  public Optional<Kept> withDefinition(Kept kept, Definition.Local edited) {
+    SimArchive archive = SimArchive.of(kept.archive(), world);
+    return defined(kept.record().uuid())
+        .map(
+            it ->
+                new Kept(
+                    kept.record(),
+                    new SimArchive(
+                            archive.running(), Optional.of(it.definition()), archive.firmware())
+                        .packed()));
+  }
+
+  @Override
+  public GuestRecord afterPivot(GuestRecord record) {
+    return record;
+  }
+
+  @Override
+  public FirmwareFiles firmware(Kept recorded) {
+    return firmware(
+        SimArchive.of(recorded.archive(), world).running().orElseThrow(), Optional.of(recorded));
+  }
+
+  /** Returns the files with which a definition would be started. */
+  FirmwareFiles firmware(SimDefinition started, Optional<Kept> recorded) {
+    return new FirmwareOfGuest(
+        started, SimArchive.of(recorded.map(Kept::archive).orElse(GuestArchive.EMPTY), world));
+  }
+
+  @Override
+  public Optional<FirmwareChoice> firmwareChoice(UUID guest) {
+    return Optional.ofNullable(choices.get(guest));
+  }
+
+  @Override
+  public void forgetFirmwareChoice(UUID guest) {
+    choices.remove(guest);
+  }
+
+  private final class FirmwareOfGuest implements FirmwareFiles {
+    private final SimDefinition started;
+    private final SimArchive recorded;
+
+    FirmwareOfGuest(SimDefinition started, SimArchive recorded) {
+      this.started = started;
+      this.recorded = recorded;
+    }
+
+    private Map<FirmwareKind, FirmwareFile> files() {
+      return firmwareOf(started.guest().uuid());
+    }
+
+    @Override
+    public List<Copy> copies() {
+      return started.guest().firmwareKinds().stream()
+          .map(
+              kind ->
+                  new Copy(
+                      kind,
+                      Optional.ofNullable(files().get(kind)).map(FirmwareFile::written),
+                      true,
+                      false,
+                      recorded(kind)))
+          .toList();
+    }
+
+    private Recorded recorded(FirmwareKind kind) {
+      if (!recorded.firmware().containsKey(kind)) {
+        return recorded.running().isPresent() ? Recorded.MISSING : Recorded.UNUSED;
+      }
+      boolean fits =
+          Stream.concat(recorded.running().stream(), recorded.defined().stream())
+              .anyMatch(it -> it.loader().equals(started.loader()));
+      return fits || kind == FirmwareKind.TPM_STATE ? Recorded.PRESENT : Recorded.MISFIT;
+    }
+
+    @Override
+    public GuestArchive save(GuestArchive archive, Set<FirmwareKind> kinds) throws IOException {
+      if (started.guest().has(Vm.Trait.UNREADABLE_FIRMWARE)) {
+        throw new IOException("UEFI variables that cannot be copied");
+      }
+      SimArchive content = SimArchive.of(archive, world);
+      kinds.forEach(
+          kind ->
+              Optional.ofNullable(files().get(kind))
+                  .ifPresent(it -> content.firmware().put(kind, it.value())));
+      return content.packed();
+    }
+
+    @Override
+    public void restore(GuestArchive archive, Set<FirmwareKind> kinds) {
+      for (FirmwareKind kind : kinds) {
+        int value = SimArchive.of(archive, world).firmware().get(kind);
+        if (!files().containsKey(kind) || files().get(kind).value() != value) {
+          writeFirmware(started.guest().uuid(), kind, value);
+        }
+      }
+    }
+  }
+}

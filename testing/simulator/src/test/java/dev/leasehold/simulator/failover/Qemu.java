@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.failover;
+
+import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.guests.leases.Guest;
+import dev.leasehold.guests.libvirt.Halt;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestRecord.End;
+import dev.leasehold.guests.record.GuestRecord.RecordedLease;
+import dev.leasehold.simulator.host.SimProcess;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+
+/** One process of a guest on one host. */
+final class Qemu {
+  private final FailoverHost host;
+  private final SimDefinition definition;
+  private final SimProcess process;
+  private final SimDaemon daemon;
+  private final HolderId holder;
+  private final Instant createdAt;
+  private Phase phase;
+  private List<RecordedLease> leases = List.of();
+  private Optional<Halt> halt = Optional.empty();
+  private boolean isInBlockJob;
+  private boolean isRecorded;
+  private boolean hasStartedUnrecorded;
+  private boolean wasToldToStop;
+  private End end = End.NONE;
+
+  /** What libvirt says of a process. */
+  enum Phase {
+    STARTING,
+    ARRIVING,
+    RUNNING,
+    SUSPENDED,
+    /** The CPUs are stopped, because a migration hands the guest to another host. */
+    LEAVING
+  }
+
+  Qemu(
+      FailoverHost host,
+      SimDefinition definition,
+      SimProcess process,
+      HolderId holder,
+      Phase phase,
+      Instant createdAt) {
+    this.host = host;
+    this.definition = definition;
+    this.process = process;
+    this.daemon = host.daemon().orElseThrow();
+    this.holder = holder;
+    this.phase = phase;
+    this.createdAt = createdAt;
+    process.whenStopped(() -> wasToldToStop = true);
+  }
+
+  FailoverHost host() {
+    return host;
+  }
+
+  Vm guest() {
+    return definition.guest();
+  }
+
+  SimDefinition definition() {
+    return definition;
+  }
+
+  /** The guest and the pid, as libvirt names them to the daemon. */
+  Guest named() {
+    return new Guest(guest().uuid(), definition.name(), process.id().pid());
+  }
+
+  SimProcess process() {
+    return process;
+  }
+
+  HolderId holder() {
+    return holder;
+  }
+
+  Phase phase() {
+    return phase;
+  }
+
+  void enter(Phase next) {
+    phase = next;
+  }
+
+  List<RecordedLease> leases() {
+    return leases;
+  }
+
+  void got(List<RecordedLease> granted) {
+    leases = granted;
+  }
+
+  Optional<Halt> halt() {
+    return halt;
+  }
+
+  void halt(Optional<Halt> cause) {
+    halt = cause;
+  }
+
+  boolean isInBlockJob() {
+    return isInBlockJob;
+  }
+
+  void beginBlockJob() {
+    isInBlockJob = true;
+  }
+
+  /** Notes that the daemon tries to write a record of this process. */
+  void isBeingRecorded() {
+    isRecorded = true;
+  }
+
+  /** Whether the daemon has ever tried to write a record of this process. */
+  boolean isRecorded() {
+    return isRecorded;
+  }
+
+  /** Whether a record is about this process. */
+  boolean isOf(GuestRecord record) {
+    return record.isOf(host.machine(), process.id().pid())
+        && (!record.run().noted().isBefore(createdAt)
+            || (isRecorded && record.leases().equals(leases)));
+  }
+
+  /** Whether the guest's CPUs have run in this process, and no other process has taken over. */
+  boolean runs() {
+    return (phase == Phase.RUNNING || phase == Phase.SUSPENDED) && process.alive();
+  }
+
+  /** Whether the CPUs were started although the storage had no record of this process. */
+  boolean hasStartedUnrecorded() {
+    return hasStartedUnrecorded;
+  }
+
+  void startCpus(Vm.Start how) {
+    hasStartedUnrecorded =
+        guest().stored().filter(this::isOf).isEmpty()
+            && leases.stream().allMatch(it -> it.additional().isPresent());
+    guest().beginsToRun(this, how);
+    phase = Phase.RUNNING;
+  }
+
+  /**
+   * Ends the process, unless the daemon has already told it to stop because its leases are lost.
+   */
+  void end(End how) {
+    if (process.alive() && !wasToldToStop) {
+      host.say(guest() + " ends: " + how);
+      end = how;
+      if (runs() && how == End.ON_PURPOSE) {
+        guest().isStopped(this);
+      }
+    }
+    process.end();
+  }
+
+  /** The daemon stops the process, because it has lost a store other than the primary one. */
+  void losesAdditionalStore() {
+    if (process.alive()) {
+      end = End.STORE_LOST;
+    }
+  }
+
+  /** How the process has ended; {@code NONE} if it runs, or was lost. */
+  End ending() {
+    return end;
+  }
+
+  /** Whether the host was reset before its daemon had learned how this process has ended. */
+  boolean hasEndedUnnoticed() {
+    return daemon.libvirt().isUnnoticed(this) && !host.daemon().equals(Optional.of(daemon));
+  }
+
+  /** Words for the statistics, if the guest is restarted on a host after this process. */
+  String kindOfRestartOn(FailoverHost next) {
+    return (end == End.NONE ? "after a loss" : "after " + end)
+        + (next.equals(host) ? " at home" : " elsewhere");
+  }
+
+  @Override
+  public String toString() {
+    return guest() + " on " + host;
+  }
+}

@@ -1,0 +1,438 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.failover;
+
+import dev.leasehold.cluster.config.RestartPolicy;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.guests.control.FirmwareChoice;
+import dev.leasehold.guests.control.GuestReason;
+import dev.leasehold.guests.control.GuestScheduler;
+import dev.leasehold.guests.libvirt.Halt;
+import dev.leasehold.guests.record.FirmwareKind;
+import dev.leasehold.guests.record.GuestRecord.End;
+import dev.leasehold.guests.record.GuestRecord.Run;
+import dev.leasehold.guests.record.GuestStore.Kept;
+import dev.leasehold.guests.record.Policy;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.simulator.disk.DiskFaults;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * Plays one scenario file in a {@link World}. The file lists what an administrator does and what
+ * goes wrong, and below each line, indented, what the hosts then log. {@code scenarios/README.md}
+ * describes the commands.
+ */
+final class Scenario implements World.Driver {
+  private static final String INDENT = "    ";
+
+  /** The time that passes after each line, unless that line is a {@code wait}. */
+  private static final long AFTER_LINE = 5 * World.SECOND;
+
+  private static final Pattern TRANSITION =
+      Pattern.compile("guest \\S+: ([a-z ]+ -> [a-z ]+)(:.*)?");
+
+  private final List<String> lines;
+  private final World world;
+  private final Map<String, SimDefinition> guests = new TreeMap<>();
+  private final List<String> heard = new ArrayList<>();
+  private final Set<String> transitions = new TreeSet<>();
+  private final Set<GuestReason> reasons = EnumSet.noneOf(GuestReason.class);
+  private boolean hasBooted;
+
+  /**
+   * What has become of a scenario.
+   *
+   * @param text the file as it would be with the log that the hosts have really written
+   * @param violation the invariant of {@link Vm} that did not hold
+   * @param transitions each as {@code running -> stopped}
+   */
+  record Result(
+      String text, Optional<String> violation, Set<String> transitions, Set<GuestReason> reasons) {}
+
+  private Scenario(String text) {
+    this.lines = text.lines().filter(line -> !line.startsWith(INDENT)).toList();
+    RestartPolicy restarts =
+        new RestartPolicy(
+            RestartPolicy.Which.ALL, setting("restart_first").orElse(List.of()), 0, false);
+    World.Settings settings =
+        new World.Settings(
+            new Timing(10, 60),
+            Duration.ofMillis(500),
+            restarts,
+            setting("second-store").isPresent(),
+            setting("outages").isPresent());
+    this.world = new World(1, false, settings, this);
+  }
+
+  private Optional<List<String>> setting(String name) {
+    return lines.stream()
+        .map(line -> List.of(line.split(" +")))
+        .filter(it -> it.size() > 1 && it.subList(0, 2).equals(List.of("set", name)))
+        .map(it -> it.subList(2, it.size()))
+        .findFirst();
+  }
+
+  /** Plays the text of a scenario file. */
+  static Result play(String text) {
+    Scenario scenario = new Scenario(text);
+    try (World world = scenario.world) {
+      StringBuilder played = new StringBuilder();
+      for (String line : scenario.lines) {
+        played.append(line).append('\n');
+        if (!line.isBlank() && !line.startsWith("#")) {
+          scenario.playLine(line);
+          scenario.heard.forEach(it -> played.append(INDENT).append(it).append('\n'));
+          scenario.heard.clear();
+        }
+      }
+      return new Result(
+          played.toString(), world.violation(), scenario.transitions, scenario.reasons);
+    }
+  }
+
+  @Override
+  public void hears(FailoverHost host, String line) {
+    Matcher transition = TRANSITION.matcher(line);
+    if (transition.matches()) {
+      transitions.add(transition.group(1));
+    }
+    heard.add(host + ": " + line);
+  }
+
+  @Override
+  public void afterRound(GuestScheduler controllers) {
+    controllers.status().forEach(it -> reasons.add(it.decision().reason()));
+  }
+
+  private void playLine(String line) {
+    List<String> words = List.of(line.split(" +"));
+    List<String> rest = words.subList(1, words.size());
+    switch (words.getFirst()) {
+      case "set" -> {}
+      case "hosts" -> rest.forEach(name -> addHost(name, List.of()));
+      case "host" -> addHost(rest.getFirst(), rest);
+      case "guest" -> addGuest(rest);
+      case "wait" -> world.pass(Long.parseLong(rest.getFirst()) * World.SECOND);
+      case "check" -> check(rest);
+      default -> {
+        Stream.of(line.split("; ")).forEach(this::command);
+        world.pass(AFTER_LINE);
+      }
+    }
+  }
+
+  // ---- the cluster at the beginning ----
+
+  private void addHost(String name, List<String> options) {
+    FailoverHost host =
+        world.addHost(
+            name, !options.contains("no-watchdog"), number(options, "memory").orElse(100L));
+    host.traits().add(FailoverHost.Trait.STAYS_OFF);
+    Stream.of(FailoverHost.Trait.values())
+        .filter(it -> options.contains(optionOf(it)))
+        .forEach(host.traits()::add);
+  }
+
+  /**
+   * Adds a guest, and starts it if its line names a host. What the hosts log meanwhile is dropped.
+   */
+  private void addGuest(List<String> options) {
+    if (!hasBooted) {
+      hasBooted = true;
+      world.hosts().forEach(FailoverHost::boot);
+      world.pass(
+          90 * World.SECOND); // A host that has just joined leaves guests to their own hosts.
+    }
+    List<StoreAddress> disks =
+        options.contains("both-stores")
+            ? world.stores()
+            : List.of(
+                options.contains("second-store")
+                    ? world.stores().getLast()
+                    : world.stores().getFirst());
+    String name = value(options, "named").orElse(options.getFirst());
+    Vm guest =
+        world.addGuest(
+            name,
+            value(options, "uuid-of").map(it -> definition(it).guest()),
+            disks,
+            options.contains("uefi"));
+    Stream.of(Vm.Trait.values())
+        .filter(it -> options.contains(optionOf(it)))
+        .forEach(guest.traits()::add);
+    SimDefinition definition =
+        new SimDefinition(guest, name, number(options, "memory").orElse(1L), "");
+    guests.put(options.getFirst(), definition);
+    if (options.contains("no-ha")) {
+      world.records().change(guest.uuid().toString(), it -> it.withHa(Optional.of(false)));
+    }
+    value(options, "apart")
+        .ifPresent(
+            group -> world.records().change(guest.uuid().toString(), it -> it.withApart(group)));
+    value(options, "on")
+        .map(this::host)
+        .ifPresent(
+            host -> {
+              host.files().define(definition);
+              if (options.contains("autostart")) {
+                host.files().setAutostart(guest.uuid());
+              }
+              await(host, () -> host.daemon().orElseThrow().libvirt().startByHand(definition));
+              guest.firmwareKinds().forEach(guest::writeFirmware);
+              world.pass(AFTER_LINE);
+              world
+                  .hosts()
+                  .forEach(it -> it.daemon().ifPresent(daemon -> daemon.controllers().offerSoon()));
+              world.pass(AFTER_LINE);
+            });
+    heard.removeIf(line -> !line.contains("error"));
+  }
+
+  private static String optionOf(Enum<?> trait) {
+    return trait.name().toLowerCase(Locale.ROOT).replace('_', '-');
+  }
+
+  private static Optional<String> value(List<String> words, String key) {
+    return Optional.of(words.indexOf(key)).filter(at -> at >= 0).map(at -> words.get(at + 1));
+  }
+
+  private static Optional<Long> number(List<String> words, String key) {
+    return value(words, key).map(Long::parseLong);
+  }
+
+  private FailoverHost host(String name) {
+    return world.hosts().stream()
+        .filter(it -> it.toString().equals(name))
+        .findFirst()
+        .orElseThrow(() -> new IllegalArgumentException("no host " + name));
+  }
+
+  private SimDefinition definition(String guest) {
+    return Optional.ofNullable(guests.get(guest))
+        .orElseThrow(() -> new IllegalArgumentException("no guest " + guest));
+  }
+
+  // ---- what is true ----
+
+  /** Logs where guests really run, and what each host that is up says of them. */
+  private void check(List<String> names) {
+    for (String name : names) {
+      Vm guest = definition(name).guest();
+      heard.add(name + guest.running().map(it -> " runs on " + it.host()).orElse(" does not run"));
+      for (FailoverHost host : world.hosts()) {
+        host.daemon().stream()
+            .flatMap(it -> it.controllers().scheduler().status().stream())
+            .filter(it -> it.record().uuid().equals(guest.uuid()))
+            .forEach(
+                it -> {
+                  String reason = it.decision().words(_ -> "TIME");
+                  heard.add(
+                      "%s lists %s of %s as %s%s"
+                          .formatted(
+                              host,
+                              it.record().guest().name(),
+                              it.record().isForgotten() ? "no host" : it.record().run().host(),
+                              it.decision().state().words(),
+                              reason.isEmpty() ? "" : ": " + reason));
+                });
+      }
+    }
+  }
+
+  // ---- the commands ----
+
+  private void command(String text) {
+    int colon = text.indexOf(": ");
+    String subject = text.substring(0, colon);
+    List<String> words = List.of(text.substring(colon + 2).split(" +"));
+    if (guests.containsKey(subject)) {
+      happenTo(definition(subject).guest(), String.join(" ", words));
+    } else if (words.getFirst().equals("virsh")) {
+      virsh(host(subject), words.get(1), words.subList(2, words.size()));
+    } else if (words.getFirst().equals("leasehold")) {
+      leasehold(host(subject), words.get(1), words.subList(2, words.size()));
+    } else {
+      happenTo(host(subject), String.join(" ", words));
+    }
+    world.pass(World.MILLI);
+  }
+
+  private void happenTo(Vm guest, String what) {
+    switch (what) {
+      case "crashes" -> guest.running().orElseThrow().end(End.CRASHED);
+      case "changes its firmware state" -> guest.firmwareKinds().forEach(guest::writeFirmware);
+      case "panics" -> guest.running().orElseThrow().halt(Optional.of(Halt.PANIC));
+      case "fills its storage" -> guest.running().orElseThrow().halt(Optional.of(Halt.NO_SPACE));
+      case "has space again" -> guest.running().orElseThrow().halt(Optional.empty());
+      case "disk hangs" -> guest.traits().add(Vm.Trait.HANGING_DISK);
+      case "disk answers" -> guest.traits().remove(Vm.Trait.HANGING_DISK);
+      case "firmware files become unreadable" -> guest.traits().add(Vm.Trait.UNREADABLE_FIRMWARE);
+      case "record is damaged" -> world.records().damage(guest.uuid());
+      case "record is removed" -> world.records().remove(guest.uuid());
+      default -> throw new IllegalArgumentException("a guest cannot: " + what);
+    }
+  }
+
+  private void happenTo(FailoverHost host, String what) {
+    StoreAddress store =
+        what.contains("second store") ? world.stores().getLast() : world.stores().getFirst();
+    Supplier<Set<SimLibvirt.Fault>> faults = () -> host.daemon().orElseThrow().libvirt().faults();
+    switch (what) {
+      case "power off" -> host.reset("power cut");
+      case "power on" -> host.boot();
+      case "shuts down" -> host.daemon().orElseThrow().shutDown();
+      case "freezes" -> host.freeze(3600 * World.SECOND);
+      case "loses the storage", "loses the second store" ->
+          world.disk().takeDown(world.lane(host, store), DiskFaults.Outage.FAILS);
+      case "has the storage again", "has the second store again" ->
+          world.disk().bringUp(world.lane(host, store));
+      case "daemon restarts" -> host.daemon().orElseThrow().restartControllers(2 * World.SECOND);
+      case "daemon stops for a minute" ->
+          host.daemon().orElseThrow().restartControllers(60 * World.SECOND);
+      case "gets the key" -> host.traits().remove(FailoverHost.Trait.NO_KEY);
+      case "libvirt hangs" -> faults.get().add(SimLibvirt.Fault.HANGS);
+      case "libvirt forgets why guests end" -> faults.get().add(SimLibvirt.Fault.FORGETS);
+      case "libvirt refuses starts" -> faults.get().add(SimLibvirt.Fault.REFUSES_STARTS);
+      case "libvirt delays starts" -> faults.get().add(SimLibvirt.Fault.DELAYS_STARTS);
+      case "libvirt works" -> faults.get().clear();
+      case "loses its firmware files" -> world.guests().forEach(host.files()::removeFirmware);
+      default -> throw new IllegalArgumentException("a host cannot: " + what);
+    }
+  }
+
+  private void virsh(FailoverHost host, String command, List<String> operands) {
+    SimDefinition usual = definition(operands.getFirst());
+    Vm guest = usual.guest();
+    HostFiles files = host.files();
+    SimLibvirt libvirt = host.daemon().orElseThrow().libvirt();
+    Supplier<SimDefinition> defined = () -> files.defined(guest.uuid()).orElseThrow().definition();
+    Supplier<Qemu> running =
+        () -> guest.running().filter(it -> it.host().equals(host)).orElseThrow();
+    switch (command) {
+      case "define" ->
+          files.define(
+              new SimDefinition(
+                  guest, usual.name(), usual.memory(), value(operands, "--loader").orElse("")));
+      case "undefine" -> {
+        files.undefine(guest.uuid());
+        files.removeFirmware(guest);
+      }
+      case "autostart" -> files.setAutostart(guest.uuid());
+      case "setmaxmem" ->
+          files.define(
+              new SimDefinition(
+                  guest,
+                  defined.get().name(),
+                  Long.parseLong(operands.get(1)),
+                  defined.get().loader()));
+      case "domrename" -> files.define(defined.get().named(operands.get(1)));
+      case "start" -> {
+        if (operands.contains("--reset-nvram")) {
+          files.writeFirmware(guest.uuid(), FirmwareKind.UEFI_VARIABLES, 0);
+          guest.acceptsFirmwareOf(host);
+        }
+        await(host, () -> libvirt.startByHand(defined.get()));
+      }
+      case "create" -> await(host, () -> libvirt.startByHand(usual));
+      case "shutdown", "destroy" -> running.get().end(End.ON_PURPOSE);
+      case "suspend" -> running.get().enter(Qemu.Phase.SUSPENDED);
+      case "resume" -> running.get().enter(Qemu.Phase.RUNNING);
+      case "blockcopy" -> running.get().beginBlockJob();
+      case "migrate" -> {
+        FailoverHost target = host(operands.get(1));
+        Qemu source = running.get();
+        await(
+            target,
+            () ->
+                target
+                    .daemon()
+                    .orElseThrow()
+                    .libvirt()
+                    .receive(source, operands.contains("--persistent")));
+      }
+      default -> throw new IllegalArgumentException("virsh cannot: " + command);
+    }
+  }
+
+  private void leasehold(FailoverHost host, String command, List<String> operands) {
+    SharedRecords.Content records = world.records();
+    Optional<Vm> guest =
+        operands.stream().filter(guests::containsKey).findFirst().map(it -> definition(it).guest());
+    String subject = guest.map(it -> it.uuid().toString()).orElse(host.machine());
+    if (command.equals("fenced")) {
+      host.daemon().orElseThrow().fence(host(operands.getFirst()));
+    } else if (command.equals("ha")) {
+      records.change(subject, it -> it.withHa(Optional.of(operands.getLast().equals("on"))));
+    } else if (operands.contains("--pause")) {
+      records.change(
+          subject, it -> it.withPause(world.now().plusSeconds(Long.parseLong(operands.getLast()))));
+    } else if (operands.contains("--forget")) {
+      Kept kept = records.kept(guest.orElseThrow().uuid()).orElseThrow();
+      records.put(new Kept(kept.record().forgotten(), kept.archive()));
+    } else if (operands.contains("--firmware")) {
+      host.files()
+          .choose(
+              guest.orElseThrow().uuid(),
+              FirmwareChoice.valueOf(operands.getLast().toUpperCase(Locale.ROOT)));
+    } else if (command.equals("drain")) {
+      records.change(host.machine(), it -> it.withDrained(!operands.contains("--end")));
+      guest.ifPresent(it -> announceColdMove(it, operands.getLast()));
+    } else if (command.equals("run")) {
+      await(
+          host,
+          () ->
+              host.daemon()
+                  .orElseThrow()
+                  .libvirt()
+                  .useDisk(guest.orElseThrow().disks().getFirst()));
+    } else {
+      throw new IllegalArgumentException("leasehold cannot: " + command + " " + operands);
+    }
+  }
+
+  /** Does what {@code drain --cold} does before it shuts a guest down. */
+  private void announceColdMove(Vm guest, String target) {
+    Run run = guest.stored().orElseThrow().run();
+    Policy.HandOver move =
+        new Policy.HandOver(
+            run.machine(), run.pid(), run.noted(), target, world.now().plusSeconds(600));
+    world.records().change(guest.uuid().toString(), it -> it.withHandOver(Optional.of(move)));
+    guest.isHandedOver();
+  }
+
+  /** Runs a command on a host until it has ended, and logs its error. */
+  private void await(FailoverHost host, SimDaemon.Work work) {
+    AtomicBoolean hasEnded = new AtomicBoolean();
+    host.daemon()
+        .orElseThrow()
+        .spawn(
+            "command",
+            () -> {
+              try {
+                work.run();
+              } catch (IOException | LeaseException e) {
+                host.tell("error: " + e.getMessage());
+              } finally {
+                hasEnded.set(true);
+              }
+            });
+    while (!hasEnded.get() && world.violation().isEmpty()) {
+      world.pass(10 * World.MILLI);
+    }
+  }
+}

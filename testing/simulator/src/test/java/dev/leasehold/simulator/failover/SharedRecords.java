@@ -1,0 +1,272 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.failover;
+
+import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.guests.record.GuestArchive;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestRecord.RecordedLease;
+import dev.leasehold.guests.record.GuestRecords;
+import dev.leasehold.guests.record.GuestStore.Kept;
+import dev.leasehold.guests.record.GuestStore.Offer;
+import dev.leasehold.guests.record.Policy;
+import dev.leasehold.guests.record.Room;
+import dev.leasehold.guests.record.Verdicts;
+import dev.leasehold.lease.Member;
+import dev.leasehold.simulator.disk.SimStorage;
+import dev.leasehold.simulator.kernel.Dice;
+import dev.leasehold.storage.StorageException;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.UUID;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+
+/**
+ * The records of the guests as one daemon reaches them, in place of a {@link GuestStore}. Each call
+ * goes over the host's path to the primary store. So it may hang, land long after other hosts have
+ * written, fail, or fail and take effect all the same.
+ */
+final class SharedRecords implements GuestRecords {
+
+  /** The records on the storage. */
+  static final class Content {
+    private final SortedMap<UUID, Kept> guests = new TreeMap<>();
+    private final Set<UUID> withdrawn = new HashSet<>();
+    private final Set<UUID> damaged = new HashSet<>();
+    private final Map<String, Policy> policies = new TreeMap<>();
+    private final Map<String, Offer> offers = new TreeMap<>();
+    private final Set<UUID> setBack = new HashSet<>();
+
+    /** Returns the file of a guest as a host with the key reads it. */
+    Optional<Kept> kept(UUID guest) {
+      return Optional.ofNullable(guests.get(guest))
+          .filter(_ -> !damaged.contains(guest))
+          .map(
+              it ->
+                  withdrawn.contains(guest) ? new Kept(it.record().withdrawn(), it.archive()) : it);
+    }
+
+    void put(Kept kept) {
+      UUID guest = kept.record().uuid();
+      guests.put(guest, kept);
+      withdrawn.remove(guest);
+      damaged.remove(guest);
+    }
+
+    void remove(UUID guest) {
+      guests.remove(guest);
+    }
+
+    void damage(UUID guest) {
+      damaged.add(guest);
+    }
+
+    /** Changes a policy, as a command does. */
+    void change(String what, UnaryOperator<Policy> change) {
+      policies.put(what, change.apply(policies.getOrDefault(what, Policy.USUAL)));
+    }
+
+    /** Whether a write has ever replaced a record of the guest that its writer had not seen. */
+    boolean wasSetBack(UUID guest) {
+      return setBack.contains(guest);
+    }
+  }
+
+  private final World world;
+  private final FailoverHost host;
+  private final SimStorage storage;
+  private final Content content;
+  private final BooleanSupplier hasDaemonEnded;
+
+  /** For how long this host uses a listing again, as if no writer had set the change mark. */
+  private final long staleFor;
+
+  /** The record of each guest that this daemon has read or written last. */
+  private final Map<UUID, Optional<GuestRecord>> seen = new HashMap<>();
+
+  private List<GuestRecord> listed = List.of();
+  private long listedUntil;
+
+  SharedRecords(
+      World world,
+      FailoverHost host,
+      SimStorage storage,
+      Dice dice,
+      BooleanSupplier hasDaemonEnded) {
+    this.world = world;
+    this.host = host;
+    this.storage = storage;
+    this.content = world.records();
+    this.hasDaemonEnded = hasDaemonEnded;
+    this.staleFor = world.driver().staleListings(dice) * World.SECOND;
+  }
+
+  private <T> T call(Supplier<T> effect) throws IOException {
+    if (hasDaemonEnded.getAsBoolean()) {
+      throw new IOException("the daemon has ended");
+    }
+    List<T> result = new ArrayList<>();
+    try {
+      storage.callWithoutDeadline("records", () -> result.add(effect.get()));
+    } catch (StorageException e) {
+      throw new IOException("the storage has failed", e);
+    }
+    return result.getFirst();
+  }
+
+  private <T> T callWithKey(Supplier<T> effect) throws IOException {
+    List<String> _ = keyIds();
+    return call(effect);
+  }
+
+  @Override
+  public List<String> keyIds() throws ClusterKeyException {
+    if (host.traits().contains(FailoverHost.Trait.NO_KEY)) {
+      throw new ClusterKeyException("this host has no cluster key");
+    }
+    return List.of("key");
+  }
+
+  @Override
+  public List<GuestRecord> records() throws IOException {
+    long now = world.scheduler().now();
+    if (now >= listedUntil) {
+      listedUntil = now + staleFor; // before the listing, so that a change during it is not lost
+      try {
+        listed =
+            callWithKey(
+                () ->
+                    content.guests.keySet().stream()
+                        .flatMap(it -> content.kept(it).stream())
+                        .map(Kept::record)
+                        .toList());
+      } catch (IOException e) {
+        listedUntil = 0;
+        throw e;
+      }
+    }
+    return listed;
+  }
+
+  @Override
+  public Optional<Kept> kept(UUID guest) throws IOException {
+    Optional<Kept> stored = callWithKey(() -> content.kept(guest));
+    seen.put(guest, stored.map(Kept::record));
+    if (stored.map(Kept::record).filter(listed::contains).isEmpty()) {
+      listedUntil = 0;
+    }
+    return stored;
+  }
+
+  @Override
+  public Optional<GuestRecord> record(UUID guest) throws IOException {
+    return kept(guest).map(Kept::record);
+  }
+
+  /** Replaces a record, whatever it has become since the writer read it. */
+  @Override
+  public void keep(GuestRecord record, GuestArchive archive) throws IOException {
+    Vm guest = world.guest(record.uuid());
+    Optional<GuestRecord> read = seen.getOrDefault(record.uuid(), Optional.empty());
+    long delay = world.driver().delayOfWrite(host, guest);
+    if (delay > 0) {
+      world.scheduler().waitUntil(world.scheduler().now() + delay);
+    }
+    listedUntil = 0;
+    boolean _ =
+        callWithKey(
+            () -> {
+              host.say("record " + brief(record));
+              if (!read.equals(content.kept(record.uuid()).map(Kept::record))) {
+                content.setBack.add(record.uuid());
+                world.count("write over an unseen record");
+              }
+              content.put(new Kept(record, archive));
+              guest.isRecordedWith(SimArchive.of(archive, world).firmware());
+              return true;
+            });
+    seen.put(record.uuid(), Optional.of(record));
+    listedUntil = 0;
+  }
+
+  @Override
+  public void withdraw(UUID guest) throws IOException {
+    boolean _ = call(() -> content.guests.containsKey(guest) && content.withdrawn.add(guest));
+    listedUntil = 0;
+  }
+
+  @Override
+  public void remove(UUID guest) throws IOException {
+    boolean _ = call(() -> content.guests.remove(guest) != null);
+    world.guest(guest).losesRecord();
+    listedUntil = 0;
+  }
+
+  @Override
+  public boolean hasFile(UUID guest) throws IOException {
+    return call(() -> content.guests.containsKey(guest));
+  }
+
+  @Override
+  public boolean hasForeignKey(UUID guest) throws IOException {
+    return keyIds().isEmpty();
+  }
+
+  @Override
+  public Policy policy(String what) throws IOException {
+    return callWithKey(() -> content.policies.getOrDefault(what, Policy.USUAL));
+  }
+
+  @Override
+  public Map<String, Policy> policies() throws IOException {
+    return callWithKey(() -> new TreeMap<>(content.policies));
+  }
+
+  /** Publishes that this host has checked all guests that it knows, and can start them. */
+  void offer(Member me) throws IOException {
+    Verdicts verdicts =
+        Verdicts.of(
+            records().stream().map(it -> Verdicts.Verdict.on(it, Optional.empty())).toList());
+    Offer offer =
+        new Offer(
+            host.machine(),
+            host.toString(),
+            me,
+            world.now(),
+            Room.of(host.room()),
+            host.traits().contains(FailoverHost.Trait.FENCE_COMMAND),
+            verdicts,
+            List.of());
+    var _ = callWithKey(() -> Optional.ofNullable(content.offers.put(host.machine(), offer)));
+  }
+
+  @Override
+  public List<Offer> offers() throws IOException {
+    return callWithKey(() -> List.copyOf(content.offers.values()));
+  }
+
+  static String brief(GuestRecord record) {
+    return "%s of %s pid %d, end %s, versions %s, tried %s, starter %s, firmware %s"
+        .formatted(
+            record.guest().name(),
+            record.run().member(),
+            record.run().pid(),
+            record.run().end(),
+            record.leases().stream().map(RecordedLease::lver).toList(),
+            record.tried(),
+            record.starter().map(Member::toString).orElse("none"),
+            record
+                .firmware()
+                .map(it -> it.host() + " pid " + it.pid() + (it.isFinal() ? " final" : ""))
+                .orElse("none"));
+  }
+}

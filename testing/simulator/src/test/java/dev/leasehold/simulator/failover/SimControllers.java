@@ -1,0 +1,292 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.failover;
+
+import dev.leasehold.cluster.config.RestartPolicy;
+import dev.leasehold.engine.Leases;
+import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.engine.holder.HolderLabel;
+import dev.leasehold.engine.holder.Lifetime;
+import dev.leasehold.engine.resource.AcquireOptions;
+import dev.leasehold.engine.resource.AcquireRequest;
+import dev.leasehold.engine.resource.AcquireResult;
+import dev.leasehold.engine.resource.LeaseRequest;
+import dev.leasehold.engine.resource.Refusal;
+import dev.leasehold.guests.control.ClusterSnapshot;
+import dev.leasehold.guests.control.GuestEvent;
+import dev.leasehold.guests.control.GuestNotes;
+import dev.leasehold.guests.control.GuestScheduler;
+import dev.leasehold.guests.control.Ports;
+import dev.leasehold.guests.control.RecordTrouble;
+import dev.leasehold.guests.control.StoreLoss;
+import dev.leasehold.guests.record.FailoverObstacle;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestRecords;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.lease.HoldMode;
+import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.simulator.disk.SimStorage;
+import dev.leasehold.simulator.host.SimProcess;
+import dev.leasehold.simulator.kernel.Dice;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * The real controllers of one daemon process, wired as {@code FailoverService} wires them. After
+ * {@link #end} their tasks may still run, but nothing that they do has an effect.
+ */
+final class SimControllers implements Ports.Site {
+  private static final long OFFER = 60 * World.SECOND;
+
+  private final World world;
+  private final SimDaemon daemon;
+  private final FailoverHost host;
+  private final SharedRecords records;
+  private final GuestScheduler scheduler;
+  private final Set<SimProcess> claims = new HashSet<>();
+  private boolean hasEnded;
+  private long offerAt;
+  private Optional<Member> offeredAs = Optional.empty();
+
+  /**
+   * @param untilBoot the notes that a boot removes
+   */
+  SimControllers(
+      World world, SimDaemon daemon, SimStorage primary, LocalDisk untilBoot, Dice dice) {
+    this.world = world;
+    this.daemon = daemon;
+    this.host = daemon.host();
+    this.records = new SharedRecords(world, host, primary, dice, () -> hasEnded);
+    Ports ports =
+        new Ports(
+            new Ports.Settings(
+                host.machine(),
+                host.toString(),
+                world.stores().getFirst().path(),
+                world.settings().restarts(),
+                Duration.ofMinutes(3)),
+            new AgreedClock(),
+            daemon.tasks(),
+            action -> daemon.spawn("action", action::run),
+            daemon.watch(),
+            Optional.<GuestRecords>of(records).filter(_ -> daemon.hasHa()),
+            new GuestNotes(
+                new LocalDisk.UntilEnd(host.notes(), () -> hasEnded),
+                new LocalDisk.UntilEnd(untilBoot, () -> hasEnded)),
+            daemon.libvirt(),
+            host.files(),
+            daemon.libvirt(),
+            this);
+    try {
+      this.scheduler = new GuestScheduler(ports);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  /** The host's own clocks, with the time of day on which all hosts agree. */
+  private final class AgreedClock implements Clock {
+    @Override
+    public long monotonicSeconds() {
+      return daemon.clock().monotonicSeconds();
+    }
+
+    @Override
+    public long bootNanos() {
+      return daemon.clock().bootNanos();
+    }
+
+    @Override
+    public Instant wallTime() {
+      return world.now();
+    }
+  }
+
+  GuestScheduler scheduler() {
+    return scheduler;
+  }
+
+  boolean hasEnded() {
+    return hasEnded;
+  }
+
+  void start() {
+    Duration poll = world.settings().poll();
+    daemon.spawn(
+        "cluster",
+        () -> {
+          while (!hasEnded) {
+            daemon.attempt("cluster", this::readCluster);
+            daemon.tasks().sleep(poll);
+          }
+        });
+    daemon.spawn(
+        "guests",
+        () -> {
+          while (!hasEnded) {
+            long seen = scheduler.woken().version();
+            scheduler.round();
+            world.driver().afterRound(scheduler);
+            if (scheduler.woken().await(seen, poll)) {
+              daemon.tasks().sleep(Duration.ofMillis(10));
+            }
+          }
+        });
+  }
+
+  private void readCluster() throws IOException {
+    scheduler.readCluster();
+    Optional<Member> me = daemon.watch().primary().member();
+    if (daemon.hasHa()
+        && me.isPresent()
+        && (world.scheduler().now() >= offerAt || !me.equals(offeredAs))) {
+      records.offer(me.get());
+      offerAt = world.scheduler().now() + OFFER;
+      offeredAs = me;
+    }
+  }
+
+  /** Has the host publish its offer at the next poll, as after it has checked a new guest. */
+  void offerSoon() {
+    offerAt = 0;
+  }
+
+  /** The daemon's process exits, and the processes of its claims with it. */
+  void end() {
+    hasEnded = true;
+    scheduler.retire();
+    List.copyOf(claims).forEach(SimProcess::end);
+  }
+
+  // ---- the port ----
+
+  @Override
+  public boolean hasWatchdog() {
+    return host.hasWatchdog();
+  }
+
+  @Override
+  public int fireTimeout() {
+    return world.settings().timing().watchdogFire();
+  }
+
+  @Override
+  public RestartPolicy haDefault() {
+    return world.settings().restarts();
+  }
+
+  @Override
+  public Optional<FailoverObstacle> obstacle() {
+    return Optional.of(FailoverObstacle.LIBVIRT_UNRESPONSIVE)
+        .filter(_ -> daemon.libvirt().faults().contains(SimLibvirt.Fault.HANGS));
+  }
+
+  @Override
+  public List<StoreLoss> losses() {
+    return daemon.losses();
+  }
+
+  @Override
+  public Optional<Ports.Claim> claim(GuestRecord record) throws IOException {
+    if (hasEnded) {
+      return Optional.empty();
+    }
+    Vm guest = world.guest(record.uuid());
+    SimProcess process = daemon.processes().start("claim", SimProcess.Temper.MEEK);
+    claims.add(process);
+    guest.claimed(1);
+    Ports.Claim claim =
+        () -> {
+          guest.claimed(-1);
+          claims.remove(process);
+          process.end();
+        };
+    world.driver().ambush(host, guest);
+    boolean isHeld = false;
+    try {
+      Leases leases = daemon.manager().leases();
+      HolderId holder =
+          leases.register(process.id().pid(), Lifetime.PROCESS, HolderLabel.command("restart"));
+      LeaseRequest request =
+          LeaseRequest.of(
+                  world.stores().getFirst().lease("restart-" + guest.number()), HoldMode.EXCLUSIVE)
+              .creating(SimLibvirt.CREATION);
+      AcquireResult result =
+          leases.acquire(
+              holder,
+              new AcquireRequest(List.of(request), AcquireOptions.DEFAULT.withoutWaiting()));
+      if (result instanceof AcquireResult.Refused(Refusal refusal) && !refusal.code().isInUse()) {
+        throw new IOException(refusal.message());
+      }
+      isHeld = result instanceof AcquireResult.Granted;
+      return Optional.of(claim).filter(_ -> result instanceof AcquireResult.Granted);
+    } catch (LeaseException e) {
+      throw new IOException(e.getMessage(), e);
+    } finally {
+      if (!isHeld) {
+        claim.close();
+      }
+    }
+  }
+
+  @Override
+  public void wantFencing(ClusterSnapshot.StoreMember member, long until) {
+    FailoverHost other = world.hosts().get((int) member.member().hostId() - 1);
+    if (host.traits().contains(FailoverHost.Trait.FENCE_COMMAND) && !hasEnded) {
+      daemon.runFenceCommand(other);
+    }
+  }
+
+  @Override
+  public String shown(Instant time) {
+    return "TIME";
+  }
+
+  @Override
+  public void tell(GuestEvent event) {
+    String name =
+        switch (event.kind()) {
+          case CRASHED, RESTARTED, MOVED, DOWN, SETTLED -> "guest_" + event.kind();
+          case AUTOSTART_SKIPPED, DUPLICATE_UUID -> event.kind().name();
+        };
+    // How long a guest was down depends on the seed.
+    say(
+        "event "
+            + name.toLowerCase(Locale.ROOT)
+            + ": "
+            + event.words().replaceFirst(", and down for [^;]*", ""));
+  }
+
+  @Override
+  public void tellDown(GuestRecord lost, String cause) {
+    say("event guest_down: " + lost.guest().name());
+  }
+
+  @Override
+  public void tellTrouble(RecordTrouble trouble) {
+    say("warning: the record of " + trouble.guest() + " is not complete: " + trouble.cause());
+  }
+
+  @Override
+  public void log(System.Logger.Level level, String line) {
+    switch (level) {
+      case ERROR -> world.scheduler().fail("internal-error", line);
+      case WARNING -> say("warning: " + line);
+      case INFO -> say(line);
+      default -> host.say(line);
+    }
+  }
+
+  private void say(String line) {
+    if (!hasEnded) {
+      host.tell(line);
+    }
+  }
+}

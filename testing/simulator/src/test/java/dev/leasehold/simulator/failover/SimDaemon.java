@@ -1,0 +1,405 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.failover;
+
+import dev.leasehold.cluster.ClusterWatch;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.engine.Engine;
+import dev.leasehold.engine.EngineConfig;
+import dev.leasehold.engine.EnginePorts;
+import dev.leasehold.engine.JoinOptions;
+import dev.leasehold.engine.LeaseJournal;
+import dev.leasehold.engine.LeaseListener;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.LockspaceSpec;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.LossReason;
+import dev.leasehold.engine.holder.HolderSnapshot;
+import dev.leasehold.guests.control.StartGate;
+import dev.leasehold.guests.control.StoreLoss;
+import dev.leasehold.guests.record.GuestRecord.End;
+import dev.leasehold.lease.DeltaRecords;
+import dev.leasehold.lease.FencedHost;
+import dev.leasehold.lease.LeaseArea;
+import dev.leasehold.lease.Predecessor;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.simulator.disk.SimStorage;
+import dev.leasehold.simulator.host.ProcessTable;
+import dev.leasehold.simulator.host.Seat;
+import dev.leasehold.simulator.host.SimClock;
+import dev.leasehold.simulator.host.SimPause;
+import dev.leasehold.simulator.host.SimProcess;
+import dev.leasehold.simulator.host.SimProcesses;
+import dev.leasehold.simulator.host.SimTasks;
+import dev.leasehold.simulator.host.SimWatchdog;
+import dev.leasehold.simulator.host.SimWdmd;
+import dev.leasehold.simulator.kernel.Dice;
+import dev.leasehold.simulator.kernel.Scheduler;
+import dev.leasehold.simulator.kernel.TaskGroup;
+import dev.leasehold.simulator.stores.Mounts;
+import dev.leasehold.simulator.stores.Volume;
+import dev.leasehold.storage.BlockStore;
+import dev.leasehold.storage.StorageException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.function.UnaryOperator;
+
+/**
+ * What runs on a host between a boot and a reset: the real engine, the real controllers, and
+ * libvirt.
+ */
+final class SimDaemon {
+  private static final int GRACE_SECONDS = 10;
+
+  /** How long systemd waits for the daemon in a shutdown. */
+  private static final long STOP_LIMIT = 45 * World.SECOND;
+
+  private final World world;
+  private final FailoverHost host;
+  private final Dice dice;
+  private final TaskGroup group;
+  private final SimClock clock;
+  private final Mounts storage;
+  private final SimTasks tasks;
+  private final ProcessTable processes;
+  private final SimWdmd watchdog;
+  private final LeaseManager manager;
+  private final ClusterWatch watch;
+  private final SimLibvirt libvirt;
+  private final LocalDisk untilBoot = new LocalDisk();
+  private final List<StoreLoss> losses = new ArrayList<>();
+  private final Set<FailoverHost> fenced = new HashSet<>();
+  private SimControllers controllers;
+
+  /** Each join names the previous membership in its store, as {@code StoreMembership} does. */
+  private final Map<StoreAddress, JoinOptions> nextJoin = new HashMap<>();
+
+  private boolean isShuttingDown;
+
+  SimDaemon(World world, FailoverHost host, int boot, Dice dice) {
+    Scheduler scheduler = world.scheduler();
+    Timing timing = world.settings().timing();
+    this.world = world;
+    this.host = host;
+    this.dice = dice;
+    this.group = scheduler.newGroup(host.toString());
+    this.clock = new SimClock(scheduler, dice.between(20, 100), 0);
+    Seat seat = new Seat(scheduler, host.id(), group, clock, dice);
+    Map<Volume, SimStorage> paths = new EnumMap<>(Volume.class);
+    for (Volume volume : List.of(Volume.NAS1, Volume.NAS2)) {
+      Seat path = new Seat(scheduler, volume.lane(host.id()), group, clock, new Dice(dice.any()));
+      paths.put(volume, new SimStorage(world.disk(), path));
+    }
+    this.storage = new Mounts(paths);
+    this.tasks = new SimTasks(seat);
+    this.processes = new ProcessTable(scheduler);
+    this.watchdog =
+        new SimWdmd(scheduler, clock, timing.watchdogFire(), () -> 1, () -> host.reset("watchdog"));
+    SimProcess self = processes.start("daemon", SimProcess.Temper.MEEK);
+    this.manager =
+        Engine.start(
+            new EnginePorts(
+                clock,
+                tasks,
+                storage,
+                new SimProcesses(seat, processes, self, "boot" + boot, SimProcesses.Unwritten.NONE),
+                new SimWatchdog(seat, watchdog, host.hasWatchdog(), false),
+                new SplittableRandom(dice.any())),
+            EngineConfig.of(Name.of("boot" + boot + "." + host))
+                .withIoTimeout(timing.ioTimeout())
+                .withWatchdog(timing.watchdogFire(), GRACE_SECONDS),
+            LeaseJournal.NONE);
+    this.watch =
+        new ClusterWatch(
+            manager, clock, world.stores().getFirst(), world::stores, timing.ioTimeout());
+    this.libvirt = new SimLibvirt(world, this);
+    this.controllers = newControllers();
+  }
+
+  private SimControllers newControllers() {
+    return new SimControllers(
+        world, this, storage.of(world.stores().getFirst().lockspacePath()), untilBoot, dice);
+  }
+
+  void start() {
+    manager.addListener(new LossListener());
+    for (StoreAddress store : world.stores()) {
+      spawn(
+          "join",
+          () -> {
+            while (!group.dead()) {
+              attempt("join", () -> join(store));
+              tasks.sleep(Duration.ofSeconds(5));
+            }
+          });
+    }
+    controllers.start();
+    spawn("autostart", libvirt::autostartAll);
+  }
+
+  /** Keeps the losses of stores as the daemon's journal does. */
+  private final class LossListener implements LeaseListener {
+    @Override
+    public void lost(Name lockspace, LossReason reason, String words) {
+      host.mayCountAsDead();
+      losses.add(new StoreLoss(lockspace.toString(), Optional.empty(), Set.of(), false));
+      if (reason == LossReason.EXPIRED && world.settings().restartsAfterOutage()) {
+        controllers.scheduler().outageStopsGuests(lockspace.toString());
+      }
+    }
+
+    @Override
+    public void holderStopped(Name lockspace, HolderSnapshot holder, String action) {
+      changeOpenLoss(
+          lockspace,
+          it -> {
+            Set<Integer> pids = new HashSet<>(it.pids());
+            pids.add(holder.process().pid());
+            return new StoreLoss(it.lockspace(), it.member(), pids, false);
+          });
+      if (StoreAddress.isAdditional(lockspace.toString())) {
+        libvirt.processOf(holder.id()).ifPresent(Qemu::losesAdditionalStore);
+      }
+    }
+
+    @Override
+    public void joined(LockspaceView lockspace) {
+      host.mayCountAsDead(); // The other hosts take a moment to see that this host is back.
+      changeOpenLoss(
+          lockspace.spec().name(),
+          it -> new StoreLoss(it.lockspace(), it.member(), it.pids(), true));
+    }
+
+    private void changeOpenLoss(Name lockspace, UnaryOperator<StoreLoss> change) {
+      losses.replaceAll(
+          it ->
+              !it.isOver() && it.lockspace().equals(lockspace.toString()) ? change.apply(it) : it);
+    }
+  }
+
+  List<StoreLoss> losses() {
+    return List.copyOf(losses);
+  }
+
+  /**
+   * Ends the controllers, and starts new ones after a while. The engine keeps its leases meanwhile.
+   */
+  void restartControllers(long pause) {
+    if (controllers.hasEnded() || isShuttingDown) {
+      return;
+    }
+    host.say("its daemon is restarted");
+    controllers.end();
+    spawn(
+        "restart of the daemon",
+        () -> {
+          tasks.sleep(Duration.ofNanos(pause));
+          libvirt.forgetExits();
+          controllers = newControllers();
+          controllers.start();
+        });
+  }
+
+  void wakeControllers() {
+    if (!group.dead()) {
+      controllers.scheduler().woken().raise();
+    }
+  }
+
+  boolean hasHa() {
+    return !host.traits().contains(FailoverHost.Trait.NO_HA);
+  }
+
+  /** A call of libvirt that the gate of a guest answers. */
+  @FunctionalInterface
+  interface GateCall {
+    void make(StartGate gate) throws LeaseFailure;
+  }
+
+  /** Makes a call of the gate. It waits for a daemon, and fails if that daemon ends meanwhile. */
+  void gate(Qemu qemu, GateCall call) throws IOException {
+    while (controllers.hasEnded()) {
+      tasks.sleep(Duration.ofMillis(100));
+    }
+    SimControllers called = controllers;
+    try {
+      call.make(called.scheduler().gateOf(qemu.named()));
+    } catch (LeaseFailure e) {
+      throw new IOException(e.words(), e);
+    }
+    if (called.hasEnded()) {
+      throw new IOException("the daemon has ended");
+    }
+  }
+
+  /** Like {@link #gate}, for a call that a host without HA does not make. */
+  void gateWithHa(Qemu qemu, GateCall call) throws IOException {
+    if (hasHa()) {
+      gate(qemu, call);
+    }
+  }
+
+  private void join(StoreAddress store) throws LeaseException {
+    Name name = Name.of(store.lockspace());
+    if (!isShuttingDown && manager.lockspaces().find(name).isEmpty()) {
+      LockspaceSpec spec = new LockspaceSpec(name, host.id(), store.lockspacePath(), 0);
+      JoinOptions options = nextJoin.getOrDefault(store, JoinOptions.DEFAULT);
+      LockspaceView joined = manager.lockspaces().addLockspace(spec, options);
+      Predecessor self = Predecessor.unproven(manager.config().hostName(), joined.generation());
+      nextJoin.put(store, JoinOptions.DEFAULT.withPredecessor(self));
+      host.say("has joined " + store.path() + " in generation " + joined.generation());
+    }
+  }
+
+  /** Switches another host off as a {@code fence_command} does, and confirms that. */
+  void runFenceCommand(FailoverHost other) {
+    if (fenced.add(other)) {
+      host.tell("fence_command switches " + other + " off");
+      other.reset("fenced");
+      fence(other, true);
+    }
+  }
+
+  /** The administrator runs {@code leasehold fenced} on this host, if the other one is off. */
+  void fence(FailoverHost other) {
+    fence(other, false);
+  }
+
+  private void fence(FailoverHost other, boolean isKnownOff) {
+    world.stores().forEach(store -> spawn("fenced", () -> fence(other, store, isKnownOff)));
+  }
+
+  private void fence(FailoverHost other, StoreAddress store, boolean isKnownOff)
+      throws IOException, LeaseException {
+    Duration timeout = world.settings().timing().io();
+    Name lockspace = Name.of(store.lockspace());
+    try (BlockStore file = storage.open(store.lockspacePath(), timeout)) {
+      LeaseArea area = new LeaseArea(file, 0, Geometry.SECTOR_512);
+      LeaderRecord shown = DeltaRecords.read(area, lockspace, other.id(), timeout);
+      if (other.daemon().isEmpty() && !shown.isFree()) {
+        host.say("confirms " + other + " as fenced in " + store.path());
+        FencedHost fencing =
+            new FencedHost(
+                area, lockspace, Optional.empty(), "admin", timeout, clock, new SimPause(tasks));
+        if (isKnownOff) {
+          fencing.runOff(List.of(shown), step -> world.count("fenced: " + step));
+        } else {
+          fencing.run(List.of(shown), Duration.ZERO, step -> world.count("fenced: " + step));
+        }
+      }
+    } catch (StorageException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
+  /** Stops the guests, records that if it can, leaves the lockspaces, and switches the host off. */
+  void shutDown() {
+    isShuttingDown = true;
+    world.guests().forEach(guest -> guest.hostShutsDown(host));
+    controllers.scheduler().retire();
+    libvirt.running().forEach(qemu -> qemu.end(End.HOST_SHUTDOWN));
+    world.scheduler().after(STOP_LIMIT, this::switchOff);
+    spawn(
+        "shutdown",
+        () -> {
+          for (int second = 0;
+              second < 20 && controllers.scheduler().hasUnrecordedEnds();
+              second++) {
+            tasks.sleep(Duration.ofSeconds(1));
+          }
+          for (LockspaceView joined : manager.lockspaces().all()) {
+            manager.lockspaces().removeLockspace(joined.spec(), false);
+          }
+          world.scheduler().after(0, this::switchOff);
+        });
+  }
+
+  private void switchOff() {
+    if (!group.dead()) {
+      host.reset("shutdown");
+    }
+  }
+
+  boolean isShuttingDown() {
+    return isShuttingDown;
+  }
+
+  /** Work that may fail because of the storage or of a lease. */
+  @FunctionalInterface
+  interface Work {
+    void run() throws IOException, LeaseException;
+  }
+
+  /** Begins a task that ends with this boot. */
+  void spawn(String name, Work work) {
+    if (!group.dead()) {
+      world.scheduler().start(group, name, () -> attempt(name, work));
+    }
+  }
+
+  /** Runs work, and notes its failure in the timeline. */
+  void attempt(String name, Work work) {
+    try {
+      work.run();
+    } catch (IOException | LeaseException e) {
+      host.say(name + " has failed: " + e.getMessage());
+    }
+  }
+
+  /** Ends the daemon and all guests at once. Their writes may still land for a second. */
+  void kill() {
+    group.kill();
+    watchdog.retire();
+    processes.endAll();
+    world.stores().forEach(store -> world.disk().orphan(world.lane(host, store), World.SECOND));
+  }
+
+  FailoverHost host() {
+    return host;
+  }
+
+  TaskGroup group() {
+    return group;
+  }
+
+  SimClock clock() {
+    return clock;
+  }
+
+  SimTasks tasks() {
+    return tasks;
+  }
+
+  ProcessTable processes() {
+    return processes;
+  }
+
+  LeaseManager manager() {
+    return manager;
+  }
+
+  ClusterWatch watch() {
+    return watch;
+  }
+
+  SimControllers controllers() {
+    return controllers;
+  }
+
+  SimLibvirt libvirt() {
+    return libvirt;
+  }
+}

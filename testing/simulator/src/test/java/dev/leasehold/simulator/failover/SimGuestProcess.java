@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.failover;
+
+import dev.leasehold.guests.control.FirmwareFiles;
+import dev.leasehold.guests.control.GuestProcess;
+import dev.leasehold.guests.domain.Hardware;
+import dev.leasehold.guests.leases.Guest;
+import dev.leasehold.guests.record.FirmwareKind;
+import dev.leasehold.guests.record.GuestArchive;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestRecord.RecordedLease;
+import dev.leasehold.guests.record.GuestRecord.Traits;
+import dev.leasehold.guests.record.GuestStore.Kept;
+import dev.leasehold.guests.record.PathLinks;
+import dev.leasehold.guests.record.Unfit;
+import java.time.Instant;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * A simulated process as the controllers see it at one moment, in place of libvirt's status file.
+ */
+record SimGuestProcess(
+    World world, Qemu qemu, Qemu.Phase phase, boolean isHalted, boolean isInBlockJob)
+    implements GuestProcess {
+
+  static SimGuestProcess of(World world, Qemu qemu) {
+    return new SimGuestProcess(
+        world, qemu, qemu.phase(), qemu.halt().isPresent(), qemu.isInBlockJob());
+  }
+
+  private HostFiles files() {
+    return qemu.host().files();
+  }
+
+  @Override
+  public Guest guest() {
+    return qemu.named();
+  }
+
+  @Override
+  public boolean isStarting() {
+    return phase == Qemu.Phase.STARTING || isArriving();
+  }
+
+  @Override
+  public boolean migrates() {
+    return isArriving() || phase == Qemu.Phase.LEAVING;
+  }
+
+  @Override
+  public boolean isArriving() {
+    return phase == Qemu.Phase.ARRIVING;
+  }
+
+  @Override
+  public boolean copiesStorage() {
+    return false;
+  }
+
+  @Override
+  public boolean isRunning() {
+    return phase == Qemu.Phase.RUNNING && !isHalted;
+  }
+
+  @Override
+  public boolean isPaused() {
+    return isSuspended() || isHalted;
+  }
+
+  @Override
+  public boolean isSuspended() {
+    return phase == Qemu.Phase.SUSPENDED;
+  }
+
+  @Override
+  public boolean hasFirmware() {
+    return !qemu.guest().firmwareKinds().isEmpty();
+  }
+
+  @Override
+  public List<String> disks() {
+    return qemu.guest().diskNames();
+  }
+
+  @Override
+  public List<String> below() {
+    return List.of();
+  }
+
+  @Override
+  public Hardware hardware() {
+    return Hardware.of(qemu.definition().xml());
+  }
+
+  @Override
+  public List<RecordedLease> neededForRestart(List<RecordedLease> held) {
+    return held;
+  }
+
+  @Override
+  public boolean isHelper() {
+    return false;
+  }
+
+  @Override
+  public Object outline() {
+    return List.of(guest(), isSuspended(), isInBlockJob, files().defined(guest().uuid()));
+  }
+
+  @Override
+  public Object details() {
+    return List.of(this, Map.copyOf(files().firmwareOf(guest().uuid())));
+  }
+
+  @Override
+  public boolean isGenuine(GuestArchive recorded) {
+    return true;
+  }
+
+  @Override
+  public Traits describe(History history) {
+    Vm guest = qemu.guest();
+    while (guest.has(Vm.Trait.HANGING_DISK)) {
+      world.scheduler().waitUntil(world.scheduler().now() + World.SECOND);
+    }
+    qemu.isBeingRecorded();
+    List<String> none = List.of();
+    return new Traits(
+        guest.uuid(),
+        guest().name(),
+        false,
+        history.definition(),
+        qemu.definition().memory(),
+        disks(),
+        none,
+        none,
+        none,
+        List.of(),
+        List.of(),
+        guest.has(Vm.Trait.LOCAL_DISK) ? "the local disk " + disks().getFirst() : "",
+        Optional.of(Unfit.IN_BLOCK_JOB).filter(_ -> isInBlockJob),
+        0);
+  }
+
+  @Override
+  public Packed pack(GuestArchive recorded, boolean withFirmware) {
+    Map<FirmwareKind, Integer> firmware = SimArchive.of(recorded, world).firmware();
+    Map<FirmwareKind, Instant> written = new EnumMap<>(FirmwareKind.class);
+    boolean isUnreadable = withFirmware && qemu.guest().has(Vm.Trait.UNREADABLE_FIRMWARE);
+    if (withFirmware && !isUnreadable && hasFirmware()) {
+      files()
+          .firmwareOf(guest().uuid())
+          .forEach(
+              (kind, file) -> {
+                firmware.put(kind, file.value());
+                written.put(kind, file.written());
+              });
+    }
+    SimArchive archive =
+        new SimArchive(
+            Optional.of(qemu.definition()),
+            files().defined(guest().uuid()).map(HostFiles.Defined::definition),
+            firmware);
+    return new Packed(
+        archive.packed(),
+        written,
+        Optional.of("UEFI variables that cannot be copied").filter(_ -> isUnreadable),
+        List.of(),
+        Optional.empty());
+  }
+
+  @Override
+  public String images(String earlier) {
+    return "";
+  }
+
+  @Override
+  public List<PathLinks> links(Optional<GuestRecord> lost) {
+    return List.of();
+  }
+
+  @Override
+  public Optional<String> unknownBackingFile(GuestArchive recorded) {
+    return Optional.empty();
+  }
+
+  @Override
+  public Optional<String> olderDisks(GuestRecord record) {
+    return Optional.empty();
+  }
+
+  @Override
+  public FirmwareFiles firmware(Optional<Kept> recorded) {
+    return files().firmware(qemu.definition(), recorded);
+  }
+}

@@ -1,0 +1,537 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.failover;
+
+import dev.leasehold.daemon.journal.Restart;
+import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.engine.holder.HolderLabel;
+import dev.leasehold.engine.holder.Lifetime;
+import dev.leasehold.engine.resource.AcquireOptions;
+import dev.leasehold.engine.resource.AcquireRequest;
+import dev.leasehold.engine.resource.AcquireResult;
+import dev.leasehold.engine.resource.CreatePolicy;
+import dev.leasehold.engine.resource.LeaseRequest;
+import dev.leasehold.guests.control.GuestProcess;
+import dev.leasehold.guests.control.GuestStarts;
+import dev.leasehold.guests.control.LocalProcesses;
+import dev.leasehold.guests.control.RecordedLeases;
+import dev.leasehold.guests.leases.Guest;
+import dev.leasehold.guests.libvirt.GuestWatch;
+import dev.leasehold.guests.libvirt.Halt;
+import dev.leasehold.guests.libvirt.LibvirtException;
+import dev.leasehold.guests.record.FirmwareKind;
+import dev.leasehold.guests.record.GuestRecord.End;
+import dev.leasehold.guests.record.GuestStore.Kept;
+import dev.leasehold.lease.HoldMode;
+import dev.leasehold.ondisk.LastWriter;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.run.local.Origin;
+import dev.leasehold.simulator.host.SimProcess;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+
+/**
+ * A model of libvirt on one host. Its guests get real leases from the engine, and each start passes
+ * the real {@link StartGate}, with the calls that {@code DiskLeases} makes.
+ */
+final class SimLibvirt implements LocalProcesses, GuestStarts {
+  static final CreatePolicy CREATION = CreatePolicy.DEFAULT;
+
+  /** For how long the destination of a migration waits for the leases of its source. */
+  private static final Duration HANDOVER = Duration.ofSeconds(30);
+
+  /** How long it takes until a start that hangs is given up. */
+  private static final Duration START_DEADLINE = Duration.ofSeconds(80);
+
+  private final World world;
+  private final SimDaemon daemon;
+  private final FailoverHost host;
+  private final List<Qemu> processes = new ArrayList<>();
+  private final Set<Fault> faults = EnumSet.noneOf(Fault.class);
+
+  /** The processes whose exits the daemon is to be told of. */
+  private final Set<Qemu> watched = new HashSet<>();
+
+  private final List<Exit> exits = new ArrayList<>();
+  private final Map<Integer, GuestWatch.Ending> endings = new HashMap<>();
+  private final List<Qemu> unnoticed = new ArrayList<>();
+  private boolean hasAnswered;
+
+  /** What can be wrong with libvirt. */
+  enum Fault {
+    /** libvirt answers no call, and says of no process why it has ended. */
+    HANGS,
+    /** libvirt has forgotten why processes have ended. */
+    FORGETS,
+    REFUSES_STARTS,
+    /** A start hangs before it has a process, and continues when this fault ends. */
+    DELAYS_STARTS
+  }
+
+  SimLibvirt(World world, SimDaemon daemon) {
+    this.world = world;
+    this.daemon = daemon;
+    this.host = daemon.host();
+  }
+
+  Set<Fault> faults() {
+    return faults;
+  }
+
+  List<Qemu> running() {
+    return processes.stream().filter(Qemu::runs).toList();
+  }
+
+  Optional<Qemu> processOf(HolderId holder) {
+    return processes.stream().filter(qemu -> qemu.holder().equals(holder)).findFirst();
+  }
+
+  long usedMemory() {
+    return running().stream().mapToLong(qemu -> qemu.definition().memory()).sum();
+  }
+
+  /** The daemon was restarted, and the new one has not seen the processes that have exited. */
+  void forgetExits() {
+    exits.clear();
+  }
+
+  // ---- what libvirt does by itself, and for an administrator ----
+
+  /** Starts the guests that have autostart enabled, one after the other, and only then answers. */
+  void autostartAll() {
+    for (HostFiles.Defined defined : host.files().allDefined()) {
+      if (defined.hasAutostart()) {
+        try {
+          startByHand(defined.definition());
+        } catch (IOException | LeaseException e) {
+          host.tell("libvirt: " + e.getMessage());
+        }
+      }
+    }
+    hasAnswered = true;
+  }
+
+  /** Starts a guest for an administrator, wherever else it may run. */
+  void startByHand(SimDefinition definition) throws IOException, LeaseException {
+    byHand(definition.guest(), () -> start(definition, Vm.Start.BY_HAND));
+  }
+
+  /**
+   * Migrates a guest to this host.
+   *
+   * @param isPersistent whether the guest is defined here, too
+   */
+  void receive(Qemu source, boolean isPersistent) throws IOException, LeaseException {
+    if (!source.runs()
+        || source.host().equals(host)
+        || daemon.watch().primary().member().isEmpty()) {
+      throw new IOException("the migration cannot begin");
+    }
+    byHand(source.guest(), () -> migrate(source, isPersistent));
+  }
+
+  /**
+   * Takes the lease of a disk for a moment, as {@code leasehold run} does for a repair of its
+   * image.
+   */
+  void useDisk(Vm.Disk disk) throws LeaseException {
+    SimProcess process = daemon.processes().start("repair", SimProcess.Temper.MEEK);
+    HolderId holder =
+        daemon
+            .manager()
+            .leases()
+            .register(process.id().pid(), Lifetime.PROCESS, HolderLabel.command("repair"));
+    AcquireResult _ =
+        daemon
+            .manager()
+            .leases()
+            .acquire(
+                holder,
+                new AcquireRequest(
+                    List.of(LeaseRequest.of(disk.lease(), HoldMode.EXCLUSIVE)),
+                    AcquireOptions.DEFAULT));
+    process.end();
+  }
+
+  private void byHand(Vm guest, SimDaemon.Work work) throws IOException, LeaseException {
+    guest.commandBegins();
+    try {
+      work.run();
+    } finally {
+      guest.commandEnds();
+    }
+  }
+
+  private void migrate(Qemu source, boolean isPersistent) throws IOException, LeaseException {
+    SimDaemon from = source.host().daemon().orElseThrow();
+    Vm guest = source.guest();
+    Map<FirmwareKind, HostFiles.FirmwareFile> state =
+        Map.copyOf(source.host().files().firmwareOf(guest.uuid()));
+    source.enter(Qemu.Phase.LEAVING);
+    from.spawn("hand-over", () -> from.manager().leases().releaseAll(source.holder()));
+    world.driver().ambush(source.host(), guest);
+    try {
+      Qemu qemu = create(source.definition(), Qemu.Phase.ARRIVING);
+      run(
+          qemu,
+          () -> {
+            daemon.gate(qemu, gate -> gate.arrives(qemu.named()));
+            acquire(qemu, AcquireOptions.DEFAULT.waitingUpTo(HANDOVER));
+            finishStart(qemu, Vm.Start.MIGRATION);
+            // QEMU writes the migrated state into this host's files only when the CPUs start.
+            guest
+                .firmwareKinds()
+                .forEach(
+                    kind ->
+                        host.files().writeFirmware(guest.uuid(), kind, state.get(kind).value()));
+            if (isPersistent) {
+              host.files().define(source.definition());
+            }
+            qemu.startCpus(Vm.Start.MIGRATION);
+            daemon.spawn("last writer", () -> writeLastWriter(qemu));
+          });
+      world.count("migration");
+    } finally {
+      source.end(End.ON_PURPOSE);
+    }
+  }
+
+  // ---- one start ----
+
+  private void start(SimDefinition definition, Vm.Start how) throws IOException, LeaseException {
+    Qemu qemu = create(definition, Qemu.Phase.STARTING);
+    Guest guest = qemu.named();
+    boolean isChosen = host.files().firmwareChoice(guest.uuid()).isPresent();
+    run(
+        qemu,
+        () -> {
+          daemon.gateWithHa(qemu, gate -> gate.starts(guest, SimGuestProcess.of(world, qemu)));
+          acquire(qemu, AcquireOptions.DEFAULT);
+          daemon.gateWithHa(qemu, gate -> gate.beforeExec(guest, SimGuestProcess.of(world, qemu)));
+          writeLastWriter(qemu);
+          finishStart(qemu, how);
+          if (isChosen
+              || host.traits().contains(FailoverHost.Trait.NO_KEY)
+              || host.traits().contains(FailoverHost.Trait.NO_HA)) {
+            definition.guest().acceptsFirmwareOf(host);
+          }
+          qemu.startCpus(how);
+        });
+  }
+
+  /** Makes the files that a guest lacks, and then its process. */
+  private Qemu create(SimDefinition definition, Qemu.Phase phase)
+      throws IOException, LeaseException {
+    daemon.tasks().sleep(Duration.ofMillis(20));
+    Vm guest = definition.guest();
+    if (processes.stream().anyMatch(it -> it.guest().uuid().equals(guest.uuid()))) {
+      throw new IOException("the guest has a process here");
+    }
+    for (FirmwareKind kind : guest.firmwareKinds()) {
+      if (!host.files().firmwareOf(guest.uuid()).containsKey(kind)) {
+        host.files().writeFirmware(guest.uuid(), kind, 0);
+      }
+    }
+    SimProcess process = daemon.processes().start(definition.name(), SimProcess.Temper.MEEK);
+    HolderId holder =
+        daemon
+            .manager()
+            .leases()
+            .register(
+                process.id().pid(),
+                Lifetime.PROCESS,
+                HolderLabel.guest(definition.name(), Optional.of(guest.uuid())));
+    Qemu qemu = new Qemu(host, definition, process, holder, phase, world.now());
+    processes.add(qemu);
+    process.whenItEnds(() -> hasExited(qemu));
+    world.driver().ambush(host, guest);
+    return qemu;
+  }
+
+  /** Has the gate admit a process, and runs the rest of its start. A failure ends the process. */
+  private void run(Qemu qemu, SimDaemon.Work rest) throws IOException, LeaseException {
+    try {
+      AtomicBoolean isAdmitted = new AtomicBoolean(!daemon.hasHa());
+      while (!isAdmitted.get()) {
+        daemon.gate(qemu, gate -> isAdmitted.set(gate.admits(qemu.named())));
+        daemon.tasks().sleep(Duration.ofMillis(isAdmitted.get() ? 0 : 250));
+      }
+      rest.run();
+    } finally {
+      if (!qemu.runs()) {
+        qemu.end(End.ON_PURPOSE);
+      }
+    }
+  }
+
+  private void acquire(Qemu qemu, AcquireOptions options) throws IOException {
+    List<LeaseRequest> requests =
+        qemu.guest().disks().stream()
+            .map(
+                disk ->
+                    LeaseRequest.of(disk.lease(), HoldMode.EXCLUSIVE)
+                        .forDisk(disk.name())
+                        .creating(CREATION))
+            .toList();
+    switch (daemon
+        .manager()
+        .leases()
+        .acquire(qemu.holder(), new AcquireRequest(requests, options))) {
+      case AcquireResult.Granted _ ->
+          qemu.got(RecordedLeases.heldBy(qemu.named().pid(), daemon.watch().ownLeases()));
+      case AcquireResult.Refused refused ->
+          throw new IOException(
+              refused.refusal().code().isInUse()
+                  ? "its disk is in use"
+                  : refused.refusal().message());
+    }
+  }
+
+  /** Names a process as the last writer of its disks. The guest runs even if that fails. */
+  private void writeLastWriter(Qemu qemu) {
+    Guest guest = qemu.named();
+    LastWriter writer =
+        new LastWriter(
+            guest.uuid(), guest.name(), host.toString(), guest.pid(), 0, world.now(), "");
+    for (Vm.Disk disk : qemu.guest().disks()) {
+      try {
+        daemon.manager().leases().setLastWriter(qemu.holder(), disk.lease().id(), writer);
+        qemu.guest().isNamedAsWriter(qemu);
+      } catch (LeaseException e) {
+        host.say("the last writer of " + disk.name() + " is not written");
+      }
+    }
+  }
+
+  private void finishStart(Qemu qemu, Vm.Start how) throws IOException, LeaseException {
+    Vm guest = qemu.guest();
+    daemon.gateWithHa(qemu, gate -> gate.got(qemu.named(), guest.diskNames().getFirst()));
+    daemon.tasks().sleep(Duration.ofMillis(guest.has(Vm.Trait.SLOW_START) ? 20_000 : 300));
+    for (Vm.Disk disk : guest.disks()) {
+      daemon.manager().lockspaces().ensureValid(Name.of(disk.store().lockspace()));
+    }
+    if (!qemu.process().alive() || daemon.isShuttingDown() || world.driver().failsToStart()) {
+      throw new IOException("QEMU has failed");
+    }
+    // Without a watchdog, a lease does not prove that its holder has ended. A person knows that.
+    if (how != Vm.Start.RESTART
+        && guest.running().filter(it -> !it.host().hasWatchdog()).isPresent()) {
+      guest.isTakenInHand();
+      throw new IOException("the administrator has seen the guest run");
+    }
+  }
+
+  /** Whether the daemon has yet to ask why a process has exited. */
+  boolean isUnnoticed(Qemu exited) {
+    return unnoticed.contains(exited);
+  }
+
+  private void hasExited(Qemu qemu) {
+    processes.remove(qemu);
+    unnoticed.add(qemu);
+    endings.put(
+        qemu.named().pid(),
+        qemu.ending() == End.CRASHED ? GuestWatch.Ending.CRASHED : GuestWatch.Ending.INTENDED);
+    if (watched.remove(qemu) || qemu.phase().compareTo(Qemu.Phase.RUNNING) >= 0) {
+      exits.add(new Exit(SimGuestProcess.of(world, qemu), world.now()));
+    }
+    if (host.daemon().isPresent() && host.files().defined(qemu.guest().uuid()).isEmpty()) {
+      host.files().removeFirmware(qemu.guest());
+    }
+    daemon.wakeControllers();
+  }
+
+  // ---- the port to the processes ----
+
+  @Override
+  public Poll poll() {
+    List<Exit> since = List.copyOf(exits);
+    exits.clear();
+    return new Poll(
+        processes.stream().<GuestProcess>map(it -> SimGuestProcess.of(world, it)).toList(), since);
+  }
+
+  @Override
+  public Optional<GuestProcess> find(Guest guest) {
+    return processes.stream()
+        .filter(it -> it.named().equals(guest))
+        .findFirst()
+        .map(it -> SimGuestProcess.of(world, it));
+  }
+
+  @Override
+  public boolean hasProcess(UUID guest, String name) {
+    return processes.stream()
+        .anyMatch(it -> it.guest().uuid().equals(guest) && it.definition().name().equals(name));
+  }
+
+  @Override
+  public boolean isAlive(UUID guest, int pid) {
+    return processes.stream()
+        .anyMatch(it -> it.guest().uuid().equals(guest) && it.named().pid() == pid);
+  }
+
+  @Override
+  public void watch(GuestProcess process) {
+    Qemu qemu = ((SimGuestProcess) process).qemu();
+    if (qemu.process().alive()) {
+      watched.add(qemu);
+    } else {
+      exits.add(new Exit(process, world.now()));
+    }
+  }
+
+  @Override
+  public Optional<GuestWatch.Ending> endingOf(Guest exited) {
+    GuestWatch.Ending ending =
+        faults.contains(Fault.FORGETS)
+            ? GuestWatch.Ending.UNKNOWN
+            : endings.getOrDefault(exited.pid(), GuestWatch.Ending.UNKNOWN);
+    unnoticed.removeIf(it -> it.named().equals(exited));
+    return Optional.of(ending).filter(_ -> !faults.contains(Fault.HANGS));
+  }
+
+  @Override
+  public Map<Guest, Halt> halts() {
+    Map<Guest, Halt> halts = new HashMap<>();
+    processes.forEach(qemu -> qemu.halt().ifPresent(cause -> halts.put(qemu.named(), cause)));
+    return halts;
+  }
+
+  @Override
+  public boolean isSuspendedByPerson(GuestProcess process) {
+    return process.isSuspended();
+  }
+
+  @Override
+  public boolean isHostShuttingDown() {
+    return daemon.isShuttingDown();
+  }
+
+  @Override
+  public long freeMemory() {
+    return host.room();
+  }
+
+  @Override
+  public void kill(Guest guest) {
+    processes.stream().filter(it -> it.named().equals(guest)).forEach(it -> it.process().signal(9));
+  }
+
+  // ---- the port for starts ----
+
+  @Override
+  public boolean canCallLibvirt() {
+    return hasAnswered && !faults.contains(Fault.HANGS);
+  }
+
+  @Override
+  public boolean hasLibvirtAnswered() {
+    return hasAnswered;
+  }
+
+  @Override
+  public Restart prepare(Kept lost, Origin origin, Optional<Instant> lostAt) throws IOException {
+    SimArchive archive = SimArchive.of(lost.archive(), world);
+    SimDefinition definition = archive.running().orElseThrow();
+    UUID guest = lost.record().uuid();
+    if (host.files()
+        .defined(guest)
+        .filter(it -> !it.definition().guest().equals(definition.guest()))
+        .isPresent()) {
+      throw new IOException("another guest here has its name or its UUID");
+    }
+    if (origin == Origin.OTHER_HOST && archive.defined().isPresent()) {
+      host.files().define(archive.defined().get());
+      if (lost.record().guest().autostart()) {
+        host.files().setAutostart(guest);
+      }
+    }
+    return new Restart() {
+      @Override
+      public List<String> leftOut() {
+        return List.of();
+      }
+
+      @Override
+      public void run() throws LibvirtException {
+        restart(definition);
+      }
+
+      @Override
+      public boolean abandon(Consumer<Guest> killing) {
+        return true; // A start that hangs here has no process yet.
+      }
+    };
+  }
+
+  private void restart(SimDefinition definition) throws LibvirtException {
+    if (faults.contains(Fault.DELAYS_STARTS)) {
+      daemon.spawn(
+          "late start",
+          () -> {
+            while (faults.contains(Fault.DELAYS_STARTS)) {
+              daemon.tasks().sleep(Duration.ofSeconds(1));
+            }
+            try {
+              start(definition, Vm.Start.RESTART);
+            } catch (IOException e) {
+              host.tell("libvirt: " + e.getMessage());
+            }
+          });
+      daemon.tasks().sleep(START_DEADLINE);
+      throw LibvirtException.unanswered("libvirt has not answered");
+    }
+    try {
+      startForDaemon(definition, Vm.Start.RESTART);
+    } catch (LibvirtException e) {
+      definition.guest().restartHasFailed();
+      throw e;
+    }
+  }
+
+  private void startForDaemon(SimDefinition definition, Vm.Start how) throws LibvirtException {
+    try {
+      if (faults.contains(Fault.REFUSES_STARTS)) {
+        throw new IOException("network lan is not active");
+      }
+      start(definition, how);
+    } catch (IOException | LeaseException e) {
+      host.say("the start of " + definition.name() + " has failed: " + e.getMessage());
+      throw LibvirtException.refused(String.valueOf(e.getMessage()));
+    }
+  }
+
+  @Override
+  public void autostart(UUID guest, String name) throws LibvirtException {
+    startForDaemon(host.files().defined(guest).orElseThrow().definition(), Vm.Start.BY_HAND);
+  }
+
+  @Override
+  public void startAfterOutage(String name, String images) throws LibvirtException {
+    SimDefinition definition =
+        host.files().allDefined().stream()
+            .map(HostFiles.Defined::definition)
+            .filter(it -> it.name().equals(name))
+            .findFirst()
+            .orElseThrow();
+    startForDaemon(definition, Vm.Start.RESTART);
+  }
+
+  @Override
+  public void enableAutostart(UUID guest) {
+    host.files().setAutostart(guest);
+  }
+}

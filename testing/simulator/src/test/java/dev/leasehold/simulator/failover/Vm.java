@@ -1,0 +1,446 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.failover;
+
+import dev.leasehold.cluster.LeaseVersion;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.engine.resource.ResourceLocation;
+import dev.leasehold.guests.record.FirmwareKind;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestRecord.End;
+import dev.leasehold.guests.record.GuestStore.Kept;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.simulator.disk.SimFile;
+import dev.leasehold.simulator.kernel.Scheduler;
+import java.lang.foreign.MemorySegment;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.EnumSet;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Collectors;
+
+/**
+ * The truth about one guest, which no host sees, and the checks against it:
+ *
+ * <ul>
+ *   <li>{@code runs-twice}: the guest never runs in two processes.
+ *   <li>{@code was-stopped}: no failover starts a guest that was stopped on purpose, once that stop
+ *       has reached the storage (docs/guide/high-availability.md, "What it cannot know").
+ *   <li>{@code too-often}: the limit of restarts in an hour holds.
+ *   <li>{@code old-firmware}: the guest boots with the UEFI variables and the TPM state that it
+ *       wrote last. If the host that has them may have died since, the last recorded state is
+ *       enough.
+ *   <li>{@code stays-down}: a guest that should run does so in the end, if a host has room for it
+ *       and it has no {@link #excuse}.
+ * </ul>
+ */
+final class Vm {
+  /** What the administrator expects of a guest. */
+  private enum Intent {
+    RUNS,
+    STOPPED,
+    /** A start or a migration by hand has failed, or a stop has not reached the storage yet. */
+    OPEN
+  }
+
+  /** The lease of one disk. */
+  record Disk(StoreAddress store, String name) {
+    ResourceLocation lease() {
+      return store.lease(name);
+    }
+  }
+
+  /** Who has asked for a run. */
+  enum Start {
+    BY_HAND,
+    MIGRATION,
+    RESTART
+  }
+
+  /** How a guest differs from the usual one. */
+  enum Trait {
+    LOCAL_DISK,
+    HANGING_DISK,
+    UNREADABLE_FIRMWARE,
+    SLOW_START
+  }
+
+  private final World world;
+  private final String name;
+  private final UUID uuid;
+  private final int number;
+  private final List<FirmwareKind> firmwareKinds;
+  private final List<Disk> disks = new ArrayList<>();
+  private final Set<Trait> traits = EnumSet.noneOf(Trait.class);
+  private final List<Long> restartedAt = new ArrayList<>();
+  private long stoppedAt;
+  private Optional<Qemu> handedOver = Optional.empty();
+  private Intent intent = Intent.STOPPED;
+  private Optional<Qemu> last = Optional.empty();
+
+  /** Whether a restart has failed since the last run. It may have left its record behind. */
+  private boolean hasFailedRestart;
+
+  /** How many hosts hold, or have held and still use, the claim to restart this guest. */
+  private int claims;
+
+  /** How many starts and migrations by hand are under way. */
+  private int commands;
+
+  /** Counts what has made the trace of an earlier stop meaningless. */
+  private int interventions;
+
+  /** What the guest has last written into each file of its firmware state; 0 for nothing. */
+  private final Map<FirmwareKind, Integer> newest = new EnumMap<>(FirmwareKind.class);
+
+  /** The newest state that has reached the storage. */
+  private final Map<FirmwareKind, Integer> recorded = new EnumMap<>(FirmwareKind.class);
+
+  /** When the guest last wrote its firmware state, or brought it to another host. */
+  private long writtenAt;
+
+  private int writes;
+
+  /** Whether libvirt has removed the only copy of the newest state. */
+  private boolean isNewestRemoved;
+
+  private boolean hasLostRecord;
+  private final Set<Qemu> namedAsWriter = new HashSet<>();
+
+  Vm(
+      World world,
+      String name,
+      UUID uuid,
+      int number,
+      List<StoreAddress> stores,
+      boolean hasFirmware) {
+    this.world = world;
+    this.name = name;
+    this.uuid = uuid;
+    this.number = number;
+    this.firmwareKinds = hasFirmware ? List.of(FirmwareKind.values()) : List.of();
+    stores.forEach(
+        store -> disks.add(new Disk(store, "disk%d%c".formatted(number + 1, 'a' + disks.size()))));
+    firmwareKinds.forEach(kind -> newest.put(kind, 0));
+  }
+
+  UUID uuid() {
+    return uuid;
+  }
+
+  /** The guest's position among all guests of its world. */
+  int number() {
+    return number;
+  }
+
+  List<Disk> disks() {
+    return disks;
+  }
+
+  List<String> diskNames() {
+    return disks.stream().map(Disk::name).toList();
+  }
+
+  List<FirmwareKind> firmwareKinds() {
+    return firmwareKinds;
+  }
+
+  Set<Trait> traits() {
+    return traits;
+  }
+
+  boolean has(Trait trait) {
+    return traits.contains(trait);
+  }
+
+  /** The process in which the guest's CPUs run. */
+  Optional<Qemu> running() {
+    return last.filter(Qemu::runs);
+  }
+
+  /** The process in which the guest's CPUs have run last. */
+  Optional<Qemu> lastRun() {
+    return last;
+  }
+
+  /** Whether the guest was stopped on purpose, and all hosts can know that. */
+  boolean isAtRest() {
+    return intent == Intent.STOPPED;
+  }
+
+  // ---- firmware state ----
+
+  /** The running guest changes one file of its firmware state. */
+  void writeFirmware(FirmwareKind kind) {
+    running()
+        .filter(_ -> firmwareKinds.contains(kind))
+        .ifPresent(
+            qemu -> {
+              newest.put(kind, ++writes);
+              writtenAt = world.scheduler().now();
+              qemu.host().files().writeFirmware(uuid, kind, writes);
+              qemu.host().say(name + " writes " + kind + " " + writes);
+            });
+  }
+
+  /** Returns the state that a host has, for people. */
+  String firmwareOn(FailoverHost host) {
+    return firmwareKinds.stream()
+        .map(
+            kind ->
+                kind.words()
+                    + " "
+                    + (valueOn(host, kind) == 0 ? "empty" : "#" + valueOn(host, kind)))
+        .collect(Collectors.joining(" and "));
+  }
+
+  private int valueOn(FailoverHost host, FirmwareKind kind) {
+    return Optional.ofNullable(host.files().firmwareOf(uuid).get(kind))
+        .map(HostFiles.FirmwareFile::value)
+        .orElse(0);
+  }
+
+  /** A write of the guest's record has reached the storage with this state. */
+  void isRecordedWith(Map<FirmwareKind, Integer> state) {
+    state.forEach((kind, value) -> recorded.merge(kind, value, Math::max));
+  }
+
+  /** A daemon has removed the guest's record, because the storage took no write. */
+  void losesRecord() {
+    hasLostRecord = true;
+  }
+
+  /** The leases name a process as the last writer of the guest's disks. */
+  void isNamedAsWriter(Qemu qemu) {
+    namedAsWriter.add(qemu);
+  }
+
+  /** libvirt removes the guest's files from a host. */
+  void losesFirmwareOn(FailoverHost host) {
+    isNewestRemoved |= last.filter(it -> it.host().equals(host)).isPresent();
+  }
+
+  /** An administrator has chosen the state that a host has, or was warned of it. */
+  void acceptsFirmwareOf(FailoverHost host) {
+    for (FirmwareKind kind : firmwareKinds) {
+      newest.put(kind, valueOn(host, kind));
+      recorded.merge(kind, valueOn(host, kind), Math::min);
+    }
+  }
+
+  private void checkFirmware(Qemu qemu) {
+    for (FirmwareKind kind : firmwareKinds) {
+      int found = valueOn(qemu.host(), kind);
+      if (found != newest.get(kind) && !mayBeOlder(found, kind)) {
+        world
+            .scheduler()
+            .fail(
+                "old-firmware",
+                "%s has %s %d, but it last wrote %d, and %d was recorded"
+                    .formatted(
+                        qemu,
+                        kind.words(),
+                        found,
+                        newest.get(kind),
+                        recorded.getOrDefault(kind, 0)));
+      }
+      if (found > 0) {
+        world.count(
+            found == newest.get(kind) ? "firmware: the newest" : "firmware: the last recorded");
+      }
+    }
+    acceptsFirmwareOf(qemu.host());
+    isNewestRemoved = false;
+    writtenAt = world.scheduler().now();
+  }
+
+  private boolean mayBeOlder(int found, FirmwareKind kind) {
+    Qemu before = last.orElseThrow();
+    boolean isLastRecorded =
+        found == recorded.getOrDefault(kind, 0)
+            || world.records().wasSetBack(uuid)
+            || hasLostRecord;
+    // No host can know of a run that has left neither a record nor its name in the leases.
+    boolean isTraceless =
+        !namedAsWriter.contains(before) && stored().filter(before::isOf).isEmpty();
+    return isLastRecorded
+        && (isNewestRemoved || isTraceless || before.host().mayHaveDiedSince(writtenAt));
+  }
+
+  // ---- runs ----
+
+  /** The guest's CPUs are about to run in a process. */
+  void beginsToRun(Qemu qemu, Start how) {
+    Scheduler scheduler = world.scheduler();
+    qemu.host()
+        .tell(
+            "QEMU runs "
+                + qemu.definition().name()
+                + (firmwareKinds.isEmpty() ? "" : " with " + firmwareOn(qemu.host())));
+    running().ifPresent(old -> scheduler.fail("runs-twice", old + " and " + qemu));
+    checkFirmware(qemu);
+    if (how == Start.RESTART) {
+      if (intent == Intent.STOPPED) {
+        scheduler.fail("was-stopped", qemu + " is restarted");
+      }
+      world.count("restart " + last.map(old -> old.kindOfRestartOn(qemu.host())).orElse("of none"));
+      restartedAt.removeIf(at -> scheduler.now() - at >= 3600 * World.SECOND);
+      if (last.filter(old -> old.ending().isMaintenance()).isEmpty()) {
+        restartedAt.add(scheduler.now());
+      }
+      // A late write puts an older count of restarts back.
+      if (restartedAt.size() > GuestRecord.MOST_RESTARTS && !world.records().wasSetBack(uuid)) {
+        scheduler.fail("too-often", qemu + " is restart " + restartedAt.size());
+      }
+    }
+    last = Optional.of(qemu);
+    intent = Intent.RUNS;
+    hasFailedRestart = false;
+  }
+
+  /** A person begins to start or to migrate the guest. */
+  void commandBegins() {
+    commands++;
+    interventions++;
+    intent = intent == Intent.STOPPED ? Intent.OPEN : intent;
+  }
+
+  /** If that has failed, it may have acquired the leases, which ends the wait for a failover. */
+  void commandEnds() {
+    commands--;
+    intent = running().isPresent() ? intent : Intent.OPEN;
+  }
+
+  /** A start by hand has acquired the leases, which ends the wait for a failover. */
+  void isTakenInHand() {
+    intent = Intent.OPEN;
+  }
+
+  /** A failed start may have replaced the record, which its host must then put back. */
+  void restartHasFailed() {
+    hasFailedRestart = true;
+  }
+
+  /** {@code leasehold guests --forget} also resets the count of restarts. */
+  void isForgotten() {
+    restartedAt.clear();
+  }
+
+  void claimed(int change) {
+    claims += change;
+  }
+
+  /** The guest was shut down. This binds all hosts as soon as the storage shows it. */
+  void isStopped(Qemu qemu) {
+    intent = Intent.OPEN;
+    stoppedAt = world.scheduler().now();
+    if (!handedOver.equals(Optional.of(qemu))) {
+      awaitTraceOfStop(qemu, interventions);
+    }
+  }
+
+  /** A stop in the very moment before its host shuts down may count as a part of that shutdown. */
+  void hostShutsDown(FailoverHost host) {
+    if (world.scheduler().now() - stoppedAt < World.SECOND / 10
+        && last.filter(it -> it.host().equals(host)).isPresent()) {
+      interventions++;
+    }
+  }
+
+  /** A drain is about to shut the guest down, for another host to start it. */
+  void isHandedOver() {
+    handedOver = last;
+  }
+
+  private void awaitTraceOfStop(Qemu qemu, long handled) {
+    world
+        .scheduler()
+        .after(
+            World.SECOND,
+            () -> {
+              if (!last.equals(Optional.of(qemu)) || handled != interventions) {
+                return;
+              }
+              if (claims == 0 && commands == 0 && storageShowsStopOf(qemu)) {
+                intent = Intent.STOPPED;
+                world.count("stop on purpose");
+              } else {
+                awaitTraceOfStop(qemu, handled);
+              }
+            });
+  }
+
+  private boolean storageShowsStopOf(Qemu qemu) {
+    if (!qemu.isRecorded()) {
+      return disks.stream().allMatch(disk -> leader(disk).isFree());
+    }
+    // Beside a lease that is held in the primary store, a free one elsewhere looks like a loss.
+    List<Disk> inPrimary = disks.stream().filter(it -> it.store().identity().isEmpty()).toList();
+    Optional<GuestRecord> record = stored().filter(it -> qemu.isOf(it) && !it.tried());
+    return record.isPresent()
+        && (record.get().run().end() == End.ON_PURPOSE
+            || (inPrimary.isEmpty() ? disks : inPrimary)
+                .stream().anyMatch(it -> leader(it).isFree()));
+  }
+
+  private LeaderRecord leader(Disk disk) {
+    SimFile file = world.disk().find(disk.store().leasePath(disk.name())).orElseThrow();
+    return LeaderRecord.decode(MemorySegment.ofArray(file.sector(0)), 0);
+  }
+
+  /** The record that the storage has now. */
+  Optional<GuestRecord> stored() {
+    return world.records().kept(uuid).map(Kept::record);
+  }
+
+  /** Whether the guest should run, and does not. */
+  boolean isDown() {
+    return intent == Intent.RUNS && running().isEmpty();
+  }
+
+  /** Says which known limit keeps a guest down that should run. */
+  Optional<String> excuse() {
+    Qemu qemu = last.orElseThrow();
+    if (stored().filter(qemu::isOf).isEmpty() && qemu.hasStartedUnrecorded()) {
+      return Optional.of("it was started while its host could not write its record");
+    }
+    if (stored().isEmpty()) {
+      return Optional.of("its record was removed").filter(_ -> hasLostRecord);
+    }
+    GuestRecord record = stored().orElseThrow();
+    if (record.restarts().size() >= GuestRecord.MOST_RESTARTS) {
+      return Optional.of("restarted too often");
+    }
+    if (!record.guest().unfit().isEmpty()) {
+      return Optional.of("its record was withdrawn");
+    }
+    if (!qemu.isOf(record) && hasFailedRestart && !record.tried()) {
+      return Optional.of("a start failed, and its host could not put the record back");
+    }
+    if (!qemu.isOf(record) && world.records().wasSetBack(uuid)) {
+      return Optional.of("a late write has replaced its record");
+    }
+    return qemu.ending() != End.NONE
+            && record.run().end() == End.NONE
+            && (qemu.host().isDeadForGood() || qemu.hasEndedUnnoticed())
+        ? Optional.of("its host died before it had recorded the end")
+        : Optional.empty();
+  }
+
+  String describe() {
+    return "%s with the record %s and the leases %s"
+        .formatted(
+            last.orElseThrow(),
+            stored().map(SharedRecords::brief).orElse("missing"),
+            disks.stream().map(disk -> LeaseVersion.of(leader(disk)).orElseThrow()).toList());
+  }
+
+  @Override
+  public String toString() {
+    return name;
+  }
+}

@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.simulator.failover;
+
+import dev.leasehold.cluster.config.RestartPolicy;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.guests.control.GuestScheduler;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.AreaImages;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.simulator.disk.DiskFaults;
+import dev.leasehold.simulator.disk.SimDisk;
+import dev.leasehold.simulator.kernel.Dice;
+import dev.leasehold.simulator.kernel.Scheduler;
+import dev.leasehold.simulator.kernel.Trace;
+import dev.leasehold.simulator.stores.Volume;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.UUID;
+
+/**
+ * One simulated cluster with high availability. Its hosts run the real engine and the real
+ * controllers of guests, with one lease store or two. Only libvirt, the hosts' files and the
+ * storage are models. A {@link FailoverRun} drives it by a seed, and a {@link Scenario} by a file.
+ * {@link Vm} has what must hold in both.
+ */
+final class World implements AutoCloseable {
+  static final long MILLI = 1_000_000L;
+  static final long SECOND = 1000 * MILLI;
+
+  /** Whoever drives a world: it hears what happens, and may add faults at the worst moments. */
+  interface Driver {
+    /** A host begins something. Races need a fault or a command at that very moment. */
+    default void ambush(FailoverHost host, Vm guest) {}
+
+    /** For how long a write of a guest's record waits for the file system, in nanoseconds. */
+    default long delayOfWrite(FailoverHost host, Vm guest) {
+      return 0;
+    }
+
+    /** For how many seconds a daemon's listing of the records may be out of date. */
+    default int staleListings(Dice dice) {
+      return 0;
+    }
+
+    /** Whether QEMU fails while it starts. */
+    default boolean failsToStart() {
+      return false;
+    }
+
+    /** A host has logged a line, or something has happened that an administrator would notice. */
+    default void hears(FailoverHost host, String line) {}
+
+    /** The controllers of a host have finished a round. */
+    default void afterRound(GuestScheduler controllers) {}
+  }
+
+  /**
+   * The settings of all hosts.
+   *
+   * @param poll the pause between two rounds of the controllers
+   * @param restartsAfterOutage whether the stores count as having Leasehold's format
+   */
+  record Settings(
+      Timing timing,
+      Duration poll,
+      RestartPolicy restarts,
+      boolean hasSecondStore,
+      boolean restartsAfterOutage) {}
+
+  private final long seed;
+  private final Settings settings;
+  private final Driver driver;
+  private final Scheduler scheduler;
+  private final DiskFaults faults;
+  private final SimDisk disk;
+  private final List<StoreAddress> stores = new ArrayList<>();
+  private final SharedRecords.Content records = new SharedRecords.Content();
+  private final List<FailoverHost> hosts = new ArrayList<>();
+  private final List<Vm> guests = new ArrayList<>();
+  private final Map<String, Integer> counts = new TreeMap<>();
+
+  World(long seed, boolean isRecorded, Settings settings, Driver driver) {
+    this.seed = seed;
+    this.settings = settings;
+    this.driver = driver;
+    this.scheduler = new Scheduler(seed, new Trace(isRecorded));
+    this.faults = new DiskFaults(seed);
+    this.disk = new SimDisk(scheduler, faults, Geometry.SECTOR_512.sectorSize());
+    stores.add(StoreAddress.primary(Volume.NAS1.store()));
+    if (settings.hasSecondStore()) {
+      stores.add(StoreAddress.additional(Volume.NAS2.store(), new UUID(2, 2)));
+    }
+    for (StoreAddress store : stores) {
+      LeaderRecord slot =
+          LeaderRecord.freshDelta(
+              Name.of(store.lockspace()), Geometry.SECTOR_512, settings.timing().ioTimeout());
+      disk.make(store.lockspacePath(), AreaImages.lockspace(Geometry.SECTOR_512, slot));
+    }
+  }
+
+  /** Adds a host, which is still off. */
+  FailoverHost addHost(String name, boolean hasWatchdog, long memory) {
+    hosts.add(
+        new FailoverHost(
+            this, hosts.size() + 1, name, hasWatchdog, memory, Dice.named(seed, name)));
+    return hosts.getLast();
+  }
+
+  /** Adds a guest with a disk in each of these stores. No host has its definition yet. */
+  Vm addGuest(String name, Optional<Vm> copyOf, List<StoreAddress> disks, boolean hasFirmware) {
+    guests.add(
+        new Vm(
+            this,
+            name,
+            copyOf.map(Vm::uuid).orElse(new UUID(0, guests.size() + 1)),
+            guests.size(),
+            disks,
+            hasFirmware));
+    return guests.getLast();
+  }
+
+  /** Lets time pass, unless an invariant has failed. */
+  void pass(long nanos) {
+    if (scheduler.violation().isEmpty()) {
+      scheduler.run(scheduler.now() + nanos, Long.MAX_VALUE);
+    }
+  }
+
+  /** Returns the invariant that did not hold, a colon, and the details. */
+  Optional<String> violation() {
+    return scheduler.violation().map(found -> found.invariant() + ": " + found.message());
+  }
+
+  Settings settings() {
+    return settings;
+  }
+
+  Driver driver() {
+    return driver;
+  }
+
+  Scheduler scheduler() {
+    return scheduler;
+  }
+
+  DiskFaults faults() {
+    return faults;
+  }
+
+  SimDisk disk() {
+    return disk;
+  }
+
+  /** The lease stores, the primary store first. */
+  List<StoreAddress> stores() {
+    return stores;
+  }
+
+  List<FailoverHost> hosts() {
+    return hosts;
+  }
+
+  List<Vm> guests() {
+    return guests;
+  }
+
+  /** The number under which the simulated disk knows the path from a host to a store. */
+  int lane(FailoverHost host, StoreAddress store) {
+    return Volume.of(store.lockspacePath()).orElseThrow().lane(host.id());
+  }
+
+  SharedRecords.Content records() {
+    return records;
+  }
+
+  /** Returns the first guest that has had a UUID. */
+  Vm guest(UUID uuid) {
+    return guests.stream().filter(guest -> guest.uuid().equals(uuid)).findFirst().orElseThrow();
+  }
+
+  /** The time of day, on which all hosts agree. */
+  Instant now() {
+    return Instant.ofEpochSecond(1_700_000_000L, scheduler.now());
+  }
+
+  void count(String event) {
+    counts.merge(event, 1, Integer::sum);
+  }
+
+  Map<String, Integer> counts() {
+    return counts;
+  }
+
+  /** Adds a line to the timeline. */
+  void say(FailoverHost host, String line) {
+    scheduler.trace().line(scheduler.now(), host.id(), 0, () -> "== " + line);
+  }
+
+  @Override
+  public void close() {
+    scheduler.close();
+  }
+}
