@@ -108,7 +108,11 @@ final class Walls {
       noClasses()
           .that()
           .resideInAnyPackage(
-              "dev.leasehold.lease..", "dev.leasehold.engine..", "dev.leasehold.cluster")
+              "dev.leasehold.lease..",
+              "dev.leasehold.engine..",
+              "dev.leasehold.cluster",
+              "dev.leasehold.guests.control",
+              "dev.leasehold.guests.placement")
           .should()
           .dependOnClassesThat(named("the outside world", Walls::outsideWorld))
           .because("clock, sleep, random number, thread, file and process come through ports");
@@ -121,7 +125,9 @@ final class Walls {
               "dev.leasehold.ondisk..",
               "dev.leasehold.lease..",
               "dev.leasehold.engine..",
-              "dev.leasehold.cluster")
+              "dev.leasehold.cluster",
+              "dev.leasehold.guests.control",
+              "dev.leasehold.guests.placement")
           .should()
           .accessTargetWhere(
               new DescribedPredicate<JavaAccess<?>>("a real clock, wait or random number") {
@@ -136,6 +142,10 @@ final class Walls {
   /** The packages of commands use each other in one direction, so each can be read by itself. */
   static final ArchRule COMMANDS_HAVE_NO_CYCLES =
       slices().matching("dev.leasehold.cli.(*)..").should().beFreeOfCycles();
+
+  /** So do the parts of HA: the records know no controller, and the controllers no real host. */
+  static final ArchRule GUESTS_HAVE_NO_CYCLES =
+      slices().matching("dev.leasehold.guests.(*)..").should().beFreeOfCycles();
 
   /** Whoever else asked "directory or device?" would have to be changed for a third kind. */
   static final ArchRule ONLY_STORES_KNOW_THEIR_KIND =
@@ -298,6 +308,7 @@ final class Walls {
           "java.util.concurrent.ConcurrentMap",
           "java.util.concurrent.ConcurrentSkipListMap",
           "java.util.concurrent.ConcurrentSkipListSet",
+          "java.util.concurrent.Executor",
           "java.util.concurrent.CopyOnWriteArrayList",
           "java.util.concurrent.CopyOnWriteArraySet",
           "java.util.concurrent.locks.Lock",

@@ -57,6 +57,11 @@ class WallsTest {
   }
 
   @Test
+  void thePackagesOfGuestsHaveNoCycles() {
+    Walls.GUESTS_HAVE_NO_CYCLES.check(product);
+  }
+
+  @Test
   void onlyStoresKnowTheirKind() {
     Walls.ONLY_STORES_KNOW_THEIR_KIND.check(product);
   }

@@ -30,6 +30,8 @@ class ScenariosTest {
       Path.of(System.getProperty("leasehold.scenarios", "scenarios"));
   private static final Path MANUAL = DIRECTORY.resolve("../../../docs/guide/high-availability.md");
   private static final Pattern ARROW = Pattern.compile(" +(\\w+) --> (\\w+)(:.*)?");
+  private static final Pattern LEFT_OUT =
+      Pattern.compile(".* -> (running|stopped|deleted|active|unknown)|(unknown|active) -> .*");
   private static final Map<Path, Scenario.Result> PLAYED = new TreeMap<>();
 
   private static synchronized Map<Path, Scenario.Result> played() throws IOException {
@@ -75,10 +77,7 @@ class ScenariosTest {
         .contains(GuestReason.values());
   }
 
-  /**
-   * Any state becomes unknown when this host cannot read the storage, so the diagram leaves that
-   * out.
-   */
+  /** The diagram may leave out the ways into the states that a guest can enter from any other. */
   @Test
   void theDiagramInTheManualHasTheTransitionsThatTheControllersMake() throws IOException {
     List<String> made =
@@ -90,8 +89,9 @@ class ScenariosTest {
             .map(it -> (it.group(1) + " -> " + it.group(2)).replace('_', ' '))
             .toList();
 
-    assertThat(made.stream().filter(it -> !it.contains(GuestState.UNKNOWN.words())))
-        .containsExactlyInAnyOrderElementsOf(drawn);
+    assertThat(made).containsAll(drawn);
+    assertThat(drawn)
+        .containsAll(made.stream().filter(it -> !LEFT_OUT.matcher(it).matches()).toList());
     for (GuestState state : GuestState.values()) {
       assertThat(made)
           .as("a transition to the state %s", state)

@@ -29,6 +29,7 @@ import static dev.leasehold.simulator.cluster.Fault.UNKILLABLE_GUEST;
 import dev.leasehold.simulator.cluster.Scenes;
 import dev.leasehold.simulator.cluster.WorstCase.Way;
 import java.util.List;
+import java.util.stream.Stream;
 
 /** The changes that the simulator must notice. */
 final class Mutants {
@@ -36,6 +37,68 @@ final class Mutants {
   private Mutants() {}
 
   static List<Mutant> all() {
+    return Stream.concat(ofLeases().stream(), ofGuests().stream().map(Mutant::inFailovers))
+        .toList();
+  }
+
+  private static List<Mutant> ofGuests() {
+    return List.of(
+        Mutant.of("guests: a host trusts its own firmware files")
+            .from(1)
+            .patch(
+                "guests",
+                "control.FirmwareRules",
+                "if (!isNewest(copy)) {",
+                "if (copy.written().isEmpty()) {")
+            .causing("old-firmware"),
+        Mutant.of("guests: a start does not wait for the last host's firmware state")
+            .from(1)
+            .patch("guests", "control.FirmwareRules", "!last.isFinal() && mayBeRecorded", "false")
+            .causing("old-firmware"),
+        Mutant.of("guests: the firmware state is not saved after the end of a run")
+            .from(1)
+            .patch(
+                "guests",
+                "control.StopRecorder",
+                "changed.isEmpty() ? kept.archive() :",
+                "true ? kept.archive() :")
+            .causing("old-firmware"),
+        Mutant.of("guests: the leases of a guest that seems lost are not looked at")
+            .from(1)
+            .patch(
+                "guests",
+                "control.RestartRules",
+                "if (found.leases().untouched().isEmpty()) {",
+                "if (false) {")
+            .patch(
+                "guests",
+                "control.RestartRules",
+                "found.leases().coversAll(record), hasEnded",
+                "true, hasEnded")
+            .causing("was-stopped"),
+        Mutant.of("guests: a stop on purpose is taken for a crash")
+            .from(1)
+            .patch(
+                "guests",
+                "control.GuestController",
+                "case INTENDED -> GuestNote.Cause.ON_PURPOSE;",
+                "case INTENDED -> GuestNote.Cause.CRASHED;")
+            .causing("was-stopped"),
+        Mutant.of("guests: a guest waits for ever for the reboot of its host")
+            .from(1)
+            .patch(
+                "guests",
+                "control.RestartRules",
+                "&& !host.isOver(downtime.since(), rebootWait)",
+                "")
+            .causing("stays-down"),
+        Mutant.of("guests: restarts are not counted")
+            .from(1)
+            .patch("guests", "placement.Veto", "< GuestRecord.MOST_RESTARTS", "< Integer.MAX_VALUE")
+            .causing("too-often"));
+  }
+
+  private static List<Mutant> ofLeases() {
     return List.of(
         Mutant.of("the second phase of a ballot is not looked at")
             .from(2)
