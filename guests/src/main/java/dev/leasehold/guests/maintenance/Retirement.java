@@ -19,7 +19,7 @@ import java.util.function.Predicate;
  *
  * @param machines the ids of the machines with that host's name that are not alive. A host that was
  *     reinstalled has left such an id behind
- * @param guests the guests that ran last on those machines, sorted by name
+ * @param guests the guests that ran last on those machines and are not deleted, sorted by name
  */
 public record Retirement(Set<String> machines, List<GuestRecord> guests) {
   /** The retirement of any host in a cluster without failover, which has nothing to remove. */
@@ -39,7 +39,7 @@ public record Retirement(Set<String> machines, List<GuestRecord> guests) {
     return new Retirement(
         machines,
         records.stream()
-            .filter(record -> machines.contains(record.run().machine()))
+            .filter(record -> record.isListed() && machines.contains(record.run().machine()))
             .sorted(Comparator.comparing(record -> record.guest().name()))
             .toList());
   }

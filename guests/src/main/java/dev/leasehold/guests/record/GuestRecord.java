@@ -496,6 +496,17 @@ public record GuestRecord(
     return guest.name().equals(name) || guest.uuid().toString().equals(name);
   }
 
+  /**
+   * Returns the records that a name or a UUID means. A new guest may have got the name of a deleted
+   * one, so deleted and forgotten guests count only if no {@linkplain #isListed listed} guest has
+   * the name.
+   */
+  public static List<GuestRecord> called(String name, List<GuestRecord> records) {
+    List<GuestRecord> all = records.stream().filter(it -> it.isCalled(name)).toList();
+    List<GuestRecord> listed = all.stream().filter(GuestRecord::isListed).toList();
+    return listed.isEmpty() ? all : listed;
+  }
+
   /** Says why a definition must not be started, if it lacks a change of the guest's hardware. */
   public Optional<String> olderHardware(Definition.Local local) {
     Definition newest = guest.definition();

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import java.util.Locale;
+import dev.leasehold.guests.control.FirmwareChoice;
+import dev.leasehold.console.disk.OwnDirectory;
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.WritableGuests;
 import dev.leasehold.cli.view.GuestTable;
@@ -77,8 +80,15 @@ public final class GuestsCommand implements Command {
                     + " restarted elsewhere, and no guest is restarted on this host."),
             Option.flag(
                 "forget",
-                "Remove the cluster's record of GUEST. Until its next start by hand, the guest does"
-                    + " not fail over, and no definition of it is refused as outdated."),
+                "Make the cluster forget the host and the disks of GUEST. Until its next start by"
+                    + " hand, the guest does not fail over, and no definition of it is refused as"
+                    + " outdated. Its UEFI variables and its TPM state are kept."),
+            Option.value(
+                "firmware",
+                "WHICH",
+                "Let the next start of GUEST on this host, within an hour, use UEFI variables and"
+                    + " TPM state that may not be the newest: \"recorded\" for those in its record,"
+                    + " \"local\" for this host's own. That start discards any newer state."),
             Option.flag("xml", "Print the newest definition of GUEST, for virsh define."),
             Option.flag(
                 "lease",
@@ -101,7 +111,7 @@ public final class GuestsCommand implements Command {
   @Override
   public int run(Arguments arguments, Terminal terminal) throws Failure {
     List<String> asked =
-        List.of("pause", "forget", "xml", "lease", "json").stream()
+        List.of("pause", "forget", "firmware", "xml", "lease", "json").stream()
             .filter(arguments::flag)
             .toList();
     if (asked.size() > 1) {
@@ -110,6 +120,10 @@ public final class GuestsCommand implements Command {
     LeaseholdConfig config = Configuration.read(Optional.empty()).config();
     if (arguments.flag("lease")) {
       terminal.print(lease(arguments.operands().stream().findFirst(), config));
+      return ExitCode.OK.number();
+    }
+    if (arguments.flag("firmware")) {
+      terminal.print(chooseFirmware(arguments, config));
       return ExitCode.OK.number();
     }
     try {
@@ -126,14 +140,37 @@ public final class GuestsCommand implements Command {
     return ExitCode.OK.number();
   }
 
+  private static String chooseFirmware(Arguments arguments, LeaseholdConfig config) throws Failure {
+    String which = arguments.choice("firmware", List.of("recorded", "local"));
+    String guest =
+        arguments.operands().stream().findFirst().orElseThrow(() -> new UsageException(MISSING));
+    if (!OwnDirectory.isRoot()) {
+      throw new Failure(
+          ExitCode.NO_PERMISSION,
+          "only root can choose the firmware state of a guest\nRun this with sudo.");
+    }
+    return new FirmwareOverride(
+            StateDirectory.path(), GuestsCommand::uuidInLibvirt, WritableGuests.of(config))
+        .choose(
+            guest,
+            FirmwareChoice.valueOf(which.toUpperCase(Locale.ROOT)),
+            HostPorts.clock().wallTime());
+  }
+
+  /** The UUID of the guest that runs or is defined under a name on this host. */
+  static Optional<UUID> uuidInLibvirt(String name) {
+    return name.contains("/")
+        ? Optional.empty()
+        : GuestFiles.of(name).map(GuestFiles::uuid).or(() -> GuestFiles.uuidOf(name));
+  }
+
   /**
    * A guest's {@code <lease>} element. Our daemon uses only the element's key; the path is for
    * libvirt's sanlock plugin.
    */
   private static String lease(Optional<String> name, LeaseholdConfig config) throws Failure {
     String guest = name.orElseThrow(() -> new UsageException(MISSING));
-    Optional<UUID> uuid =
-        GuestFiles.of(guest).map(GuestFiles::uuid).or(() -> GuestFiles.uuidOf(guest));
+    Optional<UUID> uuid = uuidInLibvirt(guest);
     if (uuid.isEmpty()) {
       throw new Failure(
           ExitCode.NO_INPUT,
@@ -157,9 +194,7 @@ public final class GuestsCommand implements Command {
       terminal.say("guests may be missing here: " + store.mismatch(survey.foreignKeys()));
     }
     List<GuestRecord> guests =
-        byName(survey.records()).stream()
-            .filter(guest -> name.isEmpty() || guest.isCalled(name.get()))
-            .toList();
+        name.map(it -> GuestRecord.called(it, survey.records())).orElseGet(survey::records);
     if (name.isPresent() && guests.isEmpty()) {
       throw new Failure(
           ExitCode.NO_INPUT,
@@ -190,22 +225,34 @@ public final class GuestsCommand implements Command {
       terminal.print(
           "guest "
               + Printable.line(name.orElseThrow())
-              + " is forgotten: no host starts it until you have started it by hand\n");
+              + " is forgotten: no host starts it until you have started it by hand. Its UEFI variables and TPM state, if it has any, are kept\n");
     } else if (arguments.flag("xml")) {
       terminal.print(
           newestXml(
               store
                   .kept(one(name, guests).uuid())
                   .orElseThrow(() -> new IOException("its definition is damaged"))));
+    } else if (name.isPresent() && !guests.getFirst().isListed()) {
+      throw new Failure(ExitCode.NO_INPUT, whyNotListed(guests.getFirst()));
     } else {
-      list(guests, store, config, arguments.flag("json"), terminal);
+      list(byName(guests), store, config, arguments.flag("json"), terminal);
     }
   }
 
-  /** Returns the records of the guests that are not forgotten, sorted by name. */
+  private static String whyNotListed(GuestRecord record) {
+    String cause =
+        record.isForgotten()
+            ? "was forgotten with --forget"
+            : "is stopped, and its last host, %s, has no definition of it"
+                .formatted(Printable.line(record.run().host()));
+    return "guest %s %s\nIt is listed again once it runs. To print its last definition: leasehold guests %s --xml"
+        .formatted(Printable.line(record.guest().name()), cause, record.uuid());
+  }
+
+  /** Returns the records of the guests that are neither deleted nor forgotten, sorted by name. */
   static List<GuestRecord> byName(List<GuestRecord> records) {
     return records.stream()
-        .filter(guest -> !guest.isForgotten())
+        .filter(GuestRecord::isListed)
         .sorted(Comparator.comparing(guest -> guest.guest().name()))
         .toList();
   }
@@ -249,11 +296,18 @@ public final class GuestsCommand implements Command {
     if (guests.size() > 1) {
       throw new UsageException(
           guests.stream()
-              .map(it -> "\n  " + it.uuid() + "  on host " + Printable.line(it.run().host()))
+              .map(it -> "\n  " + it.uuid() + "  " + whereabouts(it))
               .collect(
                   Collectors.joining("", "several guests have that name; give the UUID:", "")));
     }
     return guests.getFirst();
+  }
+
+  private static String whereabouts(GuestRecord record) {
+    return record.isForgotten()
+        ? "forgotten"
+        : (record.isDeleted() ? "deleted on host " : "on host ")
+            + Printable.line(record.run().host());
   }
 
   private static void list(

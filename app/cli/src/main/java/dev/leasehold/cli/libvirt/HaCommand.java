@@ -148,14 +148,12 @@ public final class HaCommand implements Command {
   /** Finds a guest on this host, or else among those that have run anywhere in the cluster. */
   private static UUID find(String name, GuestStore store) throws Failure, IOException {
     Optional<UUID> here =
-        name.contains("/")
-            ? Optional.empty()
-            : GuestFiles.of(name).map(GuestFiles::uuid).or(() -> GuestFiles.uuidOf(name));
+GuestsCommand.uuidInLibvirt(name);
     if (here.isPresent()) {
       return here.get();
     }
     List<GuestRecord> known =
-        store.records().stream().filter(it -> !it.isForgotten() && it.isCalled(name)).toList();
+        store.records().stream().filter(it -> it.isListed() && it.isCalled(name)).toList();
     if (known.isEmpty()) {
       throw new Failure(
           ExitCode.NO_INPUT,

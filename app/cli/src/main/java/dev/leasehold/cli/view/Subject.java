@@ -223,7 +223,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
       GuestStore store = GuestStore.of(HostPorts.system(), StateDirectory.path(), directory.path());
       return uuid.isPresent()
           ? store.record(uuid.get())
-          : store.records().stream().filter(record -> record.isCalled(operand)).findFirst();
+          : GuestRecord.called(operand, store.records()).stream().findFirst();
     } catch (IOException e) {
       return Optional.empty();
     }
@@ -235,7 +235,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
    */
   String home(Instant now) {
     return lastRun()
-        .filter(record -> !record.isForgotten())
+        .filter(GuestRecord::isListed)
         .map(GuestRecord::run)
         .map(
             run ->
