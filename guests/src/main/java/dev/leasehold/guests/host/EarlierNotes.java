@@ -16,6 +16,7 @@ import dev.leasehold.guests.record.GuestRecord.Run;
 import dev.leasehold.guests.record.GuestRecord.Traits;
 import dev.leasehold.lease.Member;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -53,7 +54,9 @@ public final class EarlierNotes {
     List<Path> ended = filesIn(state.resolve("guests/ended"));
     List<Path> attempts = filesIn(state.resolve("guests/attempts"));
     List<Path> stopped = filesIn(state.resolve("stopped-guests"));
-    ended.forEach(earlier::addEnding);
+    for (Path file : ended) {
+      earlier.addEnding(file);
+    }
     for (Path file : attempts) {
       earlier.change(String.valueOf(file.getFileName()), it -> it.asStarter(true));
     }
@@ -83,8 +86,11 @@ public final class EarlierNotes {
     }
   }
 
-  /** The mark without a suffix sorts first, so a mark with the cause replaces it. */
-  private void addEnding(Path file) {
+  /**
+   * The mark without a suffix sorts first, and names the last disks of the process. A later mark of
+   * that process adds the cause.
+   */
+  private void addEnding(Path file) throws IOException {
     Matcher mark = MARK.matcher(String.valueOf(file.getFileName()));
     if (mark.matches()) {
       GuestNote.Cause cause =
@@ -94,13 +100,29 @@ public final class EarlierNotes {
             case ".crashed" -> GuestNote.Cause.CRASHED;
             default -> GuestNote.Cause.ON_PURPOSE;
           };
+      int pid = Integer.parseInt(mark.group(2));
+      Optional<List<String>> named = disksIn(file);
       change(
           mark.group(1),
-          it ->
-              it.withEnding(
-                  Optional.of(
-                      GuestNote.Ending.unseen("", Integer.parseInt(mark.group(2)), cause))));
+          note -> {
+            Optional<List<String>> disks =
+                named.or(
+                    () ->
+                        note.ending()
+                            .filter(it -> it.pid() == pid)
+                            .flatMap(GuestNote.Ending::disks));
+            return note.withEnding(
+                Optional.of(new GuestNote.Ending("", pid, cause, disks, Optional.empty())));
+          });
     }
+  }
+
+  /** Returns the disks that a mark lists below its first line; empty if it lists none. */
+  private static Optional<List<String>> disksIn(Path mark) throws IOException {
+    String text = new String(Files.readAllBytes(mark), StandardCharsets.UTF_8);
+    return text.isBlank()
+        ? Optional.empty()
+        : Optional.of(text.lines().skip(1).filter(line -> !line.isEmpty()).toList());
   }
 
   private void addOutage(Path file, Ports.Settings host) throws IOException {
@@ -108,7 +130,8 @@ public final class EarlierNotes {
       Fields fields = STOPPED.decode(Files.readAllBytes(file));
       UUID guest = UUID.fromString(String.valueOf(file.getFileName()));
       // The file does not name the member that held the leases, which no rule needs for such a run.
-      Member nobody = new Member(0, 0);
+      // No host has generation 0.
+      Member nobody = new Member(1, 0);
       List<String> disks = fields.all("disk");
       List<RecordedLease> leases = new ArrayList<>();
       for (Fields lease : fields.items("lease")) {
