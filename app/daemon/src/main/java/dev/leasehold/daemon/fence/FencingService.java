@@ -50,15 +50,13 @@ import java.util.Optional;
  * <p>Only the host that holds the lease {@code fencing} in the lease directory runs the command.
  * That lease's file is created at the join, because a directory can refuse new files while its
  * server waits for an answer of the dead host (NFS with directory delegations). After three failed
- * tries the service gives up, and the leases expire by time as they do without a command.
- * Thread-safe.
+ * tries the service gives up until the host renews again, and the leases expire by time as they do
+ * without a command. Thread-safe.
  */
 public final class FencingService implements Service, LeaseListener {
-  private static final int TRIES = 3;
   private static final long MOST_SECONDS = 60;
   private static final long LEAST_SECONDS = 10;
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
-  private static final Duration BETWEEN_TRIES = Duration.ofSeconds(10);
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
   private static final Name LOCKSPACE = Name.of(LeaseholdConfig.LOCKSPACE);
   private static final Name CLAIM = Name.of("fencing");
@@ -300,9 +298,7 @@ public final class FencingService implements Service, LeaseListener {
     private final Name name;
 
     private final String who;
-    private int failed;
-    private boolean underWay;
-    private long notBefore = Long.MIN_VALUE;
+    private final FenceAttempts attempts = new FenceAttempts();
 
     UnresponsiveHost(Member host, Name name) {
       this.host = host;
@@ -315,7 +311,7 @@ public final class FencingService implements Service, LeaseListener {
      *
      * @param until when its disks become free without fencing, by the boot-time clock
      */
-    synchronized void isWanted(HostView seen, List<HostView> hosts, long until) {
+    void isWanted(HostView seen, List<HostView> hosts, long until) {
       long now = now();
       // Time in which this host could not renew proves nothing about the other host.
       Duration heartbeatAge =
@@ -324,11 +320,8 @@ public final class FencingService implements Service, LeaseListener {
       // After the time {@code until}, the host may have been reset by its watchdog, and be booting.
       long left = Duration.ofNanos(until - now).minus(last).toSeconds();
       if (heartbeatAge.plus(last).compareTo(Timing.longestPause(ioTimeout(seen))) >= 0
-          && !underWay
-          && failed < TRIES
-          && now >= notBefore
-          && left >= LEAST_SECONDS) {
-        underWay = true;
+          && left >= LEAST_SECONDS
+          && attempts.begin(seen.timestamp(), now)) {
         context.tasks().start("fence host " + host.hostId(), () -> fence(seen, hosts, until));
       }
     }
@@ -345,7 +338,7 @@ public final class FencingService implements Service, LeaseListener {
           warn("host " + who + " is unresponsive, but is not fenced: " + doubt.get());
           failures = 0; // the reason against fencing may go away
         } else if (unfenced.isPresent()) {
-          failures = TRIES;
+          failures = FenceAttempts.MOST_FAILURES;
           failed(seen, "host " + who + " is unresponsive, but is not fenced: " + unfenced.get());
         } else if (isSettled(seen, until)) {
           failures = 0;
@@ -353,11 +346,7 @@ public final class FencingService implements Service, LeaseListener {
       } catch (IOException | LeaseException | StorageException e) {
         failed(seen, "the leases of host " + who + " are not free: " + e.getMessage());
       } finally {
-        synchronized (this) {
-          underWay = false;
-          failed += failures;
-          notBefore = now() + BETWEEN_TRIES.toNanos();
-        }
+        attempts.end(failures, now());
       }
     }
 

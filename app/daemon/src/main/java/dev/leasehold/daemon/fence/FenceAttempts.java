@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.fence;
+
+import java.time.Duration;
+
+/**
+ * Limits the attempts to fence one host: one at a time, with a pause between them, and at most
+ * {@link #MOST_FAILURES} that fail. The failures count only until the host renews its lease again,
+ * so a host that has survived a stall is still fenced when it dies later. Thread-safe.
+ */
+final class FenceAttempts {
+  static final int MOST_FAILURES = 3;
+  static final Duration PAUSE = Duration.ofSeconds(10);
+
+  /** The timestamp that the host's delta lease had at the last attempt. */
+  private long renewal;
+
+  private int failed;
+  private boolean isUnderWay;
+  private long notBefore = Long.MIN_VALUE;
+
+  /**
+   * Begins an attempt if one is allowed now. The caller must then call {@link #end}.
+   *
+   * @param timestamp the timestamp of the host's last renewal
+   * @param now the boot-time clock, in nanoseconds
+   */
+  synchronized boolean begin(long timestamp, long now) {
+    if (isUnderWay || now < notBefore) {
+      return false;
+    }
+    if (timestamp != renewal) {
+      renewal = timestamp;
+      failed = 0;
+    }
+    isUnderWay = failed < MOST_FAILURES;
+    return isUnderWay;
+  }
+
+  /** Ends the attempt, which counts as this number of failures. */
+  synchronized void end(int failures, long now) {
+    isUnderWay = false;
+    failed += failures;
+    notBefore = now + PAUSE.toNanos();
+  }
+}
