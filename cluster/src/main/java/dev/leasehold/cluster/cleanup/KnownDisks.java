@@ -63,6 +63,11 @@ public final class KnownDisks {
     }
   }
 
+  /** Whether a disk provably does not exist any more, as far as this host can see. */
+  public static boolean isGone(String disk) {
+    return state(Optional.of(disk)) == Item.DiskState.GONE;
+  }
+
   static Item.DiskState state(Optional<String> disk) {
     if (disk.isEmpty()) {
       return Item.DiskState.UNKNOWN;

@@ -602,6 +602,7 @@ public final class GuestStore implements GuestRecords {
   @Override
   public void remove(UUID guest) throws IOException {
     directory.remove(GUEST + guest);
+    directory.remove(WITHDRAWN + guest);
     listing.announceChange();
   }
 
@@ -758,11 +759,22 @@ public final class GuestStore implements GuestRecords {
     return !foreignKeysOf(GUEST + guest, keyIds()).isEmpty();
   }
 
-  /** Removes the files of all guests, hosts and policies, because they may be forged. */
-  public void removeAll() throws IOException {
+  /**
+   * Removes the files of all guests, hosts and policies, because they may be forged.
+   *
+   * @param kept the policies that are written anew with this host's key, by the machine id or the
+   *     UUID of the guest
+   */
+  public void removeAllBut(Map<String, Policy> kept) throws IOException {
+    Set<String> written = new TreeSet<>();
+    for (Map.Entry<String, Policy> policy : kept.entrySet()) {
+      policyRecords.write(files(), POLICY + policy.getKey(), policy.getValue());
+      written.add(POLICY + policy.getKey());
+    }
     for (String name : directory.names("")) {
       // Any other file was not written by Leasehold.
-      if (name.startsWith(WITHDRAWN) || !SealedFiles.keyIds(directory, name).isEmpty()) {
+      if (!written.contains(name)
+          && (name.startsWith(WITHDRAWN) || !SealedFiles.keyIds(directory, name).isEmpty())) {
         directory.remove(name);
       }
     }

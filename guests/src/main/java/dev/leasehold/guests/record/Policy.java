@@ -69,6 +69,21 @@ public record Policy(
         && withPause(USUAL.pausedUntil).withHandOver(Optional.empty()).equals(USUAL);
   }
 
+  /**
+   * Returns the parts of this policy that can only prevent a start or steer it to another host;
+   * empty if it has none. Whoever has forged those parts cannot make a guest run.
+   */
+  public Optional<Policy> restrictionsAt(Instant now) {
+    Policy restrictions =
+        new Policy(
+            pauseAt(now).orElse(USUAL.pausedUntil),
+            ha.filter(isOn -> !isOn),
+            drained,
+            apart,
+            Optional.empty());
+    return Optional.of(restrictions).filter(it -> !it.equals(USUAL));
+  }
+
   /** Returns this policy with another end of the pause. */
   public Policy withPause(Instant until) {
     return new Policy(until, ha, drained, apart, handOver);

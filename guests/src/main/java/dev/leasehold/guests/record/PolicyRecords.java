@@ -14,8 +14,8 @@ import java.util.Optional;
  * whoever can write to the storage could end a pause, or give HA to a guest that must not have it.
  *
  * <p>A copy counts only while this host has one of the keys that it had when it made the copy. So
- * the replacement of a stolen key also discards the policies that the thief may have forged.
- * Thread-safe.
+ * the replacement of a stolen key also discards the copies of policies that the thief may have
+ * forged. Thread-safe.
  */
 final class PolicyRecords {
   /**

@@ -415,7 +415,7 @@ class GuestStoreTest {
     GuestStore renewed = host("kvm1", ClusterKey.generate(), CLUSTER);
     assertThat(renewed.hasForeignKey(WEB.uuid())).isTrue();
 
-    renewed.removeAll();
+    renewed.removeAllBut(Map.of());
 
     assertThat(file).doesNotExist();
     assertThat(other).exists();

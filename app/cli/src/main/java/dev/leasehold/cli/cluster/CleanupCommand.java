@@ -6,10 +6,13 @@ import dev.leasehold.cluster.cleanup.CleanupOptions;
 import dev.leasehold.cluster.cleanup.CleanupReport;
 import dev.leasehold.cluster.cleanup.Item;
 import dev.leasehold.cluster.cleanup.Item.Outcome;
+import dev.leasehold.cluster.cleanup.KnownDisks;
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Arguments;
@@ -20,6 +23,13 @@ import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.json.Json;
+import dev.leasehold.guests.host.GuestFiles;
+import dev.leasehold.guests.maintenance.DeletedGuests;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestStore;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -42,6 +52,9 @@ public final class CleanupCommand implements Command {
             "The command works through this host's daemon if that has joined the lease directory."
                 + " Otherwise it joins by itself, which takes two io timeouts. It also removes"
                 + " incomplete lease files that are more than an hour old.",
+            "It also removes the record of a guest that was deleted more than 30 days ago. A record"
+                + " with UEFI variables or TPM state is kept while a disk of that guest may still"
+                + " exist.",
             "The exit code is 0 if no removal failed. A lease that is in use does not count as a"
                 + " failure.")
         .with(
@@ -124,14 +137,60 @@ public final class CleanupCommand implements Command {
         }
       }
     }
+    List<DeletedGuests.Result> deleted = List.of();
+    try {
+      deleted =
+          cleanRecords(WritableGuests.at(primary.path(), files.config()), arguments, terminal);
+    } catch (ClusterKeyException | AccessDeniedException e) {
+      // Leases are cleaned up without the key, too. A host that has it removes the records.
+    } catch (IOException e) {
+      terminal.say(
+          "the records of deleted guests are not cleaned up: %s\nFix that, and run this again."
+              .formatted(Printable.line(Reason.of(e))));
+      failed = true;
+    }
     if (arguments.flag("json")) {
       Json answer = all.removeFirst();
+      if (!deleted.isEmpty()) {
+        answer.put("deleted_guests", deleted, CleanupCommand::json);
+      }
       if (stores.size() > 1) {
         answer.put("additional_stores", all);
       }
       terminal.print(answer);
     }
     return (failed ? ExitCode.IO_ERROR : ExitCode.OK).number();
+  }
+
+  /** Removes the records of deleted guests that are due, and says so. */
+  private static List<DeletedGuests.Result> cleanRecords(
+      GuestStore store, Arguments arguments, Terminal terminal) throws IOException {
+    boolean dryRun = arguments.flag("dry-run");
+    List<DeletedGuests.Result> results =
+        new DeletedGuests(store, KnownDisks::isGone, CleanupCommand::isDefinedHere)
+            .clean(HostPorts.clock().wallTime(), dryRun);
+    if (!arguments.flag("json") && !arguments.flag("quiet")) {
+      results.stream()
+          .filter(it -> it.whyKept().isEmpty() || arguments.flag("verbose"))
+          .forEach(it -> terminal.print(line(it, dryRun)));
+    }
+    return results;
+  }
+
+  private static boolean isDefinedHere(GuestRecord guest) {
+    return GuestFiles.uuidOf(guest.guest().name()).equals(Optional.of(guest.uuid()));
+  }
+
+  private static String line(DeletedGuests.Result result, boolean dryRun) {
+    String verb = result.whyKept().isPresent() ? "Kept" : dryRun ? "Would remove" : "Removed";
+    return Printable.line(
+            "%s the record of the deleted guest %s (%s)%s."
+                .formatted(
+                    verb,
+                    result.record().guest().name(),
+                    result.record().uuid(),
+                    result.whyKept().map(why -> ": " + why).orElse("")))
+        + "\n";
   }
 
   private static String line(Item item, boolean dryRun) {
@@ -192,6 +251,14 @@ public final class CleanupCommand implements Command {
         .put("removed_without_disk", report.removedWithoutDisk())
         .put("bytes_freed", report.bytesFreed())
         .put("files", report.items(), CleanupCommand::json);
+  }
+
+  private static Json json(DeletedGuests.Result result) {
+    return new Json()
+        .put("name", result.record().guest().name())
+        .put("uuid", result.record().uuid())
+        .put("outcome", result.whyKept().isEmpty() ? Outcome.REMOVED : Outcome.KEPT)
+        .put("words", result.whyKept());
   }
 
   private static Json json(Item item) {

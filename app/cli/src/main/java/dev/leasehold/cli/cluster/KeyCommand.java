@@ -50,8 +50,11 @@ public final class KeyCommand implements Command {
         .with(
             Option.flag(
                 "stolen",
-                "With \"new\": somebody may have the old key. Drop it at once, with all records"
-                    + " of guests, because they may be forged. Running guests are recorded again."),
+                "With \"new\": somebody may have the old key. Drop it at once, with all records of"
+                    + " guests, because they may be forged. Running guests are recorded again. A"
+                    + " stopped guest loses the recorded copy of its UEFI variables and TPM state,"
+                    + " and then starts only on its last host. Each \"ha GUEST on\" ends; \"ha"
+                    + " GUEST off\", pauses, drains and groups are kept."),
             Option.flag(
                 "force",
                 "With \"retire\": do not wait for hosts that are off or have left the cluster."
@@ -219,9 +222,11 @@ public final class KeyCommand implements Command {
    */
   private static void replaceStolen(GuestStore store, Terminal terminal)
       throws Failure, IOException {
+    StolenKey before = StolenKey.read(store, HostPorts.clock().wallTime());
     ClusterKey key = ClusterKey.generate();
     write(key);
-    store.removeAll();
+    store.removeAllBut(before.kept());
+    terminal.print(before.consequences());
     terminal.print(
         "This host has %s.\nBring it to each other host now, because they still accept the old key: %s\n"
             .formatted(inWords(key.ids()), PUSH));

@@ -21,8 +21,13 @@ import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.report.OutageText;
+import dev.leasehold.console.report.Report;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;
@@ -48,7 +53,8 @@ public final class StoresCommand implements Command {
             "Instead of a directory, a logical volume serves the disks in its volume group. It is"
                 + " formatted if it is all zero, and refused if it holds anything else.",
             "remove: no guest may have a lease in the store. Its disks get new leases at their next"
-                + " start. If the command is interrupted, the hosts put the store back in use.",
+                + " start. The command asks before it cancels the failover of a guest that is down."
+                + " If it is interrupted, the hosts put the store back in use.",
             "convert: with --to leasehold, guests outlive an outage of the storage, and sanlock's"
                 + " daemon cannot join the store any more; each host then opens a UDP port (7655"
                 + " unless witness_listen says otherwise). --to sanlock undoes that. Without"
@@ -60,7 +66,9 @@ public final class StoresCommand implements Command {
             Option.flag(
                 "gone",
                 "With remove: the storage is gone for good, and you have made sure that no guest"
-                    + " with a lease there runs on any host."))
+                    + " with a lease there runs on any host."),
+            Option.flag(
+                "yes", "With remove: do not ask before a failover is cancelled. For scripts."))
         .taking("[add|remove|convert]", "[DIRECTORY]")
         .example("leasehold stores", "Lists the stores, the primary one first.")
         .example(
@@ -81,8 +89,10 @@ public final class StoresCommand implements Command {
     if (converts != arguments.flag("to")) {
       throw new UsageException("convert and --to go together: " + OutageText.CONVERT);
     }
-    if (arguments.flag("gone") && !action.equals("remove")) {
-      throw new UsageException("--gone is for remove");
+    for (String option : List.of("gone", "yes")) {
+      if (arguments.flag(option) && !action.equals("remove")) {
+        throw new UsageException("--" + option + " is for remove");
+      }
     }
     ConfigFiles files = Configuration.read(arguments);
     LeaseholdConfig config = files.config();
@@ -101,6 +111,13 @@ public final class StoresCommand implements Command {
       return ExitCode.OK.number();
     }
     String path = Path.of(operands.getLast()).toAbsolutePath().normalize().toString();
+    if (action.equals("remove")) {
+      Optional<String> warning = failoverWarning(path, primary, config);
+      warning.ifPresent(terminal::say);
+      if (warning.isPresent() && !arguments.flag("yes")) {
+        PendingFailovers.confirm(terminal::ask);
+      }
+    }
     String outcome;
     try (StoreClaims claims = new StoreClaims(files, primary, config.ioTimeout(), terminal)) {
       StoreChange change =
@@ -130,6 +147,33 @@ public final class StoresCommand implements Command {
           terminal);
     }
     return ExitCode.OK.number();
+  }
+
+  /** Says which failovers the removal of a store cancels; empty if it cancels none. */
+  private static Optional<String> failoverWarning(
+      String path, LeaseDirectory primary, LeaseholdConfig config) {
+    Optional<LeaseDirectory> store =
+        LocalHost.ask(primary).additional().stream().filter(it -> it.path().equals(path)).findAny();
+    if (store.isEmpty()) {
+      return Optional.empty();
+    }
+    List<Report.Guest> reported =
+        DaemonInquiry.ask(primary, System.getenv())
+            .said()
+            .flatMap(DaemonReport::report)
+            .map(Report::guests)
+            .orElse(List.of());
+    try {
+      PendingFailovers pending =
+          PendingFailovers.in(
+              store.get().address().lockspace(), WritableGuests.of(config).records(), reported);
+      return pending.guests().isEmpty() ? Optional.empty() : Optional.of(pending.warning(path));
+    } catch (IOException e) {
+      return Optional.of(
+          Printable.line(
+              "removing %s may cancel the failover of a guest that is down; the records of guests cannot be read: %s"
+                  .formatted(path, Reason.of(e))));
+    }
   }
 
   /** Converts a store while its guests run, and says what that means. */

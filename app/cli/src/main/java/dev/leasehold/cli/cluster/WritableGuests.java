@@ -33,7 +33,11 @@ public final class WritableGuests {
 
   /** Like {@link #of}, for a primary store that a command line may have named. */
   public static GuestStore at(String path) throws Failure {
-    LeaseholdConfig config = Configuration.read(Optional.empty()).config();
+    return at(path, Configuration.read(Optional.empty()).config());
+  }
+
+  /** Like {@link #at(String)}, with the configuration that a command line has named. */
+  static GuestStore at(String path, LeaseholdConfig config) {
     return GuestStore.of(HostPorts.system(), StateDirectory.path(), path, () -> claim(config));
   }
 

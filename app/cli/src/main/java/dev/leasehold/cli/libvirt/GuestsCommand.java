@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
-import java.util.Locale;
-import dev.leasehold.guests.control.FirmwareChoice;
-import dev.leasehold.console.disk.OwnDirectory;
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.WritableGuests;
 import dev.leasehold.cli.view.GuestTable;
@@ -22,6 +19,7 @@ import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.disk.OwnDirectory;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonReport;
@@ -30,6 +28,7 @@ import dev.leasehold.console.report.Report;
 import dev.leasehold.console.report.Report.Guest;
 import dev.leasehold.console.report.ReportJson;
 import dev.leasehold.guests.GuestDisks;
+import dev.leasehold.guests.control.FirmwareChoice;
 import dev.leasehold.guests.domain.Hardware;
 import dev.leasehold.guests.host.GuestFiles;
 import dev.leasehold.guests.host.ThisMachine;
@@ -47,6 +46,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
@@ -225,7 +225,8 @@ public final class GuestsCommand implements Command {
       terminal.print(
           "guest "
               + Printable.line(name.orElseThrow())
-              + " is forgotten: no host starts it until you have started it by hand. Its UEFI variables and TPM state, if it has any, are kept\n");
+              + " is forgotten: no host starts it until you have started it by hand. Its UEFI"
+              + " variables and TPM state, if it has any, are kept\n");
     } else if (arguments.flag("xml")) {
       terminal.print(
           newestXml(

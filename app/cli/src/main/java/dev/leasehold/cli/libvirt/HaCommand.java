@@ -18,7 +18,6 @@ import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
-import dev.leasehold.guests.host.GuestFiles;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.guests.record.Policy;
@@ -147,8 +146,7 @@ public final class HaCommand implements Command {
 
   /** Finds a guest on this host, or else among those that have run anywhere in the cluster. */
   private static UUID find(String name, GuestStore store) throws Failure, IOException {
-    Optional<UUID> here =
-GuestsCommand.uuidInLibvirt(name);
+    Optional<UUID> here = GuestsCommand.uuidInLibvirt(name);
     if (here.isPresent()) {
       return here.get();
     }

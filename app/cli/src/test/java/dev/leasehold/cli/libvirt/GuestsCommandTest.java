@@ -3,8 +3,10 @@ package dev.leasehold.cli.libvirt;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cli.SampleGuests;
 import dev.leasehold.console.report.Report.Guest;
 import dev.leasehold.console.report.Report.Guest.State;
+import dev.leasehold.guests.record.GuestRecord;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
@@ -58,6 +60,15 @@ class GuestsCommandTest {
   @Test
   void aDaemonThatNeverLearnsOfTheGuestIsNotAskedForEver() {
     assertThat(stateAfter(List.of(report(State.UNKNOWN, "kvm1")))).isEmpty();
+  }
+
+  @Test
+  void deletedAndForgottenGuestsAreNeitherListedNorAwaited() {
+    GuestRecord web = SampleGuests.running("web");
+    GuestRecord forgotten = SampleGuests.running("db").forgotten();
+
+    assertThat(GuestsCommand.byName(List.of(SampleGuests.deleted("old"), forgotten, web)))
+        .containsExactly(web);
   }
 
   @Test

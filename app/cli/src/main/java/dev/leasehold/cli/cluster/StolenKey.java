@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.cluster;
+
+import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.Printable;
+import dev.leasehold.guests.record.GuestRecords;
+import dev.leasehold.guests.record.Policy;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/**
+ * What outlasts {@code leasehold key new --stolen}. The thief may have forged any policy, so only
+ * the {@linkplain Policy#restrictionsAt restrictions} are kept. Dropping those too would give HA to
+ * a guest that must not have it, or would end a pause in the middle of maintenance.
+ *
+ * @param kept the policies to seal with the new key, by the machine id or the UUID of the guest
+ * @param consequences tells the administrator what is discarded, and what is kept
+ */
+record StolenKey(Map<String, Policy> kept, String consequences) {
+  private static final String RECORDS =
+      "The records of all guests are removed, and with them the recorded UEFI variables and TPM"
+          + " state. Running guests are recorded again. A stopped guest that has such state now"
+          + " starts only on the host where it ran last.\n";
+
+  /** Reads the policies, while this host still has the old key. */
+  static StolenKey read(GuestRecords store, Instant now) throws IOException {
+    Map<String, Policy> policies;
+    Map<String, String> names = new HashMap<>();
+    try {
+      policies = new TreeMap<>(store.policies());
+      store.records().forEach(it -> names.put(it.uuid().toString(), "guest " + it.guest().name()));
+      store.offers().forEach(it -> names.put(it.machine(), "host " + it.host()));
+    } catch (ClusterKeyException e) {
+      return new StolenKey(
+          Map.of(),
+          RECORDS
+              + "All pauses, drains and choices of \"leasehold ha GUEST\" have ended, because they could not be read (%s). Repeat those that you need.\n"
+                  .formatted(Printable.line(Reason.of(e))));
+    }
+    Map<String, Policy> kept = new TreeMap<>();
+    List<String> keptLines = new ArrayList<>();
+    List<String> endedLines = new ArrayList<>();
+    policies.forEach(
+        (id, policy) -> {
+          String name = names.getOrDefault(id, id);
+          Optional<Policy> restrictions = policy.restrictionsAt(now);
+          if (restrictions.isPresent()) {
+            kept.put(id, restrictions.get());
+            keptLines.add(name + ": " + inWords(restrictions.get(), now));
+          }
+          if (policy.ha().orElse(false)) {
+            endedLines.add(name);
+          }
+        });
+    return new StolenKey(
+        kept,
+        RECORDS
+            + list("These settings are kept. Check them, because they may be forged:", keptLines)
+            + list(
+                "The cluster's default for HA now applies to these guests. If they need it, repeat"
+                    + " \"leasehold ha GUEST on\":",
+                endedLines));
+  }
+
+  private static String inWords(Policy policy, Instant now) {
+    List<String> parts = new ArrayList<>();
+    if (policy.isHaOff()) {
+      parts.add("HA off");
+    }
+    policy
+        .pauseAt(now)
+        .ifPresent(it -> parts.add("failover paused until " + ClockTime.of(it, now)));
+    if (policy.drained()) {
+      parts.add("drained");
+    }
+    if (!policy.apart().isEmpty()) {
+      parts.add("kept apart in group " + policy.apart());
+    }
+    return String.join(", ", parts);
+  }
+
+  private static String list(String heading, List<String> lines) {
+    StringBuilder text = new StringBuilder(lines.isEmpty() ? "" : heading + "\n");
+    lines.stream()
+        .sorted()
+        .forEach(it -> text.append("  ").append(Printable.line(it)).append('\n'));
+    return text.toString();
+  }
+}
