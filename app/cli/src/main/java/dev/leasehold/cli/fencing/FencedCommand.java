@@ -6,6 +6,7 @@ import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cli.view.StoreStatus;
 import dev.leasehold.cli.view.View;
 import dev.leasehold.cluster.KnownStore;
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
@@ -162,7 +163,7 @@ public final class FencedCommand implements Command {
       throws Failure {
     Predicate<SeenHost> isSame =
         host ->
-            host.state() != SeenHost.State.LEFT
+            host.liveness() != Liveness.LEFT
                 && HostNames.fencer(Name.of(host.signed())).isEmpty()
                 && first.stream().anyMatch(one -> one.signed().equals(host.signed()));
     storeView.observe(isSame);
@@ -230,19 +231,18 @@ public final class FencedCommand implements Command {
                 + "If you mean another host of that name, run this on a host with a different"
                 + " name.");
       }
-      switch (host.state()) {
-        case SILENT, DEAD -> {}
-        case DAMAGED ->
-            throw new Failure(
-                ExitCode.BAD_DATA,
-                "the record of %s is damaged: %s"
-                    .formatted(which, Printable.line(host.fault().orElse(""))));
-        default ->
-            throw new Failure(
-                ExitCode.LEASE_BUSY,
-                ("%s is alive: last heartbeat %s%nNothing was changed. Power it off first, or stop"
-                        + " its guests there.")
-                    .formatted(which, host.renewed("more than ")));
+      if (host.isDamaged()) {
+        throw new Failure(
+            ExitCode.BAD_DATA,
+            "the record of %s is damaged: %s"
+                .formatted(which, Printable.line(host.fault().orElse(""))));
+      }
+      if (!host.isUnresponsive()) {
+        throw new Failure(
+            ExitCode.LEASE_BUSY,
+            ("%s is alive: last heartbeat %s%nNothing was changed. Power it off first, or stop"
+                    + " its guests there.")
+                .formatted(which, host.renewed("more than ")));
       }
     }
   }

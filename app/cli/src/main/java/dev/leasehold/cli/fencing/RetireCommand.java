@@ -7,6 +7,7 @@ import dev.leasehold.cli.view.StoreStatus;
 import dev.leasehold.cli.view.View;
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.HostRecord;
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.RetiredHosts;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.ClusterKeyException;
@@ -42,12 +43,12 @@ public final class RetireCommand implements Command {
    */
   private record Seat(LeaseDirectory store, SeenHost host) {
     boolean isGone() {
-      return host.state() == SeenHost.State.LEFT
+      return host.liveness() == Liveness.LEFT
           || host.age().heartbeat().mark() == Heartbeat.Mark.FENCED;
     }
 
     boolean lives() {
-      return host.state() == SeenHost.State.ALIVE;
+      return host.liveness() == Liveness.ALIVE;
     }
   }
 
@@ -184,7 +185,7 @@ public final class RetireCommand implements Command {
     primary.observe(host -> members.contains(host.member()));
     List<Member> alive =
         primary.hosts().stream()
-            .filter(host -> host.state() == SeenHost.State.ALIVE)
+            .filter(host -> host.liveness() == Liveness.ALIVE)
             .map(SeenHost::member)
             .toList();
     return Retirement.of(name, offers, store.records(), alive::contains);

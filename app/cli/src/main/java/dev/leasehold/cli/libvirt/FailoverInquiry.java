@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.HostRecord;
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
@@ -79,9 +81,15 @@ final class FailoverInquiry {
     if (seen == null || seen.generation() != host.generation()) {
       return seen == null || seen.generation() < host.generation();
     }
-    Duration heartbeatAge = seen.changedAgo().minus(seen.readAgo());
-    return seen.timestamp() != 0
-        && heartbeatAge.compareTo(Timing.longestPause(config.ioTimeout())) <= 0;
+    Liveness liveness =
+        new Heartbeat(
+                seen.timestamp() == 0 ? Heartbeat.Mark.FREE : Heartbeat.Mark.HELD,
+                seen.changedAgo().minus(seen.readAgo()),
+                seen.changing(),
+                new Timing(config.ioTimeout(), Timing.DEFAULT.watchdogFire()),
+                seen.respite())
+            .liveness();
+    return liveness.isLive() || liveness == Liveness.LATE;
   }
 
   /**

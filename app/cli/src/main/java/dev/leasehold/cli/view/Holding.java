@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.daemon.verdict.HostAge.Known;
 import dev.leasehold.daemon.verdict.SeenHost;
-import dev.leasehold.daemon.verdict.SeenHost.State;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.resource.LeaseHolder;
@@ -42,14 +42,11 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
   }
 
   private boolean isGone(SeenHost seen) {
-    return switch (seen.state()) {
-      case LEFT -> true;
-      // A damaged record proves nothing, so nobody may take the lease (docs/spec/algorithms.md 8,
-      // item 24).
-      case DAMAGED -> false;
-      case ALIVE, SILENT, DEAD, UNKNOWN ->
-          Long.compareUnsigned(seen.generation(), holder.generation()) > 0;
-    };
+    // A damaged record proves nothing, so nobody may take the lease (docs/spec/algorithms.md 8,
+    // item 24).
+    return !seen.isDamaged()
+        && (seen.liveness() == Liveness.LEFT
+            || Long.compareUnsigned(seen.generation(), holder.generation()) > 0);
   }
 
   /** When the lease was acquired, according to the holder note. */
@@ -151,15 +148,16 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
   }
 
   private String ofHost(SeenHost seen, View view) {
-    return switch (seen.state()) {
-      case ALIVE -> "the host is alive (last renewal " + seen.renewed("") + ")";
-      case SILENT, DEAD ->
+    return switch (seen.liveness()) {
+      case ALIVE, LATE -> "the host is alive (last renewal " + seen.renewed("") + ")";
+      case UNRESPONSIVE, DEAD, FENCED ->
           StatusVerdict.warning(describeUnresponsive(seen, view), remedy(seen, view)).line();
-      case UNKNOWN -> "the host's heartbeat was not checked";
-      case DAMAGED ->
-          "the host's record is damaged (%s): nobody can take the lease"
-              .formatted(Printable.line(seen.fault().orElse("")));
-      case LEFT -> "the host has left";
+      case UNKNOWN ->
+          seen.fault()
+              .map(Printable::line)
+              .map(it -> "the host's record is damaged (" + it + "): nobody can take the lease")
+              .orElse("the host's heartbeat was not checked");
+      case LEFT, REPLACED -> "the host has left";
     };
   }
 
@@ -174,7 +172,7 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
   private static String remedy(SeenHost seen, View view) {
     boolean isHere = view.run(seen).isPresent() || view.host().isOwn(seen.member());
     boolean isBack = seen.successor(view.hosts()).isPresent();
-    return isHere || isBack || seen.state() == State.DEAD ? "" : seen.fenced();
+    return isHere || isBack || seen.liveness() == Liveness.DEAD ? "" : seen.fenced();
   }
 
   /**
@@ -189,7 +187,7 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
           use(disk), isGuest ? "shut that guest down first" : "stop that process first");
     }
     String words = use(disk) + "; " + describeUnresponsive(host.get(), view);
-    if (host.get().state() != State.DEAD) {
+    if (host.get().liveness() != Liveness.DEAD) {
       return StatusVerdict.critical(words, remedy(host.get(), view));
     }
     String then = host.get().afterDeath(start, view.hosts());

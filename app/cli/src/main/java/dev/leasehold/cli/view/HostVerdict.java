@@ -238,7 +238,9 @@ final class HostVerdict {
             .filter(host -> view.run(host).filter(HostVerdict::lives).isPresent())
             .toList();
     Optional<SeenHost> unresponsive =
-        runs.stream().filter(SeenHost::isUnresponsive).max(Comparator.comparing(SeenHost::state));
+        runs.stream()
+            .filter(SeenHost::isUnresponsive)
+            .max(Comparator.comparing(SeenHost::liveness));
     if (unresponsive.isPresent()) {
       HostAge age = unresponsive.get().age();
       String run =

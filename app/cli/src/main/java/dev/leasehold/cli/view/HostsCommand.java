@@ -61,7 +61,7 @@ public final class HostsCommand implements Command {
     for (SeenHost host : view.hosts(all)) {
       table.row(
           Long.toString(host.hostId()),
-          host.state().words(),
+          host.stateWords(),
           host.renewed("> "),
           Long.toUnsignedString(host.generation()),
           host.ioTimeout() + " s",

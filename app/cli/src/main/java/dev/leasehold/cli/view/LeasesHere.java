@@ -2,6 +2,7 @@
 package dev.leasehold.cli.view;
 
 import dev.leasehold.cluster.Heartbeat;
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.area.HolderLine;
@@ -14,7 +15,6 @@ import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.daemon.verdict.HostAge;
 import dev.leasehold.daemon.verdict.HostAge.Known;
 import dev.leasehold.daemon.verdict.SeenHost;
-import dev.leasehold.daemon.verdict.SeenHost.State;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.linux.HostName;
@@ -128,7 +128,7 @@ final class LeasesHere {
         here.generation(),
         HostPorts.clock().monotonicSeconds() - here.unrenewed().toSeconds(),
         here.ioTimeout(),
-        age.isUnresponsive() ? State.SILENT : State.ALIVE,
+        age.isUnresponsive() ? Liveness.UNRESPONSIVE : Liveness.ALIVE,
         age,
         Optional.empty());
   }

@@ -346,6 +346,6 @@ public final class StatusText {
         case JOINING, WELL, MISSING, FAILING, OUTAGE, LEAVING -> " here";
       };
     }
-    return host.isUnresponsive() ? " " + host.state().words() : "";
+    return host.isUnresponsive() ? " " + host.stateWords() : "";
   }
 }

@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Printable;
 import dev.leasehold.daemon.verdict.HostAge;
 import dev.leasehold.daemon.verdict.HostAge.Known;
 import dev.leasehold.daemon.verdict.SeenHost;
-import dev.leasehold.daemon.verdict.SeenHost.State;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /**
  * Renders one poll as the screen of {@code leasehold top}, without side effects.
@@ -123,9 +122,10 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
   /** Adds the numbers of hosts and leases, in two lines if one is too short for them. */
   private void summary(TopSnapshot snapshot, List<Line> lines) {
     String hosts =
-        Stream.of(State.ALIVE, State.UNKNOWN, State.SILENT, State.DEAD, State.DAMAGED)
-            .filter(state -> state == State.ALIVE || count(snapshot, state) > 0)
-            .map(state -> count(snapshot, state) + " " + state.words())
+        SeenHost.STATE_TEXTS.stream()
+            .filter(state -> !state.equals("left"))
+            .filter(state -> state.equals("alive") || count(snapshot, state) > 0)
+            .map(state -> count(snapshot, state) + " " + SeenHost.wordsOf(state))
             .collect(Collectors.joining(", "));
     TopSnapshot.Counts counts = snapshot.counts();
     String leases =
@@ -136,17 +136,21 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
                 .daemon()
                 .map(one -> "   daemon host id " + one.hostId())
                 .orElse("   no daemon");
+    boolean hasBadHost =
+        snapshot.hosts().stream().anyMatch(it -> it.isDamaged() || it.liveness() == Liveness.DEAD);
     Style style =
-        count(snapshot, State.DEAD) + count(snapshot, State.DAMAGED) + counts.damaged() > 0
+        hasBadHost || counts.damaged() > 0
             ? Style.BAD
-            : count(snapshot, State.SILENT) > 0 ? Style.WARNING : Style.PLAIN;
+            : snapshot.hosts().stream().anyMatch(SeenHost::isUnresponsive)
+                ? Style.WARNING
+                : Style.PLAIN;
     String both = "hosts " + hosts + "   " + leases;
     (both.length() <= columns ? List.of(both) : List.of("hosts " + hosts, leases))
         .forEach(text -> lines.add(new Line(text, style)));
   }
 
-  private static long count(TopSnapshot snapshot, State state) {
-    return snapshot.hosts().stream().filter(host -> host.state() == state).count();
+  private static long count(TopSnapshot snapshot, String stateText) {
+    return snapshot.hosts().stream().filter(host -> host.stateText().equals(stateText)).count();
   }
 
   /** Adds the plot, as high as the screen allows. A very low screen gets none. */
@@ -238,21 +242,20 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
   }
 
   private static int urgency(SeenHost host) {
-    return switch (host.state()) {
-      case DAMAGED -> 0;
-      case SILENT, DEAD -> 1;
-      case UNKNOWN -> 2;
-      case ALIVE -> 3;
-      case LEFT -> 4;
+    return switch (host.liveness()) {
+      case UNRESPONSIVE, DEAD, FENCED -> 1;
+      case UNKNOWN -> host.isDamaged() ? 0 : 2;
+      case ALIVE, LATE -> 3;
+      case LEFT, REPLACED -> 4;
     };
   }
 
   private static void row(Table table, SeenHost host, TopSnapshot snapshot, int bar) {
     HostAge age = host.age();
-    boolean damaged = host.state() == State.DAMAGED;
+    boolean damaged = host.isDamaged();
     table.row(
         Long.toString(host.hostId()),
-        host.state().words(),
+        host.stateWords(),
         damaged ? "-" : (age.known() == Known.AT_LEAST ? "≥ " : "") + age.age() + " s",
         damaged ? "cannot be taken" : bar(age, bar) + age.words(snapshot.at()),
         host.name()
@@ -262,11 +265,10 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
   }
 
   private static Style styleOf(SeenHost host) {
-    return switch (host.state()) {
-      case ALIVE -> Style.GOOD;
-      case UNKNOWN, LEFT -> Style.FAINT;
-      case SILENT, DEAD -> host.age().isLost() ? Style.BAD : Style.WARNING;
-      case DAMAGED -> Style.BAD;
+    return switch (host.liveness()) {
+      case ALIVE, LATE -> Style.GOOD;
+      case UNKNOWN, LEFT, REPLACED -> host.isDamaged() ? Style.BAD : Style.FAINT;
+      case UNRESPONSIVE, DEAD, FENCED -> host.age().isLost() ? Style.BAD : Style.WARNING;
     };
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.ExitCode;
@@ -21,7 +22,6 @@ import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.verdict.SeenHost;
-import dev.leasehold.daemon.verdict.SeenHost.State;
 import dev.leasehold.lease.Member;
 import dev.leasehold.run.local.LocalRuns;
 import dev.leasehold.run.local.RunRecord;
@@ -256,7 +256,7 @@ public final class View implements AutoCloseable {
   public List<SeenHost> hosts(boolean all) {
     return hosts.stream()
         .filter(seen -> shownIds.contains(seen.hostId()))
-        .filter(seen -> all || seen.state() != State.LEFT)
+        .filter(seen -> all || seen.liveness() != Liveness.LEFT)
         .toList();
   }
 
@@ -275,7 +275,9 @@ public final class View implements AutoCloseable {
     while (true) {
       LongSummaryStatistics left =
           hosts.stream()
-              .filter(seen -> seen.state() == State.UNKNOWN && which.test(seen))
+              .filter(
+                  seen ->
+                      seen.liveness() == Liveness.UNKNOWN && !seen.isDamaged() && which.test(seen))
               .mapToLong(seen -> seen.age().unresponsiveAfter() + 1 - seen.age().age())
               .summaryStatistics();
       if (left.getCount() == 0) {
@@ -343,7 +345,7 @@ public final class View implements AutoCloseable {
     }
     return holders(read(guard)).stream()
         .filter(one -> before.getFirst().holder().acquired() == one.holder().acquired())
-        .filter(one -> one.host().filter(seen -> seen.state() == State.DEAD).isEmpty())
+        .filter(one -> one.host().filter(seen -> seen.liveness() == Liveness.DEAD).isEmpty())
         .toList();
   }
 

@@ -137,14 +137,14 @@ final class ViewJson {
 
   private static Json holder(Holding holding) {
     HolderLine line = holding.holder();
-    SeenHost.State nobody = line.isLocal() ? SeenHost.State.ALIVE : SeenHost.State.LEFT;
+    String nobody = line.isLocal() ? "alive" : "left";
     return new Json()
         .put("mode", holding.mode())
         .put("holds", holding.holds())
         .putUnsigned("host_id", line.hostId())
         .putUnsigned("generation", line.generation())
         .put("host_name", holding.hostName())
-        .put("host_state", holding.host().map(SeenHost::state).orElse(nobody))
+        .put("host_state", holding.host().map(SeenHost::stateText).orElse(nobody))
         .put("holder", holding.who())
         .put("guest", line.note().filter(note -> note.guest()).isPresent())
         .put("pid", holding.pid())

@@ -3,6 +3,7 @@ package dev.leasehold.cli.view;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.daemon.verdict.HostAge;
 import dev.leasehold.daemon.verdict.HostAge.Known;
@@ -19,8 +20,7 @@ class HoldingTest {
   @Test
   void sinceWhenIsReckonedOnlyFromWhatIsKnown() {
     HostAge age = HostAge.of(Duration.ofSeconds(3), Known.EXACTLY, 10, 60, NOW);
-    SeenHost host =
-        new SeenHost(7, "kvm7", 1, 1000, 10, SeenHost.State.ALIVE, age, Optional.empty());
+    SeenHost host = new SeenHost(7, "kvm7", 1, 1000, 10, Liveness.ALIVE, age, Optional.empty());
     Optional<SeenHost> line = Optional.of(host);
     assertThat(
             new Holding(new HolderLine(7, 1, false, 900, Optional.empty()), line, false, NOW)

@@ -7,11 +7,11 @@ import dev.leasehold.cli.view.TopSnapshot.Change;
 import dev.leasehold.cli.view.TopSnapshot.Counts;
 import dev.leasehold.cli.view.TopSnapshot.Kind;
 import dev.leasehold.cli.view.TopSnapshot.Renewal;
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.daemon.verdict.HostAge;
 import dev.leasehold.daemon.verdict.HostAge.Known;
 import dev.leasehold.daemon.verdict.SeenHost;
-import dev.leasehold.daemon.verdict.SeenHost.State;
 import dev.leasehold.ondisk.HolderNote;
 import java.time.Duration;
 import java.time.Instant;
@@ -27,7 +27,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class TopScreenTest {
   private static final Instant NOW = Instant.parse("2026-11-22T10:21:07Z");
 
-  private static SeenHost host(long id, State state, long age, boolean exact) {
+  private static SeenHost host(long id, Liveness state, long age, boolean exact) {
     Known known = exact ? Known.EXACTLY : Known.AT_LEAST;
     HostAge time = HostAge.of(Duration.ofSeconds(age), known, 10, 60, NOW);
     return new SeenHost(id, "kvm" + id, 1, 1000, 10, state, time, Optional.empty());
@@ -57,11 +57,11 @@ class TopScreenTest {
     TopSnapshot snapshot =
         snapshot(
             List.of(
-                host(1, State.ALIVE, 3, true),
-                host(2, State.SILENT, 95, true),
-                host(3, State.DEAD, 200, true),
-                host(4, State.UNKNOWN, 12, false),
-                host(5, State.SILENT, 40, true)),
+                host(1, Liveness.ALIVE, 3, true),
+                host(2, Liveness.UNRESPONSIVE, 95, true),
+                host(3, Liveness.DEAD, 200, true),
+                host(4, Liveness.UNKNOWN, 12, false),
+                host(5, Liveness.UNRESPONSIVE, 40, true)),
             List.of());
     List<String> lines = plain(snapshot, List.of(), 30, 80);
     assertThat(lines)
@@ -111,7 +111,7 @@ class TopScreenTest {
   /** All that fit, and how many more there are. */
   @Test
   void whoHoldsWhatIsListed() {
-    List<SeenHost> hosts = List.of(host(2, State.ALIVE, 3, true));
+    List<SeenHost> hosts = List.of(host(2, Liveness.ALIVE, 3, true));
     List<TopSnapshot.ShownLease> held =
         IntStream.rangeClosed(10, 49).mapToObj(TopScreenTest::held).toList();
     TopSnapshot snapshot =
@@ -166,7 +166,7 @@ class TopScreenTest {
   @Test
   void aFaultIsSaidAndTheRestStays() {
     TopSnapshot snapshot =
-        snapshot(List.of(host(1, State.ALIVE, 1, true)), List.of()).failed(NOW, "no\033[2J");
+        snapshot(List.of(host(1, Liveness.ALIVE, 1, true)), List.of()).failed(NOW, "no\033[2J");
     String text = String.join("\n", plain(snapshot, List.of(), 24, 80));
     assertThat(text).contains("no\\u001b[2J").contains("kvm1").doesNotContain("\033");
   }
@@ -175,7 +175,9 @@ class TopScreenTest {
   @CsvSource({"24,80", "10,40", "5,20", "1,10", "60,200", "15,79"})
   void itFitsEveryScreen(int rows, int columns) {
     List<SeenHost> hosts =
-        IntStream.rangeClosed(1, 40).mapToObj(id -> host(id, State.ALIVE, id % 20, true)).toList();
+        IntStream.rangeClosed(1, 40)
+            .mapToObj(id -> host(id, Liveness.ALIVE, id % 20, true))
+            .toList();
     List<Renewal> renewals = new ArrayList<>();
     for (int i = 0; i < 180; i++) {
       renewals.add(new Renewal(i, i % 7, 2, 0));
@@ -197,7 +199,7 @@ class TopScreenTest {
   @Test
   void withoutUnicodeItIsAscii() {
     List<Renewal> renewals = List.of(new Renewal(1, 5, 5, 0), new Renewal(3, 1, 1, 0));
-    TopSnapshot snapshot = snapshot(List.of(host(4, State.UNKNOWN, 12, false)), renewals);
+    TopSnapshot snapshot = snapshot(List.of(host(4, Liveness.UNKNOWN, 12, false)), renewals);
     List<String> lines = new TopScreen(24, 80, false, false).render(snapshot, List.of(), NOW, "");
     assertThat(String.join("\n", lines)).contains(">=12 s", "leases end in <=68 s", "#");
     assertThat(lines).allMatch(line -> line.chars().allMatch(c -> c < 0x7F));
@@ -207,10 +209,10 @@ class TopScreenTest {
   void noWordIsCutAt80Columns() {
     List<SeenHost> hosts =
         List.of(
-            host(1, State.ALIVE, 3, true),
-            host(2, State.SILENT, 95, false),
-            host(3, State.DEAD, 200, true),
-            host(4, State.UNKNOWN, 12, false));
+            host(1, Liveness.ALIVE, 3, true),
+            host(2, Liveness.UNRESPONSIVE, 95, false),
+            host(3, Liveness.DEAD, 200, true),
+            host(4, Liveness.UNKNOWN, 12, false));
     TopSnapshot snapshot =
         snapshot(hosts, List.of(new Renewal(1, 0, 0, 0), new Renewal(3, 1200, 3400, 12)));
     assertThat(plain(snapshot, List.of(), 24, 80))

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cli.view.TopSnapshot.Change;
 import dev.leasehold.cli.view.TopSnapshot.Kind;
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.area.LockspaceImage;
@@ -15,7 +16,6 @@ import dev.leasehold.console.hostdaemon.DaemonWatchdog;
 import dev.leasehold.daemon.verdict.HostAge;
 import dev.leasehold.daemon.verdict.HostAge.Known;
 import dev.leasehold.daemon.verdict.SeenHost;
-import dev.leasehold.daemon.verdict.SeenHost.State;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.ondisk.AreaImages;
 import dev.leasehold.ondisk.Geometry;
@@ -94,26 +94,26 @@ class TopWatchTest {
   @Test
   void aHostIsAliveOnceItWasSeenToRenewAndUnresponsiveIfItDoesNot() {
     AreaImages.lockspace(SPACE, Geometry.SECTOR_512, 10).writeTo(area, 0);
-    assertThat(judge().state()).isEqualTo(State.UNKNOWN);
+    assertThat(judge().liveness()).isEqualTo(Liveness.UNKNOWN);
     seconds += 5;
     assertThat(judge().age().age()).isEqualTo(5);
     seconds += 4;
     record = record.deltaRenewed(120, 10, HostEvent.NONE);
     SeenHost renewed = judge();
-    assertThat(renewed.state()).isEqualTo(State.ALIVE);
+    assertThat(renewed.liveness()).isEqualTo(Liveness.ALIVE);
     assertThat(renewed.age().age()).isZero();
     seconds += 45;
-    assertThat(judge().state()).isEqualTo(State.ALIVE);
+    assertThat(judge().liveness()).isEqualTo(Liveness.ALIVE);
     seconds += 1;
     SeenHost late = judge();
-    assertThat(late.state()).isEqualTo(State.SILENT);
+    assertThat(late.liveness()).isEqualTo(Liveness.UNRESPONSIVE);
     assertThat(late.age().age()).isEqualTo(46);
     seconds += 94;
-    assertThat(judge().state()).isEqualTo(State.SILENT);
+    assertThat(judge().liveness()).isEqualTo(Liveness.UNRESPONSIVE);
     seconds += 1;
-    assertThat(judge().state()).isEqualTo(State.DEAD);
+    assertThat(judge().liveness()).isEqualTo(Liveness.DEAD);
     record = record.deltaReleased();
-    assertThat(judge().state()).isEqualTo(State.LEFT);
+    assertThat(judge().liveness()).isEqualTo(Liveness.LEFT);
   }
 
   @Test
@@ -121,7 +121,7 @@ class TopWatchTest {
     AreaImages.lockspace(SPACE, Geometry.SECTOR_512, 10).writeTo(area, 0);
     seconds = 109;
     SeenHost own = judge(OptionalLong.of(7));
-    assertThat(own.state()).isEqualTo(State.ALIVE);
+    assertThat(own.liveness()).isEqualTo(Liveness.ALIVE);
     assertThat(own.age().age()).isEqualTo(9);
   }
 
@@ -143,14 +143,14 @@ class TopWatchTest {
 
   @Test
   void whatTheDaemonHasSeenNobodyNeedsToWatchAgain() {
-    assertThat(known(100, true, 1, 46).state()).isEqualTo(State.ALIVE);
-    assertThat(known(100, true, 1, 47).state()).isEqualTo(State.SILENT);
-    assertThat(known(100, false, 1, 15).state()).isEqualTo(State.UNKNOWN);
-    assertThat(known(100, false, 1, 47).state()).isEqualTo(State.SILENT);
-    assertThat(known(80, true, 10, 10).state()).as("renewed since").isEqualTo(State.ALIVE);
-    assertThat(known(80, true, 46, 50).state()).as("long ago").isEqualTo(State.UNKNOWN);
+    assertThat(known(100, true, 1, 46).liveness()).isEqualTo(Liveness.ALIVE);
+    assertThat(known(100, true, 1, 47).liveness()).isEqualTo(Liveness.UNRESPONSIVE);
+    assertThat(known(100, false, 1, 15).liveness()).isEqualTo(Liveness.UNKNOWN);
+    assertThat(known(100, false, 1, 47).liveness()).isEqualTo(Liveness.UNRESPONSIVE);
+    assertThat(known(80, true, 10, 10).liveness()).as("renewed since").isEqualTo(Liveness.ALIVE);
+    assertThat(known(80, true, 46, 50).liveness()).as("long ago").isEqualTo(Liveness.UNKNOWN);
     seconds += 1; // since the daemon was asked
-    assertThat(known(100, true, 1, 46).state()).isEqualTo(State.SILENT);
+    assertThat(known(100, true, 1, 46).liveness()).isEqualTo(Liveness.UNRESPONSIVE);
   }
 
   private final Map<String, Long> holders = new HashMap<>();
@@ -184,7 +184,7 @@ class TopWatchTest {
             holder.generation(),
             1,
             10,
-            State.ALIVE,
+            Liveness.ALIVE,
             age,
             Optional.empty()));
   }

@@ -9,7 +9,6 @@ import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.daemon.verdict.DaemonStanding;
 import dev.leasehold.daemon.verdict.SeenHost;
-import dev.leasehold.daemon.verdict.SeenHost.State;
 import dev.leasehold.engine.EngineSnapshot;
 import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.LockspaceState;
@@ -262,13 +261,13 @@ final class Metrics implements LeaseListener {
   private void setHosts(LockspaceView view, int lockspaces) {
     String lockspace = view.spec().name().toString();
     List<SeenHost> seen = daemon.hosts(view);
-    for (State each : State.values()) {
-      long count = seen.stream().filter(host -> host.state() == each).count();
-      hosts.labelValues(lockspace, each.text()).set((double) count);
+    for (String each : SeenHost.STATE_TEXTS) {
+      long count = seen.stream().filter(host -> host.stateText().equals(each)).count();
+      hosts.labelValues(lockspace, each).set((double) count);
     }
     daemon.named(view, seen, lockspaces).stream()
         .filter(host -> host.isUnresponsive() && host.successor(seen).isEmpty())
-        .forEach(host -> missing.labelValues(lockspace, host.name(), host.state().text()).set(1));
+        .forEach(host -> missing.labelValues(lockspace, host.name(), host.stateText()).set(1));
   }
 
   private void setGuests(Report report) {

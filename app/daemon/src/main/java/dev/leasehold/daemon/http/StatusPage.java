@@ -3,6 +3,7 @@ package dev.leasehold.daemon.http;
 
 import dev.leasehold.cluster.HostFacts;
 import dev.leasehold.cluster.HostRecord;
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
@@ -20,7 +21,6 @@ import dev.leasehold.daemon.verdict.DaemonStanding;
 import dev.leasehold.daemon.verdict.HostStanding;
 import dev.leasehold.daemon.verdict.RecordedGuests;
 import dev.leasehold.daemon.verdict.SeenHost;
-import dev.leasehold.daemon.verdict.SeenHost.State;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.daemon.verdict.StopOutcomes;
 import dev.leasehold.engine.EngineSnapshot;
@@ -242,7 +242,7 @@ final class StatusPage {
                 .flatMap(primary -> hosts.getOrDefault(primary.spec().name(), List.of()).stream())
                 .filter(other -> other.signed().equals(host.signed()));
     return inPrimary
-        .filter(seen -> seen.state() != State.LEFT)
+        .filter(seen -> seen.liveness() != Liveness.LEFT)
         .flatMap(seen -> records.stream().filter(record -> record.member().equals(seen.member())))
         .map(HostRecord::facts)
         .findFirst();

@@ -72,7 +72,7 @@ public record RecordedGuests(Optional<Report> report) {
             .filter(guest -> isHeld.test(guest.name()))
             .toList();
     boolean isDown = host.age().isLost();
-    String state = "host %s is %s".formatted(Printable.line(host.name()), host.state().words());
+    String state = "host %s is %s".formatted(Printable.line(host.name()), host.stateWords());
     List<StatusVerdict> matters = new ArrayList<>();
     HolderNames failingOver = names(all, State.FAILING_OVER);
     if (isDown && !failingOver.isEmpty()) { // until then the daemon's own warning says all

@@ -2,6 +2,7 @@
 package dev.leasehold.daemon.verdict;
 
 import dev.leasehold.cluster.Heartbeat;
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.area.LockspaceImage.Slot;
@@ -25,7 +26,6 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -40,6 +40,9 @@ import java.util.function.Predicate;
  * @param generation the generation of its delta lease
  * @param timestamp the time of its last renewal, by its own clock; 0 if it has left
  * @param ioTimeout the io timeout (N) of that host in seconds
+ * @param liveness {@code UNKNOWN} if its record is damaged. A host that is only late is shown as
+ *     {@code ALIVE}, or as {@code UNKNOWN} if it was never seen to renew, and a fenced one as
+ *     {@code DEAD}
  * @param fault what is wrong with its record
  */
 public record SeenHost(
@@ -48,35 +51,13 @@ public record SeenHost(
     long generation,
     long timestamp,
     int ioTimeout,
-    State state,
+    Liveness liveness,
     HostAge age,
     Optional<String> fault) {
 
-  /** The state of a host. */
-  public enum State {
-    /** The host renews its lease. */
-    ALIVE,
-    /** The host is unresponsive: it has not renewed, although it has had the time. */
-    SILENT,
-    /** The host is fenced, or has been unresponsive for so long that its leases may be taken. */
-    DEAD,
-    /** The host was not watched long enough to tell. */
-    UNKNOWN,
-    /** The host has released its host id. */
-    LEFT,
-    /** The host's record fails its checks. */
-    DAMAGED;
-
-    /** Returns the state as a table shows it. */
-    public String words() {
-      return this == SILENT ? "unresponsive" : text();
-    }
-
-    /** Returns the state as JSON and metrics have it. */
-    public String text() {
-      return name().toLowerCase(Locale.ROOT);
-    }
-  }
+  /** Each value of {@link #stateText}, in the order in which a summary names them. */
+  public static final List<String> STATE_TEXTS =
+      List.of("alive", "unknown", "silent", "dead", "damaged", "left");
 
   /**
    * Describes a host from a direct read of the lockspace.
@@ -104,19 +85,19 @@ public record SeenHost(
         record.ownerGeneration(),
         record.timestamp(),
         record.ioTimeout(),
-        slot.fault().isPresent() ? State.DAMAGED : record.isFree() ? State.LEFT : state(age),
+        slot.fault().isPresent() ? Liveness.UNKNOWN : record.isFree() ? Liveness.LEFT : shown(age),
         age,
         slot.fault());
   }
 
-  private static State state(HostAge age) {
+  private static Liveness shown(HostAge age) {
     return switch (age.heartbeat().liveness()) {
-      case ALIVE -> State.ALIVE;
-      case UNKNOWN -> State.UNKNOWN;
-      case LATE -> age.heartbeat().wasSeen() ? State.ALIVE : State.UNKNOWN;
-      case UNRESPONSIVE -> State.SILENT;
-      case DEAD, FENCED -> State.DEAD;
-      case LEFT, REPLACED -> State.LEFT;
+      case ALIVE -> Liveness.ALIVE;
+      case UNKNOWN -> Liveness.UNKNOWN;
+      case LATE -> age.heartbeat().wasSeen() ? Liveness.ALIVE : Liveness.UNKNOWN;
+      case UNRESPONSIVE -> Liveness.UNRESPONSIVE;
+      case DEAD, FENCED -> Liveness.DEAD;
+      case LEFT, REPLACED -> Liveness.LEFT;
     };
   }
 
@@ -133,11 +114,11 @@ public record SeenHost(
     long lastCheck = Duration.ofSeconds(host.lastCheck()).toNanos();
     HostAge atLastRead =
         HostAge.of(Heartbeat.of(host, ownIoTimeout, lastCheck), wallTime).undecided();
-    State state =
+    Liveness liveness =
         switch (host.state()) {
-          case FREE -> State.LEFT;
-          case DEAD -> State.DEAD;
-          case UNKNOWN, LIVE, FAIL -> state(atLastRead);
+          case FREE -> Liveness.LEFT;
+          case DEAD -> Liveness.DEAD;
+          case UNKNOWN, LIVE, FAIL -> shown(atLastRead);
         };
     return new SeenHost(
         host.hostId(),
@@ -145,7 +126,7 @@ public record SeenHost(
         host.generation(),
         host.timestamp(),
         now.heartbeat().timing().ioTimeout(),
-        state,
+        liveness,
         host.state() == HostState.DEAD ? now : now.undecided(),
         Optional.empty());
   }
@@ -178,9 +159,35 @@ public record SeenHost(
     return HostNames.shown(signed);
   }
 
+  /** Whether the host's record fails its checks, so that it proves nothing. */
+  public boolean isDamaged() {
+    return fault.isPresent();
+  }
+
+  /** Returns the host's state as JSON and metrics have it. */
+  public String stateText() {
+    return switch (liveness) {
+      case ALIVE, LATE -> "alive";
+      case UNKNOWN -> isDamaged() ? "damaged" : "unknown";
+      case UNRESPONSIVE -> "silent";
+      case DEAD, FENCED -> "dead";
+      case LEFT, REPLACED -> "left";
+    };
+  }
+
+  /** Returns the host's state as a table shows it. */
+  public String stateWords() {
+    return wordsOf(stateText());
+  }
+
+  /** Returns one of the {@link #STATE_TEXTS} as a table shows it. */
+  public static String wordsOf(String stateText) {
+    return stateText.equals("silent") ? "unresponsive" : stateText;
+  }
+
   /** Whether the host is unresponsive or dead. */
   public boolean isUnresponsive() {
-    return state == State.SILENT || state == State.DEAD;
+    return liveness == Liveness.UNRESPONSIVE || liveness == Liveness.DEAD;
   }
 
   /**
@@ -188,10 +195,11 @@ public record SeenHost(
    */
   public String renewed(String moreThan) {
     String ago = age.age() + " s ago";
-    return switch (state) {
-      case LEFT, DAMAGED -> "-";
-      case UNKNOWN -> "not known";
-      case ALIVE, SILENT, DEAD -> age.known() == Known.AT_LEAST ? moreThan + ago : ago;
+    return switch (liveness) {
+      case LEFT, REPLACED -> "-";
+      case UNKNOWN -> isDamaged() ? "-" : "not known";
+      case ALIVE, LATE, UNRESPONSIVE, DEAD, FENCED ->
+          age.known() == Known.AT_LEAST ? moreThan + ago : ago;
     };
   }
 
@@ -214,7 +222,7 @@ public record SeenHost(
   /** Returns a live host with the same name, which is usually this host after a new join. */
   public Optional<SeenHost> successor(List<SeenHost> hosts) {
     return hosts.stream()
-        .filter(other -> other.state == State.ALIVE && other.name().equals(name()))
+        .filter(other -> other.liveness == Liveness.ALIVE && other.name().equals(name()))
         .findFirst();
   }
 
@@ -325,25 +333,26 @@ public record SeenHost(
     Set<Guest.State> ofUnresponsive =
         Set.of(Guest.State.FAILING_OVER, Guest.State.WAITING_FOR_FENCING, Guest.State.UNKNOWN);
     boolean isUnresponsive =
-        state == State.ALIVE
+        liveness == Liveness.ALIVE
             && age.age() >= age.unresponsiveAfter()
             && guests.stream()
                 .filter(guest -> ofUnresponsive.contains(guest.state()))
                 .anyMatch(guest -> HostNames.mayBeOf(signed, guest.host()));
     return isUnresponsive
-        ? new SeenHost(hostId, signed, generation, timestamp, ioTimeout, State.SILENT, age, fault)
+        ? new SeenHost(
+            hostId, signed, generation, timestamp, ioTimeout, Liveness.UNRESPONSIVE, age, fault)
         : this;
   }
 
   /** Returns the host as JSON (docs/reference/cli.md). */
   public Json json() {
-    boolean isWatched = age.known() != Known.EXACTLY && state != State.ALIVE;
+    boolean isWatched = age.known() != Known.EXACTLY && liveness != Liveness.ALIVE;
     boolean isByTime = isUnresponsive() && age.deadAfter() != HostAge.NEVER;
     return new Json()
         .put("host_id", hostId)
         .put("name", name())
         .put("raw_name", signed)
-        .put("state", state)
+        .put("state", stateText())
         .put("renewed_seconds_ago", seconds(Known.EXACTLY))
         .put("seen_seconds_ago", seconds(Known.SEEN))
         .put("silent_seconds", isWatched ? age.age() : 0)
@@ -355,6 +364,6 @@ public record SeenHost(
 
   private Optional<Long> seconds(Known how) {
     return Optional.of(age.age())
-        .filter(_ -> age.known() == how && state != State.LEFT && state != State.DAMAGED);
+        .filter(_ -> age.known() == how && liveness != Liveness.LEFT && !isDamaged());
   }
 }

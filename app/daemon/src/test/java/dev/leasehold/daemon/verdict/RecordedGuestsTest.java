@@ -3,6 +3,7 @@ package dev.leasehold.daemon.verdict;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.report.Problem.Field;
@@ -44,7 +45,7 @@ class RecordedGuestsTest {
     return new RecordedGuests(Optional.of(report.build()));
   }
 
-  private static SeenHost kvm1(SeenHost.State state, int age) {
+  private static SeenHost kvm1(Liveness state, int age) {
     HostAge time = HostAge.of(Duration.ofSeconds(age), Known.SEEN, 10, 60, NOW);
     return new SeenHost(1, "kvm1", 1, 1000, 10, state, time, Optional.empty());
   }
@@ -73,9 +74,9 @@ class RecordedGuestsTest {
     String coming =
         "host kvm1 is unresponsive; the failover of guest web begins at %s, unless that host is back by then"
             .formatted(ClockTime.of(at, at));
-    assertThat(status(kvm1(SeenHost.State.SILENT, 50), "web"))
+    assertThat(status(kvm1(Liveness.UNRESPONSIVE, 50), "web"))
         .isEqualTo("protected, but " + coming + "\n");
-    assertThat(status(kvm1(SeenHost.State.SILENT, 90), "web"))
+    assertThat(status(kvm1(Liveness.UNRESPONSIVE, 90), "web"))
         .isEqualTo(
             "GUESTS DOWN: " + coming + "; if you know that it is off: leasehold fenced kvm1\n");
   }
@@ -83,7 +84,7 @@ class RecordedGuestsTest {
   @Test
   void nobodyIsToldToStartAGuestThatCannotFailOver() {
     down("db", "it has the local disk /db.img");
-    assertThat(status(kvm1(SeenHost.State.DEAD, 200), "db"))
+    assertThat(status(kvm1(Liveness.DEAD, 200), "db"))
         .isEqualTo(
             """
             GUESTS DOWN: host kvm1 is dead; guest db is not failing over; "leasehold why GUEST" says what to do
@@ -94,9 +95,9 @@ class RecordedGuestsTest {
   @Test
   void nobodyIsToldToStartAGuestThatRunsOrIsBeingRestarted() {
     guest("moved", State.RUNNING, "kvm2", "");
-    assertThat(status(kvm1(SeenHost.State.DEAD, 200), "moved")).isEqualTo("protected\n");
+    assertThat(status(kvm1(Liveness.DEAD, 200), "moved")).isEqualTo("protected\n");
     guest("web", State.FAILING_OVER, "kvm1", "");
-    assertThat(status(kvm1(SeenHost.State.DEAD, 200), "moved", "web"))
+    assertThat(status(kvm1(Liveness.DEAD, 200), "moved", "web"))
         .isEqualTo("GUESTS DOWN: host kvm1 is dead; guest web is failing over\n");
     assertThat(recorded().why("moved", NOW)).isEmpty();
     assertThat(recorded().why("web", NOW).map(StatusVerdict::line))
@@ -107,7 +108,7 @@ class RecordedGuestsTest {
   @Test
   void theLeasesGiveTheAdviceForAGuestWithoutAState() {
     guest("moved", State.RUNNING, "kvm2", "");
-    assertThat(status(kvm1(SeenHost.State.DEAD, 200), "moved", "plain"))
+    assertThat(status(kvm1(Liveness.DEAD, 200), "moved", "plain"))
         .startsWith("GUESTS DOWN: host kvm1 is dead; the disks of guest plain are free since ")
         .endsWith("then start it on another host\n");
   }
@@ -115,7 +116,7 @@ class RecordedGuestsTest {
   @Test
   void aGuestOfAHostWithoutAWatchdogWaitsForFencing() {
     guest("web", State.WAITING_FOR_FENCING, "kvm1", "");
-    assertThat(status(kvm1(SeenHost.State.DEAD, 200), "web"))
+    assertThat(status(kvm1(Liveness.DEAD, 200), "web"))
         .isEqualTo(
             "GUESTS DOWN: host kvm1 is dead and has no watchdog; guest web waits for fencing; if"
                 + " you know that it is off: leasehold fenced kvm1\n");
@@ -145,12 +146,11 @@ class RecordedGuestsTest {
 
   @Test
   void aHostIsNotAliveWhileItsGuestsCallItUnresponsive() {
-    SeenHost overdue = kvm1(SeenHost.State.ALIVE, 46);
-    assertThat(overdue.agreeingWith(List.of()).state()).isEqualTo(SeenHost.State.ALIVE);
+    SeenHost overdue = kvm1(Liveness.ALIVE, 46);
+    assertThat(overdue.agreeingWith(List.of()).liveness()).isEqualTo(Liveness.ALIVE);
     guest("web", State.FAILING_OVER, "kvm1", "its host is unresponsive");
     List<Guest> guests = report.build().guests();
-    assertThat(overdue.agreeingWith(guests).state()).isEqualTo(SeenHost.State.SILENT);
-    assertThat(kvm1(SeenHost.State.ALIVE, 3).agreeingWith(guests).state())
-        .isEqualTo(SeenHost.State.ALIVE);
+    assertThat(overdue.agreeingWith(guests).liveness()).isEqualTo(Liveness.UNRESPONSIVE);
+    assertThat(kvm1(Liveness.ALIVE, 3).agreeingWith(guests).liveness()).isEqualTo(Liveness.ALIVE);
   }
 }
