@@ -211,6 +211,15 @@ final class Sandbox implements AutoCloseable {
     return add(Cli.start(this, by, args));
   }
 
+  /**
+   * Starts it with a file in the place of leasehold.conf. The cluster key lies beside that file.
+   */
+  Cli startWith(Path configuration, String... args) throws IOException {
+    List<String> line = new ArrayList<>(by);
+    line.addAll(List.of("env", "LEASEHOLD_CONF=" + configuration));
+    return start(line, List.of(args));
+  }
+
   /** Starts another main class than that of the command. */
   Cli startMain(Class<?> main, String... args) throws IOException {
     return add(Cli.startProgram(this, OurJvm.command(main.getName(), List.of(args))));
