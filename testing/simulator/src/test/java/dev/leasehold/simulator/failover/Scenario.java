@@ -308,6 +308,7 @@ final class Scenario implements World.Driver {
       case "libvirt hangs" -> faults.get().add(SimLibvirt.Fault.HANGS);
       case "libvirt forgets why guests end" -> faults.get().add(SimLibvirt.Fault.FORGETS);
       case "libvirt refuses starts" -> faults.get().add(SimLibvirt.Fault.REFUSES_STARTS);
+      case "libvirt fails starts late" -> faults.get().add(SimLibvirt.Fault.FAILS_STARTS_LATE);
       case "libvirt delays starts" -> faults.get().add(SimLibvirt.Fault.DELAYS_STARTS);
       case "libvirt works" -> faults.get().clear();
       case "loses its firmware files" -> world.guests().forEach(host.files()::removeFirmware);

@@ -76,6 +76,8 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     /** libvirt has forgotten why processes have ended. */
     FORGETS,
     REFUSES_STARTS,
+    /** A start fails after it has got its leases, and after the guest's record was replaced. */
+    FAILS_STARTS_LATE,
     /** A start hangs before it has a process, and continues when this fault ends. */
     DELAYS_STARTS
   }
@@ -322,7 +324,10 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     for (Vm.Disk disk : guest.disks()) {
       daemon.manager().lockspaces().ensureValid(Name.of(disk.store().lockspace()));
     }
-    if (!qemu.process().alive() || daemon.isShuttingDown() || world.driver().failsToStart()) {
+    if (!qemu.process().alive()
+        || daemon.isShuttingDown()
+        || faults.contains(Fault.FAILS_STARTS_LATE)
+        || world.driver().failsToStart()) {
       throw new IOException("QEMU has failed");
     }
     // Without a watchdog, a lease does not prove that its holder has ended. A person knows that.

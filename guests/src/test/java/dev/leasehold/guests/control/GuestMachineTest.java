@@ -1,0 +1,411 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.control;
+
+import static dev.leasehold.cluster.Liveness.ALIVE;
+import static dev.leasehold.cluster.Liveness.DEAD;
+import static dev.leasehold.cluster.Liveness.FENCED;
+import static dev.leasehold.cluster.Liveness.LEFT;
+import static dev.leasehold.cluster.Liveness.UNKNOWN;
+import static dev.leasehold.cluster.Liveness.UNRESPONSIVE;
+import static dev.leasehold.guests.record.SampleRecords.KVM1;
+import static dev.leasehold.guests.record.SampleRecords.THEN;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.cluster.LeaseVersion;
+import dev.leasehold.cluster.LeaseVersion.WithBallot;
+import dev.leasehold.cluster.Liveness;
+import dev.leasehold.cluster.Membership;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.RestartPolicy;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.guests.placement.FailoverFacts;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestRecord.End;
+import dev.leasehold.guests.record.GuestRecord.InStore;
+import dev.leasehold.guests.record.GuestRecord.RecordedLease;
+import dev.leasehold.guests.record.GuestStore.Offer;
+import dev.leasehold.guests.record.SampleOffers;
+import dev.leasehold.guests.record.SampleRecords;
+import dev.leasehold.lease.Member;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import org.junit.jupiter.api.Test;
+
+/**
+ * The rules that no scenario file can show, because the simulator has no clones, no forged leases,
+ * and the same host id and timeouts for a host everywhere. The guest ran on kvm1, and kvm2 decides
+ * unless a test says otherwise.
+ */
+class GuestMachineTest {
+  private static final Member KVM2 = new Member(2, 1);
+  private static final Member KVM1_AFTER_BOOT = new Member(1, 2);
+  private static final Member KVM1_WITH_NEW_ID = new Member(3, 1);
+
+  /** An additional store, in which the hosts have each other's host ids. */
+  private static final String FAR = StoreAddress.additional("/far", new UUID(1, 2)).lockspace();
+
+  private static final Member KVM1_FAR = new Member(2, 7);
+  private static final Member KVM2_FAR = new Member(1, 3);
+  private static final RestartPolicy HA =
+      new RestartPolicy(RestartPolicy.Which.ALL, List.of(), 0, false);
+
+  /** No test lets more seconds pass at once. */
+  private static final int LONG = 600;
+
+  /** What the storage has for each disk's lease, if that is not the version in the record. */
+  private final Map<String, LeaseVersion> leases = new HashMap<>();
+
+  private final Map<Member, Liveness> inPrimary = new HashMap<>();
+  private final Map<Member, Liveness> inFar = new HashMap<>();
+  private final List<Offer> offers = new ArrayList<>();
+  private GuestRecord record = SampleRecords.of("web");
+  private GuestNote note = GuestNote.NONE;
+  private String machine = "m2";
+  private Member me = KVM2;
+  private Member meInFar = KVM2_FAR;
+  private int fireTimeout = 60;
+  private long joinedAt = -LONG;
+  private long second;
+  private Optional<Decision> last = Optional.empty();
+
+  // ---- which host starts a lost guest, and when ----
+
+  @Test
+  void aHostWhoseWatchdogFiresLaterIsWaitedForThatMuchLonger() {
+    fireTimeout = 30;
+    inPrimary.put(KVM1, DEAD);
+    assertThat(secondsUntil(Action.RESTART)).contains(30);
+  }
+
+  @Test
+  void aFencedHostIsNotWaitedForWhateverItsWatchdog() {
+    fireTimeout = 30;
+    inPrimary.put(KVM1, FENCED);
+    assertThat(secondsUntil(Action.RESTART)).contains(0);
+  }
+
+  @Test
+  void aHostThatHasJustJoinedGivesTheOthersAMinuteToComeBack() {
+    joinedAt = 0;
+    inPrimary.put(KVM1, DEAD);
+    assertThat(secondsUntil(Action.RESTART)).contains(60);
+  }
+
+  @Test
+  void aHostThatIsBackUnderAnotherIdHasAMinuteForItsGuests() {
+    inPrimary.putAll(Map.of(KVM1, DEAD, KVM1_WITH_NEW_ID, ALIVE));
+    offers.add(SampleOffers.of("m1", KVM1_WITH_NEW_ID, THEN, List.of()));
+    assertThat(secondsUntil(Action.RESTART)).contains(60);
+  }
+
+  /** Only that host knows which of its guests were stopped by hand while the storage was away. */
+  @Test
+  void aHostThatHasLeftAfterALossHasAMinuteForItsGuests() {
+    inPrimary.put(KVM1, LEFT);
+    assertThat(secondsUntil(Action.RESTART)).contains(60);
+  }
+
+  @Test
+  void underAnotherIdAHostWaitsOnlyForItsFormerWatchdog() {
+    decideOnKvm1As(KVM1_WITH_NEW_ID);
+    fireTimeout = 30;
+    inPrimary.put(KVM1, DEAD);
+    assertThat(secondsUntil(Action.RESTART)).contains(30);
+  }
+
+  @Test
+  void aCloneDoesNotTakeTheGuestsOfItsTwinForItsOwn() {
+    record = SampleRecords.of("web", 1, "a TPM", 0);
+    inPrimary.put(KVM1, FENCED);
+    decideOnKvm1As(KVM2);
+    assertStaysDown(GuestReason.BOUND);
+
+    decideOnKvm1As(KVM1_AFTER_BOOT);
+    assertThat(decide().action()).isEqualTo(Action.RESTART);
+  }
+
+  @Test
+  void aHostThatHasRejoinedWaitsHalfAMinuteForTheCauseOfAnEndAndThenRestartsNothing() {
+    decideOnKvm1As(KVM1_AFTER_BOOT);
+    note = note.withEnding(Optional.of(GuestNote.Ending.unseen("web", 42, GuestNote.Cause.OPEN)));
+    assertThat(decide().reason()).isEqualTo(GuestReason.END_UNRECORDED);
+    assertThat(secondsUntil(Action.CANCEL_FAILOVER)).contains(30);
+  }
+
+  // ---- the record and the leases must agree ----
+
+  @Test
+  void forgedLeasesRestartNoGuestThatHasEnded() {
+    record = record.ended(End.ON_PURPOSE);
+    leases.put("/web", held(KVM1, 5));
+    inPrimary.put(KVM1, FENCED);
+    assertStaysDown(GuestReason.PLAIN);
+  }
+
+  @Test
+  void aWithdrawnRecordRestartsNothing() {
+    record = record.withdrawn();
+    inPrimary.put(KVM1, FENCED);
+    assertStaysDown(GuestReason.RECORD_UNFIT);
+  }
+
+  @Test
+  void aGuestThatWasLostInASnapshotStaysDownAndItsImagesAreNamed() {
+    record = SampleRecords.of("web", 1, "", 0, "/web", "/overlay");
+    inPrimary.put(KVM1, FENCED);
+    assertStaysDown(GuestReason.DISKS_CHANGING);
+    assertThat(decide().words(Instant::toString)).contains("its images were /web, /overlay.");
+  }
+
+  @Test
+  void aCrashedGuestWaitsForItsWritesAndStaysDownIfSomebodyHasHadItsDisk() {
+    record = record.ended(End.CRASHED);
+    decideOnKvm1As(KVM1);
+    assertThat(decide().reason()).isEqualTo(GuestReason.LEASES_IN_USE);
+
+    leases.put("/web", free(KVM1, 5));
+    assertThat(decide().action()).isEqualTo(Action.RESTART);
+
+    leases.put("/web", free(KVM1, 6));
+    assertStaysDown(GuestReason.DISKS_RELEASED);
+  }
+
+  @Test
+  void anUnresponsiveHostIsFencedOnlyForAGuestThatStillHasItsLease() {
+    inPrimary.put(KVM1, UNRESPONSIVE);
+    assertThat(decide().action()).isEqualTo(Action.FENCE);
+
+    leases.put("/web", free(KVM1, 5));
+    assertThat(decide().action()).isEqualTo(Action.NONE);
+  }
+
+  @Test
+  void aLostGuestWithALocalDiskIsToBeStartedByHandOnlyOnItsOwnHost() {
+    record = SampleRecords.of("web", 1, "the local disk /d", 0);
+    record = record.with(record.guest().packed(false, Optional.empty(), Optional.empty(), 0));
+    inPrimary.put(KVM1, DEAD);
+    assertThat(decide().words(Instant::toString)).endsWith("only on host kvm1");
+  }
+
+  /** A wait for the leases is no failed attempt, of which there are only ten after an outage. */
+  @Test
+  void afterAnOutageAGuestWaitsUntilTheFormerGenerationOfItsHostIsDead() {
+    note = note.withOutage(Optional.of(new GuestNote.Outage(record.ended(End.STORE_LOST), "")));
+    record = record.with(record.guest().packed(false, Optional.empty(), Optional.empty(), 0));
+    decideOnKvm1As(KVM1_WITH_NEW_ID);
+    for (Liveness former : List.of(UNKNOWN, UNRESPONSIVE)) {
+      inPrimary.put(KVM1, former);
+      assertStaysDown(GuestReason.LEASES_IN_USE);
+    }
+    inPrimary.put(KVM1, DEAD);
+    assertThat(decide().action()).isEqualTo(Action.START_AFTER_OUTAGE);
+  }
+
+  // ---- several stores ----
+
+  @Test
+  void aGuestIsLostOnlyWithAStoreOfItsOwn() {
+    ranWith(true, "/far");
+    kvm1Is(UNRESPONSIVE, ALIVE);
+    assertThat(decide().action()).isEqualTo(Action.NONE);
+    kvm1Is(DEAD, ALIVE);
+    assertThat(decide().state()).isEqualTo(GuestState.RUNNING);
+    kvm1Is(DEAD, DEAD);
+    assertThat(decide().action()).isEqualTo(Action.RESTART);
+  }
+
+  @Test
+  void aGuestWaitsForItsLeasesInAllStores() {
+    ranWith(true, "/near", "/far");
+    kvm1Is(UNRESPONSIVE, UNRESPONSIVE);
+    assertThat(RecordedLeases.overdueOwners(record, hosts()))
+        .containsExactly(
+            new ClusterSnapshot.StoreMember(LeaseholdConfig.LOCKSPACE, KVM1),
+            new ClusterSnapshot.StoreMember(FAR, KVM1_FAR));
+    kvm1Is(FENCED, UNRESPONSIVE);
+    assertThat(decide().reason()).isEqualTo(GuestReason.LEASES_IN_USE);
+    kvm1Is(FENCED, FENCED);
+    assertThat(decide().action()).isEqualTo(Action.RESTART);
+  }
+
+  @Test
+  void aHostThatLosesAnAdditionalStoreMustSayWhyItReleasedTheOtherLeases() {
+    ranWith(true, "/near", "/far");
+    leases.put("/near", free(KVM1, 5));
+    kvm1Is(ALIVE, DEAD);
+    assertStaysDown(GuestReason.DISKS_CHANGING);
+
+    record = record.ended(End.STORE_LOST);
+    assertThat(decide().action()).isEqualTo(Action.RESTART);
+  }
+
+  /** The guest has given up a disk while the primary store was away, and then its host has died. */
+  @Test
+  void aLeaseLeftInAnAdditionalStoreExplainsNoFreeOne() {
+    ranWith(true, "/far", "/old-far");
+    leases.put("/old-far", free(KVM1_FAR, 5));
+    kvm1Is(DEAD, DEAD);
+    assertStaysDown(GuestReason.DISKS_CHANGING);
+  }
+
+  @Test
+  void leavingThePrimaryStoreDoesNotProveTheEndOfAGuestInAnother() {
+    ranWith(false, "/far");
+    kvm1Is(LEFT, DEAD);
+    assertStaysDown(GuestReason.NOT_FENCED);
+  }
+
+  @Test
+  void theNextVersionInAnotherStoreIsNotTheNextVersion() {
+    ranWith(true, "/far");
+    RecordedLease next = record.leases().getFirst().with(6, Optional.empty());
+    RecordedLease moved = new RecordedLease("/far", "/far", 6);
+    assertThat(RecordedLeases.follow(record, List.of(next))).isTrue();
+    assertThat(RecordedLeases.follow(record, List.of(moved))).isFalse();
+  }
+
+  @Test
+  void atBootTheHostIdsOfEachStoreSayWhetherAGuestHasMoved() {
+    ranWith(true, "/far");
+    record = record.ended(End.ON_PURPOSE);
+    note = note.withAutostart(Optional.of(new GuestNote.Autostart("web", false, true)));
+    decideOnKvm1As(KVM1_AFTER_BOOT);
+    meInFar = new Member(2, 8);
+
+    leases.put("/far", free(KVM1_FAR, 5));
+    assertThat(decide().action()).isEqualTo(Action.AUTOSTART);
+    leases.put("/far", free(KVM2_FAR, 6));
+    assertThat(decide().action()).isEqualTo(Action.SKIP_AUTOSTART);
+  }
+
+  // ---- the cluster ----
+
+  private static LeaseVersion held(Member owner, long lver) {
+    return new LeaseVersion(owner, lver, false);
+  }
+
+  private static LeaseVersion free(Member owner, long lver) {
+    return new LeaseVersion(owner, lver, true);
+  }
+
+  /** Has a host with the machine id of kvm1 decide, which has just joined. */
+  private void decideOnKvm1As(Member member) {
+    machine = "m1";
+    me = member;
+    joinedAt = second;
+  }
+
+  private void kvm1Is(Liveness inPrimaryStore, Liveness inFarStore) {
+    inPrimary.put(KVM1, inPrimaryStore);
+    inFar.put(KVM1_FAR, inFarStore);
+  }
+
+  /** Gives the guest these disks. A name that ends with "far" has its lease in {@link #FAR}. */
+  private void ranWith(boolean watchdog, String... disks) {
+    InStore far = new InStore(FAR, KVM1_FAR, Optional.empty());
+    List<RecordedLease> held = new ArrayList<>();
+    for (String disk : disks) {
+      held.add(
+          new RecordedLease(disk, disk, 5, Optional.of(far).filter(_ -> disk.endsWith("far"))));
+    }
+    GuestRecord web =
+        SampleRecords.on(1, watchdog, SampleRecords.withDisks(List.of(disks), List.of()));
+    record = GuestRecord.of(web.guest(), web.run(), held);
+  }
+
+  private Membership hosts() {
+    Map<Member, Liveness> all = new HashMap<>(inPrimary);
+    all.put(me, ALIVE);
+    return new Membership(me, all, Map.of(FAR, new Membership(meInFar, inFar, Map.of())));
+  }
+
+  // ---- the controller ----
+
+  private void assertStaysDown(GuestReason reason) {
+    assertThat(secondsUntil(Action.RESTART)).isEmpty();
+    assertThat(decide().reason()).isEqualTo(reason);
+  }
+
+  /** Decides once a second until the machine asks for an action; empty if it never does. */
+  private Optional<Integer> secondsUntil(Action action) {
+    for (int passed = 0; passed < LONG; passed++, second++) {
+      if (decide().action() == action) {
+        return Optional.of(passed);
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** Decides on a view whose findings are fresh. */
+  private Decision decide() {
+    long nanos = Duration.ofSeconds(second).toNanos();
+    Instant now = THEN.plusSeconds(second);
+    Membership hosts = hosts();
+    GuestView.Host host =
+        new GuestView.Host(
+            new Ports.Settings(machine, "here", "/leases", HA, Duration.ofMinutes(5)),
+            nanos,
+            now,
+            Optional.of(me),
+            fireTimeout,
+            Optional.empty(),
+            true,
+            false,
+            true,
+            List.of());
+    FailoverFacts facts =
+        new FailoverFacts(
+            List.of(record), offers, Map.of(), it -> !hosts.liveness(it).isGone(), HA::rank, now);
+    ClusterSnapshot cluster =
+        new ClusterSnapshot(
+            nanos,
+            hosts,
+            Map.of(LeaseholdConfig.LOCKSPACE, Duration.ofSeconds(joinedAt).toNanos()),
+            Map.of(),
+            facts,
+            new ClusterSnapshot.Forecast(facts),
+            HA,
+            List.of("key"));
+    boolean isOverdue = !RecordedLeases.overdueOwners(record, hosts).isEmpty();
+    GuestView view =
+        new GuestView(
+            record.uuid(),
+            host,
+            Optional.of(cluster),
+            Optional.of(record),
+            Optional.empty(),
+            note,
+            Optional.of(examine(nanos, hosts)),
+            new GuestView.Progress(
+                last, Action.NONE, GuestView.Comparison.NOT_DUE, true, GuestView.Attempts.NONE),
+            new GuestView.Turn(100, false, true, Optional.empty(), false, false, isOverdue));
+    Decision decision = GuestMachine.decide(view);
+    last = Optional.of(decision);
+    return decision;
+  }
+
+  private Findings examine(long nanos, Membership hosts) {
+    GuestRecord run = note.outage().map(GuestNote.Outage::run).orElse(record);
+    Map<RecordedLease, WithBallot> states = new LinkedHashMap<>();
+    for (RecordedLease lease : run.leases()) {
+      LeaseVersion leader =
+          leases.getOrDefault(lease.disk(), held(run.ownerOf(lease), lease.lver()));
+      states.put(lease, new WithBallot(leader, Optional.empty()));
+    }
+    return new Findings(
+        nanos,
+        Optional.of(run),
+        Findings.RecordFile.READ,
+        Findings.Policies.USUAL,
+        LeaseEvidence.of(run, hosts, states),
+        false,
+        Optional.empty());
+  }
+}
