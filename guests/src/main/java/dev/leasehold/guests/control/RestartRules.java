@@ -117,7 +117,7 @@ final class RestartRules {
       return unexamined().doing(Action.CANCEL_FAILOVER);
     }
     return forMaintenance()
-        .or(() -> found.leases().inUse() ? Optional.of(waiting(LEASES_IN_USE)) : Optional.empty())
+        .or(() -> forHeldLease(found))
         .or(() -> forAnotherHost(found))
         .or(() -> refusal(found))
         .or(this::forRoom)
@@ -235,9 +235,11 @@ final class RestartRules {
         .doing(Action.EXAMINE);
   }
 
-  /** Has a guest that waits examined again every few seconds. */
+  /** Has a guest that waits examined again every few seconds, unless it has other work. */
   private Decision again(Findings found, Decision decision) {
-    return found.isStale(host) ? decision.doing(Action.EXAMINE) : decision;
+    return found.isStale(host) && decision.action() == Action.NONE
+        ? decision.doing(Action.EXAMINE)
+        : decision;
   }
 
   /** Whether a person has suspended the guest here, while its host could not record that. */
@@ -271,6 +273,18 @@ final class RestartRules {
     return isOwn && run.end().isMaintenance()
         ? Optional.of(notDue(LEAVES_THIS_HOST))
         : Optional.empty();
+  }
+
+  /**
+   * Holds back a guest while one of its leases is held. Its host may be dead in one store and only
+   * unresponsive in another, where fencing still shortens the wait.
+   */
+  private Optional<Decision> forHeldLease(Findings found) {
+    if (!found.leases().inUse()) {
+      return Optional.empty();
+    }
+    boolean fences = !record.run().end().isUnintended() && isWorthFencing(view, record);
+    return Optional.of(waiting(LEASES_IN_USE).doing(fences ? Action.FENCE : Action.NONE));
   }
 
   /**
