@@ -10,8 +10,7 @@ import java.util.Optional;
 /**
  * The part of {@link GuestMachine} that decides about a guest with autostart, once after each boot.
  * libvirt does its own autostart, and {@link StartGate} refuses the guests that must not start
- * here. libvirt tries each guest only once, so the controller starts those that are left. Does no
- * I/O.
+ * here. libvirt tries each guest only once, so the controller starts the rest. Does no I/O.
  */
 final class AutostartRules {
   private AutostartRules() {}

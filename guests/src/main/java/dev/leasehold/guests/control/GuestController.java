@@ -25,8 +25,8 @@ import java.util.stream.Stream;
 /**
  * Owns all that this host knows and does about one guest, whichever host that guest runs on. It
  * collects a {@link GuestView}, has {@link GuestMachine} decide, and carries the action out on a
- * task of its own. It has one action under way at most, so a guest whose disk hangs holds up no
- * other.
+ * task of its own. It has one action under way at most, and a guest whose disk hangs holds up none
+ * of the other guests.
  *
  * <p>Only the scheduler's task calls the methods under "the scheduler's side", and they never wait
  * for shared storage. Any task may call the others.
@@ -385,10 +385,7 @@ final class GuestController {
     return ranked.orElseThrow().rank();
   }
 
-  /**
-   * Whether the guest must be decided in this round. A guest that is at rest costs no more than
-   * this.
-   */
+  /** Whether the guest must be decided in this round. An idle guest costs only this call. */
   boolean isDue(long now) {
     return isStirred || now - compareAt >= 0;
   }
@@ -622,10 +619,7 @@ final class GuestController {
             });
   }
 
-  /**
-   * Pauses after a decision or an action that has failed. A fault of the storage is reported
-   * elsewhere.
-   */
+  /** Pauses after a failed decision or action. A fault of the storage is reported elsewhere. */
   void hasFailed(Exception e) {
     boolean isBug = !(e instanceof IOException);
     pausedUntil = ports.nanos() + (isBug ? ROUTINE : AGAIN).toNanos();

@@ -21,8 +21,7 @@ import java.util.function.UnaryOperator;
 
 /**
  * The one way in which this host reads and changes what is kept about a guest: its record in the
- * primary store, and its note on this host. It remembers what it has read and written last.
- * Thread-safe.
+ * primary store, and its note on this host. It remembers its last read and write. Thread-safe.
  */
 final class GuestLedger {
   private final UUID uuid;

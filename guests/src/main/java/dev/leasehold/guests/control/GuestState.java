@@ -7,8 +7,7 @@ import java.util.Locale;
  * The states of a guest, as {@code leasehold guests} shows them. {@link GuestMachine} decides in
  * which of them a guest is.
  *
- * <p>To add a state, follow "a state of a guest" in docs/internals/design.md, "Where to add
- * something".
+ * <p>To add a state, see "Where to add something" in docs/internals/design.md.
  */
 public enum GuestState {
   /** The guest runs on a live host. */
@@ -38,7 +37,7 @@ public enum GuestState {
   /** The guest has a process on this host, but no record that tells more. */
   ACTIVE,
 
-  /** The guest was stopped, and then undefined or forgotten. It is not listed. */
+  /** The guest was forgotten, or is stopped and undefined on its last host. It is not listed. */
   DELETED;
 
   /** Returns the name for people, such as {@code failing over}. */

@@ -13,8 +13,8 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * All that this host knows of one guest at one moment, and all that {@link GuestMachine} decides
- * by. Immutable.
+ * All that this host knows of one guest at one moment. {@link GuestMachine} decides by this view
+ * and by nothing else. Immutable.
  *
  * @param cluster the hosts, offers and policies; empty if this host has not read them lately
  * @param record the guest's record, which may be some seconds old

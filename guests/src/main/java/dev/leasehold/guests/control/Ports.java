@@ -93,6 +93,7 @@ public record Ports(
 
   /** The right to restart one guest, until it is closed. */
   public interface Claim extends AutoCloseable {
+    /** Releases the claim. */
     @Override
     void close();
   }

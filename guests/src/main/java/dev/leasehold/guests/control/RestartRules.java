@@ -52,16 +52,16 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The part of {@link GuestMachine} that decides whether and when this host restarts a guest. Does
- * no I/O.
+ * The part of {@link GuestMachine} that decides whether and when this host restarts a guest. Like
+ * the rest of that machine, it does no I/O.
  *
  * <p><b>A guest is lost</b> if its record says so ({@link RecordedLeases#seemsLost}), and its
  * leases are still as the record has them: the guest has not released them on purpose, and nobody
  * has acquired them since ({@link LeaseEvidence}).
  *
  * <p>Hosts do not talk to each other. Each goes through the lost guests in the same order, and
- * starts those for which it has room and gets the claim, a lease that lets only one host restart a
- * guest.
+ * starts those for which it has room and gets the claim. The claim is a lease that lets only one
+ * host restart a guest.
  */
 final class RestartRules {
   /** For this long, a host that may be coming back has the first right to restart its guests. */
@@ -252,8 +252,7 @@ final class RestartRules {
 
   /**
    * Holds back a guest that was stopped for the maintenance of its host. That host waits until it
-   * has joined anew. The other hosts give it the time for a reboot, unless it is confirmed as
-   * fenced.
+   * has joined anew. The other hosts give it time to reboot, unless it is confirmed as fenced.
    */
   private Optional<Decision> forMaintenance() {
     Run run = record.run();

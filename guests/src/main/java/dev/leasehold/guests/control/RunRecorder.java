@@ -167,8 +167,7 @@ final class RunRecorder {
   }
 
   /**
-   * Brings the record of a process up to date, and returns the record that the guest has
-   * afterwards.
+   * Brings the record of a process up to date, and returns the guest's record after that.
    *
    * @param hasNewLease see {@link GuestProcess.History#hasNewLease}
    */
@@ -203,7 +202,7 @@ final class RunRecorder {
       String name = original.get().guest().name();
       String cause =
           ("it has the UUID of guest %s on host %s, but other disks, so it has no HA; give it a"
-               + " UUID of its own, or, if it replaces that guest: leasehold guests %s --forget")
+                  + " UUID of its own, or, if it replaces that guest: leasehold guests %s --forget")
               .formatted(name, original.get().run().host(), guest.uuid());
       fault = Optional.of(cause);
       if (!wasCopy) {

@@ -70,8 +70,8 @@ public final class StartGate {
     controller.catchUpBefore(guest);
     if (ledger.note().autostart().isEmpty() || ports.starts().hasLibvirtAnswered()) {
       if (!isAutostart(guest)) {
-        ledger.change(
-            it -> it.withAutostart(Optional.empty())); // A person or a failover has taken charge.
+        // A person or a failover has taken charge of the guest.
+        ledger.change(it -> it.withAutostart(Optional.empty()));
       }
       return true;
     }
@@ -117,7 +117,7 @@ public final class StartGate {
     if (isUnattended(guest)) {
       throw LeaseFailure.unavailable(
           ("libvirt's status file of guest %s cannot be read, so its images cannot be checked; look"
-               + " at their backing files with \"qemu-img info\", and start the guest by hand")
+                  + " at their backing files with \"qemu-img info\", and start the guest by hand")
               .formatted(guest.name()));
     }
   }
@@ -133,8 +133,7 @@ public final class StartGate {
     boolean isCopy;
     try {
       last = lastRecord(guest, process);
-      // A guest of the same name is compared first, because it may just have an outdated
-      // definition.
+      // A guest of the same name is compared first, because its definition may just be outdated.
       isCopy =
           last.filter(it -> !it.guest().name().equals(guest.name())).isPresent()
               && runs.isCopy(guest, process, last);

@@ -56,6 +56,8 @@ final class StartQueue {
   private record Memory(long free, long readAt) {}
 
   /**
+   * Creates the queue of a host.
+   *
    * @param all a live view of all controllers of this host
    */
   StartQueue(Ports ports, Collection<GuestController> all) {

@@ -100,8 +100,7 @@ final class Starter {
                 ? GuestStarts.Origin.THIS_HOST
                 : GuestStarts.Origin.OTHER_HOST;
     FirmwareFiles firmware = ports.definitions().firmware(kept);
-    // This comes before the guest is defined, because a new definition would make its files
-    // suspect.
+    // This comes first, because a new definition of the guest would make its files suspect.
     Set<FirmwareKind> fromRecord = firmwareFromRecord(begun, firmware);
     GuestStarts.Restart restart = ports.starts().prepare(kept, origin, cluster.lostAt(begun));
     firmware.restore(kept.archive(), fromRecord);

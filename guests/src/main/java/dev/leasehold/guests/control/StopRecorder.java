@@ -26,8 +26,8 @@ import java.util.UUID;
  * Brings the record of a guest up to date that has no process on this host ({@link
  * Action#RECORD_STOP}). If this host is the guest's last one, the record gets how the run has
  * ended, the firmware state that it has left, and each later change of its definition or firmware
- * state. The leases never wait for this. One task at a time calls {@link #record}, which blocks on
- * storage.
+ * state. The leases never wait for this. {@link #record} blocks on storage, and only one task at a
+ * time may call it.
  */
 final class StopRecorder {
   private final Ports ports;
