@@ -196,8 +196,8 @@ record FirmwareRules(
           refusal(
               copy,
               ("its definition here has another firmware or TPM than the one that wrote its %s on"
-                   + " host %s; to get that definition: leasehold guests %s --xml | virsh define"
-                   + " /dev/stdin")
+                      + " host %s; to get that definition: leasehold guests %s --xml | virsh define"
+                      + " /dev/stdin")
                   .formatted(what, last.host(), ShellWord.of(guest)),
               false);
     };
