@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
-import dev.leasehold.daemon.journal.Restart;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.Lifetime;
@@ -25,7 +24,6 @@ import dev.leasehold.lease.HoldMode;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.run.local.Origin;
 import dev.leasehold.simulator.host.SimProcess;
 import java.io.IOException;
 import java.time.Duration;
