@@ -7,6 +7,7 @@ import dev.leasehold.guests.placement.FailoverFacts;
 import dev.leasehold.guests.placement.FailoverForecast;
 import dev.leasehold.guests.placement.Placement;
 import dev.leasehold.guests.record.FailoverObstacle;
+import dev.leasehold.guests.record.FirmwareVersion;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.lease.Member;
 import java.util.List;
@@ -72,11 +73,10 @@ public record ClusterSnapshot(
    * is so until the host is dead, and again once it is back.
    */
   boolean mayRecordFirmware(GuestRecord record) {
-    String machine = record.firmwareVersion().machine();
-    boolean isOfRun = record.isForgotten() || record.run().machine().equals(machine);
-    boolean isGone =
-        hosts.liveness(record.run().member()).isGone()
-            && RecordedLeases.liveness(record, hosts).isGone();
-    return isAlive(machine) || (isOfRun && !isGone);
+    FirmwareVersion version = record.firmwareVersion();
+    boolean holdsLeases =
+        record.isOf(version.machine(), version.pid())
+            && !RecordedLeases.liveness(record, hosts).isGone();
+    return !hosts.liveness(version.member()).isGone() || holdsLeases || isAlive(version.machine());
   }
 }

@@ -393,6 +393,7 @@ final class RunRecorder {
                       new FirmwareVersion(
                           ports.settings().machine(),
                           ports.settings().name(),
+                          me,
                           guest.pid(),
                           ownVersion().map(FirmwareVersion::since).orElse(packed.at()),
                           packed.at(),

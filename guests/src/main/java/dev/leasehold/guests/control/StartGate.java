@@ -271,7 +271,8 @@ public final class StartGate {
     }
     long begun = ports.nanos();
     while (true) {
-      Optional<Kept> kept = ports.store().kept(guest.uuid());
+      // This host's own save of the state may still be under way.
+      Optional<Kept> kept = ledger.exclusively(() -> ports.store().kept(guest.uuid()));
       Optional<GuestRecord> record = kept.map(Kept::record);
       Findings.RecordFile file = ledger.fileOf(record);
       if (file == Findings.RecordFile.LOCKED || runs.isCopy(guest, process, record)) {

@@ -286,6 +286,7 @@ final class StopRecorder {
                       new FirmwareVersion(
                           host.machine(),
                           host.name(),
+                          ports.cluster().primary().member().orElse(recorded.member()),
                           (int) it.pid(),
                           it.since(),
                           it.since(),

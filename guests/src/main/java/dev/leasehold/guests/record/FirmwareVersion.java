@@ -4,6 +4,7 @@ package dev.leasehold.guests.record;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.StoredTime;
+import dev.leasehold.lease.Member;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.EnumMap;
@@ -18,6 +19,7 @@ import java.util.TreeMap;
  *
  * @param machine the id of the run's host, which has its own copy of the state
  * @param host the name of that host
+ * @param member its host id and generation in the primary store, during the run
  * @param since when the run was first recorded
  * @param until up to this time, the files on that host are known to have been the guest's own
  * @param written when each file that is in the archive had been written last on that host
@@ -27,6 +29,7 @@ import java.util.TreeMap;
 public record FirmwareVersion(
     String machine,
     String host,
+    Member member,
     int pid,
     Instant since,
     Instant until,
@@ -46,7 +49,7 @@ public record FirmwareVersion(
   /** Returns this version, with its files known to be the guest's own at least up to a time. */
   public FirmwareVersion lastingUntil(Instant time) {
     return time.isAfter(until)
-        ? new FirmwareVersion(machine, host, pid, since, time, written, isFinal)
+        ? new FirmwareVersion(machine, host, member, pid, since, time, written, isFinal)
         : this;
   }
 
@@ -54,7 +57,7 @@ public record FirmwareVersion(
   public FirmwareVersion savedAfterEnd(Map<FirmwareKind, Instant> files) {
     Map<FirmwareKind, Instant> all = new HashMap<>(written);
     all.putAll(files);
-    return new FirmwareVersion(machine, host, pid, since, until, all, true)
+    return new FirmwareVersion(machine, host, member, pid, since, until, all, true)
         .lastingUntil(files.values().stream().max(Comparator.naturalOrder()).orElse(until));
   }
 
@@ -63,6 +66,7 @@ public record FirmwareVersion(
         new Fields()
             .put("machine", machine)
             .put("host", host)
+            .put("member", GuestStore.text(member))
             .put("pid", pid)
             .put("since", since)
             .put("until", until)
@@ -79,6 +83,7 @@ public record FirmwareVersion(
     return new FirmwareVersion(
         fields.text("machine"),
         fields.text("host"),
+        fields.get("member", GuestStore::member),
         fields.get("pid", Integer::parseInt),
         fields.get("since", StoredTime::parse),
         fields.get("until", StoredTime::parse),

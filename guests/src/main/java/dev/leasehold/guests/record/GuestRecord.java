@@ -400,6 +400,7 @@ public record GuestRecord(
             new FirmwareVersion(
                 run.machine(),
                 run.host(),
+                run.member(),
                 run.pid(),
                 run.noted(),
                 run.noted(),

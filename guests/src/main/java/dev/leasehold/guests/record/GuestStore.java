@@ -587,11 +587,11 @@ public final class GuestStore implements GuestRecords {
     return text;
   }
 
-  private static String text(Member member) {
+  static String text(Member member) {
     return member.hostId() + ":" + member.generation();
   }
 
-  private static Member member(String text) {
+  static Member member(String text) {
     String[] numbers = text.split(":", -1);
     if (numbers.length != 2) {
       throw new IllegalArgumentException(text + " is no host id with a generation");

@@ -82,7 +82,8 @@ class EarlierRecordsTest {
     assertThat(web.isListed()).isTrue();
     assertThat(web.guest().definition().presence()).isEqualTo(Definition.Presence.TRANSIENT);
     assertThat(web.firmwareVersion())
-        .isEqualTo(new FirmwareVersion("m1", "kvm1", 42, THEN, THEN, Map.of(), true));
+        .isEqualTo(
+            new FirmwareVersion("m1", "kvm1", web.run().member(), 42, THEN, THEN, Map.of(), true));
   }
 
   @Test

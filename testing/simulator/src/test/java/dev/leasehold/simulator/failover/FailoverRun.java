@@ -274,6 +274,7 @@ public final class FailoverRun implements World.Driver {
         "virsh start",
         () -> {
           if (files.defined(guest.uuid()).isEmpty()) {
+            daemon.tasks().sleep(Duration.ofMillis(20));
             files.define(definitions.get(guest));
           }
           daemon.libvirt().startByHand(definitions.get(guest));
