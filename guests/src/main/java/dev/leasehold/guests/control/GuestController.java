@@ -818,7 +818,7 @@ final class GuestController {
   private String whereItIs(GuestRecord record) {
     Run run = record.run();
     if (record.isForgotten()) {
-      return "its record was removed with --forget; start it by hand";
+      return "it was forgotten with --forget; start it by hand";
     }
     return run.machine().equals(ports.settings().machine())
         ? "another host has had one of its disks since; see \"leasehold why\""
