@@ -235,12 +235,24 @@ final class GuestMachine {
         .doing(isOverdue ? Action.CANCEL_FAILOVER : Action.NONE);
   }
 
-  /** Whether the guest's host has died in a cold move, before it had recorded the guest's end. */
+  /**
+   * Whether the guest's host has died in a cold move, before it had recorded the guest's end. The
+   * guest may not have shut down, so its end needs the same proof as in any other failover.
+   */
   private boolean isHandOverUnrecorded(GuestRecord record, Liveness liveness) {
     return record.run().end() == End.NONE
         && liveness.isGone()
         && !record.tried()
-        && cluster().facts().policyOf(record).handOver().filter(it -> it.isOf(record)).isPresent();
+        && (record.run().watchdog()
+            || liveness == Liveness.FENCED
+            || liveness == Liveness.LEFT
+            || record.isAtHome(view.host().settings().machine(), cluster().hosts().me()))
+        && cluster()
+            .facts()
+            .policyOf(record)
+            .handOver()
+            .filter(it -> it.isOf(record) && view.host().now().isBefore(it.until()))
+            .isPresent();
   }
 
   /** The guest has a process on a host that renews its lease, or is only late with that. */
