@@ -74,6 +74,10 @@ public record Domain(
     ONE_SHOT,
     /** One of the guest's disks is {@code <transient/>}. */
     TRANSIENT_DISK,
+    /** The guest shares memory with its host, in a role in which QEMU does not migrate it. */
+    PEER_MEMORY,
+    /** The guest has a CD or floppy disk that libvirt does not drop on a host which lacks it. */
+    REQUIRED_MEDIUM,
     /** A block copy or an active commit is under way. */
     MIRROR
   }
@@ -254,6 +258,15 @@ public record Domain(
               .anyMatch(it -> !it.attribute("socket").isEmpty());
       case ONE_SHOT -> endsAtReboot(domain) && domain.has("os", "kernel");
       case TRANSIENT_DISK -> domain.has("devices", "disk", "transient");
+      case PEER_MEMORY ->
+          domain.all("devices", "shmem").anyMatch(it -> !it.attribute("role").equals("master"));
+      case REQUIRED_MEDIUM ->
+          domain
+              .all("devices", "disk")
+              .filter(Domain::isMedium)
+              .flatMap(it -> it.all("source"))
+              .anyMatch(
+                  it -> !Set.of("optional", "requisite").contains(it.attribute("startupPolicy")));
       case MIRROR -> domain.has("devices", "disk", "mirror");
     };
   }

@@ -21,6 +21,7 @@ import java.util.stream.Stream;
  * @param reason why the guest is in that state, such as {@code user} or {@code starting up}
  * @param pid the id of its process; 0 in the first moments of a start
  * @param job what libvirt is doing with the guest
+ * @param hasBlockJob whether a block copy, commit, pull or backup is under way
  * @param blockJobImages the images that block jobs write to, apart from the domain's mirrors: the
  *     lower images of a commit, the files of a backup, and disks that were unplugged during a job
  * @param backupFiles the targets and scratch files of a backup that is under way
@@ -34,6 +35,7 @@ public record DomainStatus(
     int pid,
     Job job,
     Domain domain,
+    boolean hasBlockJob,
     List<DomainDisk> blockJobImages,
     List<String> backupFiles,
     String domainXml,
@@ -122,6 +124,7 @@ public record DomainStatus(
                         .map(DomainStatus::job)
                         .orElse(new Job(Operation.NONE, "", "", false)),
                     domain,
+                    root.has("blockjobs", "blockjob"),
                     blockJobImages(root, sources),
                     backupFiles(root, sources),
                     domainXml(xml),

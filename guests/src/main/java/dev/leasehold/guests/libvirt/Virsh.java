@@ -52,7 +52,7 @@ public final class Virsh implements Libvirt {
   }
 
   /** Returns the libvirt at a URI, for a command. */
-  public static Libvirt at(String uri) {
+  public static Virsh at(String uri) {
     return new Virsh("virsh", uri, LibvirtDaemon.ofThisHost(), Optional.empty());
   }
 
@@ -212,6 +212,30 @@ public final class Virsh implements Libvirt {
         .lines()
         .map(String::strip)
         .collect(Collectors.toSet());
+  }
+
+  /** Returns the names of the active networks. */
+  public Set<String> activeNetworks() throws LibvirtException {
+    return ask("", List.of("net-list", "--name"))
+        .lines()
+        .map(String::strip)
+        .collect(Collectors.toSet());
+  }
+
+  /**
+   * Whether libvirt knows a network interface of its host, such as a bridge. A libvirt without its
+   * driver for interfaces knows none.
+   */
+  public boolean knowsInterface(String name) throws LibvirtException {
+    try {
+      call("iface-mac", "--interface=" + name);
+      return true;
+    } catch (LibvirtException e) {
+      if (e.isRefusal()) {
+        return false;
+      }
+      throw e;
+    }
   }
 
   // ---- changes ----

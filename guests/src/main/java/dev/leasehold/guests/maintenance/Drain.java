@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.maintenance;
 
-import dev.leasehold.guests.maintenance.DrainPlan.Move;
+import dev.leasehold.guests.maintenance.DrainPlan.Migrate;
+import dev.leasehold.guests.maintenance.DrainPlan.MoveCold;
+import dev.leasehold.guests.maintenance.DrainPlan.Request;
+import dev.leasehold.guests.maintenance.DrainPlan.Stay;
+import dev.leasehold.guests.maintenance.DrainPlan.Step;
 import dev.leasehold.guests.placement.FailoverFacts;
-import dev.leasehold.guests.placement.Veto;
 import dev.leasehold.guests.record.GuestRecord;
-import dev.leasehold.guests.record.Unfit;
 import java.io.IOException;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -19,8 +22,9 @@ import java.util.UUID;
 import java.util.function.BooleanSupplier;
 
 /**
- * Moves all guests off this host, one after the other (docs/guide/maintenance.md). Each guest is
- * placed just before it moves, because other hosts may be drained, fill up or die meanwhile.
+ * Moves all guests off this host, one after the other (docs/guide/maintenance.md). The {@link
+ * DrainPlan} for a guest is made just before it moves, because a job may begin, and other hosts may
+ * be drained, fill up or die meanwhile.
  *
  * <p>Safety does not depend on this class: the leases follow each guest as in any migration or
  * start. An instance is used once, by one thread.
@@ -40,22 +44,26 @@ public final class Drain {
    *
    * @param memory its memory in MiB
    * @param isBusy whether it is starting or migrating
-   * @param isPaused whether its CPUs are stopped, so that it cannot shut down
-   * @param hasFirmwareState whether it has UEFI variables or a TPM, which a definition does not
-   *     carry
    */
-  public record Tenant(
-      UUID uuid,
-      String name,
-      long memory,
-      boolean isBusy,
-      boolean isPaused,
-      boolean hasFirmwareState) {}
+  public record Tenant(UUID uuid, String name, int pid, long memory, boolean isBusy) {}
+
+  /** Is asked right before a guest is shut down. */
+  @FunctionalInterface
+  public interface LastCheck {
+    /** Says why the guest must keep running after all; empty if it may be shut down. */
+    Optional<String> objection() throws IOException;
+  }
 
   /** The port through which a drain reaches libvirt, the cluster's records and its user. */
   public interface Site {
     /** Lists the guests that have a process on this host. */
     List<Tenant> guests();
+
+    /** Examines a guest as it is now; empty if its process has ended. */
+    Optional<Mobility> mobility(Tenant guest);
+
+    /** Asks the libvirt of a host why it might not start a guest that has no record. */
+    Optional<String> obstacleOn(Tenant guest, String host);
 
     /** Reads what is known of all guests and hosts; empty in a cluster without HA. */
     Optional<FailoverFacts> facts() throws IOException;
@@ -72,10 +80,13 @@ public final class Drain {
     /**
      * Shuts a guest down, and starts it on another host. If that fails, starts it here again.
      *
-     * @param host empty to hand the guest over to failover, which also carries its firmware state
+     * @param record the record of the guest's run, from which that host starts it; empty if the
+     *     guest has none, and is started from its definition
      * @return why the guest has not moved; empty if it has
      */
-    Optional<String> moveCold(Tenant guest, Optional<String> host) throws IOException;
+    Optional<String> moveCold(
+        Tenant guest, String host, Optional<GuestRecord> record, LastCheck check)
+        throws IOException;
 
     /** Whether the user wants the drain to stop. */
     boolean isInterrupted();
@@ -86,6 +97,12 @@ public final class Drain {
     /** Tells the user what has become of a guest. */
     void tell(Tenant guest, String outcome);
   }
+
+  /** What is known in a cluster without HA. */
+  private static final FailoverFacts NO_FACTS =
+      new FailoverFacts(List.of(), List.of(), Map.of(), _ -> false, _ -> 0, Instant.EPOCH);
+
+  private static final String INTERRUPTED = "the drain was interrupted";
 
   private final Site site;
   private final String machine;
@@ -100,7 +117,7 @@ public final class Drain {
    *
    * @param machine the id of this host
    * @param target the only host that is to get guests, if the user has named one
-   * @param mayMoveCold whether a guest whose migration fails is shut down and started elsewhere
+   * @param mayMoveCold whether a guest that cannot migrate is shut down and started elsewhere
    */
   public Drain(Site site, String machine, Optional<String> target, boolean mayMoveCold) {
     this.site = site;
@@ -109,20 +126,34 @@ public final class Drain {
     this.mayMoveCold = mayMoveCold;
   }
 
-  /** Tells where each guest would go, and returns the names of the guests that would stay. */
+  /** Tells what would happen to each guest, and returns the names of those that would stay. */
   public List<String> dryRun() throws IOException {
+    List<Tenant> guests = site.guests().stream().sorted(order()).toList();
+    List<Step> steps = plan(guests, request(Set.of()), Optional.empty());
     List<String> staying = new ArrayList<>();
-    for (Move move : plan(site.guests(), Set.of())) {
-      site.tell(
-          move.guest(),
-          move.host()
-              .map(host -> "would migrate to " + host)
-              .orElse("would stay: " + move.obstacle()));
-      if (move.host().isEmpty()) {
-        staying.add(move.guest().name());
+    for (int i = 0; i < guests.size(); i++) {
+      site.tell(guests.get(i), forecast(steps.get(i)));
+      if (steps.get(i) instanceof Stay) {
+        staying.add(guests.get(i).name());
       }
     }
-    return staying;
+    return staying.stream().sorted().toList();
+  }
+
+  private static String forecast(Step step) {
+    return switch (step) {
+      case Migrate move ->
+          "would migrate to "
+              + move.host()
+              + move.uncheckedMedium().map(", if that host has its CD "::concat).orElse("");
+      case MoveCold move -> "would move cold " + details(move, move.host());
+      case Stay stay -> "would stay: " + stay.words();
+    };
+  }
+
+  private static String details(MoveCold move, String host) {
+    return "to %s%s, because %s"
+        .formatted(host, move.ejects() ? " with an empty CD drive" : "", move.cause());
   }
 
   /**
@@ -148,129 +179,136 @@ public final class Drain {
 
   /** The order of a failover, so that the most important guests get the free memory. */
   private Comparator<Tenant> order() throws IOException {
-    Optional<FailoverFacts> facts = site.facts();
-    return Comparator.<Tenant, Boolean>comparing(guest -> recordOf(guest, facts).isEmpty())
-        .thenComparingInt(guest -> facts.map(it -> it.rank().applyAsInt(guest.name())).orElse(0))
+    FailoverFacts facts = facts();
+    return Comparator.<Tenant, Boolean>comparing(guest -> !hasRecord(guest, facts))
+        .thenComparingInt(guest -> facts.rank().applyAsInt(guest.name()))
         .thenComparing(Tenant::name);
   }
 
-  private Optional<GuestRecord> recordOf(Tenant guest, Optional<FailoverFacts> facts) {
-    return facts.flatMap(it -> DrainPlan.recordOf(guest, it, machine));
+  private FailoverFacts facts() throws IOException {
+    return site.facts().orElse(NO_FACTS);
+  }
+
+  private boolean hasRecord(Tenant guest, FailoverFacts facts) {
+    return DrainPlan.recordOf(guest, facts, machine).isPresent();
   }
 
   /** Moves one guest, and returns what has become of it. */
   private String move(Tenant guest) throws IOException {
-    boolean hasRecord = recordOf(guest, site.facts()).isPresent();
+    long unpublished = hasRecord(guest, facts()) ? 0 : guest.memory();
     Set<String> failed = new HashSet<>();
     List<String> causes = new ArrayList<>();
-    while (failed.size() < MOST_HOSTS && !site.isInterrupted()) {
-      Move move = plan(List.of(guest), failed).getFirst();
-      if (move.host().isEmpty()) {
-        if (causes.isEmpty()) {
-          return "stays: " + move.obstacle();
+    while (true) {
+      Step step = plan(guest, request(failed), Optional.empty());
+      if (!failed.isEmpty() && (failed.size() >= MOST_HOSTS || !(step instanceof Migrate))) {
+        // A host to which the guest could not migrate may still be able to start it.
+        step = plan(guest, request(Set.of()), Optional.of(String.join("; ", causes)));
+      }
+      if (site.isInterrupted()) {
+        return "stays: " + INTERRUPTED;
+      }
+      switch (step) {
+        case Stay stay -> {
+          return "stays: " + stay.words();
         }
-        break;
+        case MoveCold move -> {
+          return moveCold(guest, move);
+        }
+        case Migrate(String host, _) -> {
+          Optional<String> failure =
+              site.migrate(guest, host, () -> site.isInterrupted() || isDrained(host));
+          if (failure.isEmpty()) {
+            unrecorded.merge(host, unpublished, Long::sum);
+            return "migrated to " + host + warningAbout(host);
+          }
+          failed.add(host);
+          causes.add(
+              isDrained(host)
+                  ? "host " + host + " is being drained too"
+                  : "the migration to " + host + " failed: " + failure.get());
+        }
       }
-      String host = move.host().get();
-      Optional<String> failure =
-          site.migrate(guest, host, () -> site.isInterrupted() || isDrained(host));
-      if (failure.isEmpty()) {
-        unrecorded.merge(host, hasRecord ? 0 : guest.memory(), Long::sum);
-        return "migrated to "
-            + host
-            + (isDrained(host)
-                ? ", which was drained meanwhile; run \"leasehold drain\" there again"
-                : "");
-      }
-      failed.add(host);
-      causes.add(
-          isDrained(host)
-              ? "host " + host + " is being drained too"
-              : "the migration to " + host + " failed: " + failure.get());
       if (site.guests().stream().noneMatch(it -> it.uuid().equals(guest.uuid()))) {
         return "has ended here: " + causes.getLast() + "; see \"leasehold who\"";
       }
     }
+  }
+
+  private String warningAbout(String host) {
+    return isDrained(host)
+        ? ", which was drained meanwhile; run \"leasehold drain\" there again"
+        : "";
+  }
+
+  private String moveCold(Tenant guest, MoveCold move) throws IOException {
+    Optional<String> failure =
+        site.moveCold(guest, move.host(), move.record(), () -> objection(guest, move));
+    if (failure.isPresent()) {
+      return "was not moved: " + move.cause() + "; its cold move failed: " + failure.get();
+    }
+    if (move.record().isEmpty()) {
+      unrecorded.merge(move.host(), guest.memory(), Long::sum);
+    }
+    // Any other host starts a guest with a record if the chosen host dies meanwhile.
+    String host =
+        facts().running().stream()
+            .filter(it -> it.uuid().equals(guest.uuid()) && !it.run().machine().equals(machine))
+            .map(it -> it.run().host())
+            .findAny()
+            .orElse(move.host());
+    return "moved cold " + details(move, host);
+  }
+
+  /** Plans a cold move to the same host again, and says why that has another result now. */
+  private Optional<String> objection(Tenant guest, MoveCold move) throws IOException {
+    Request request = new Request(machine, Optional.of(move.host()), Set.of(), true);
+    Step step = plan(guest, request, Optional.of(move.cause()));
     if (site.isInterrupted()) {
-      return "stays: the drain was interrupted";
+      return Optional.of(INTERRUPTED);
     }
-    String cause = String.join("; ", causes);
-    return mayMoveCold
-        ? moveCold(guest, cause)
-        : "stays: " + cause + "; to shut it down and start it elsewhere: leasehold drain --cold";
+    if (step instanceof Stay stay) {
+      return Optional.of(stay.obstacle());
+    }
+    return step instanceof MoveCold now && runOf(now).equals(runOf(move))
+        ? Optional.empty()
+        : Optional.of("its record has just changed; drain again");
   }
 
-  private String moveCold(Tenant guest, String cause) throws IOException {
-    Move move = plan(List.of(guest), Set.of()).getFirst();
-    Optional<String> obstacle =
-        move.host().isEmpty() ? Optional.of(move.obstacle()) : obstacleToColdMove(guest);
-    if (obstacle.isPresent()) {
-      return "stays: " + cause + "; it cannot be moved cold: " + obstacle.get();
-    }
-    Optional<String> host = move.host().filter(_ -> !guest.hasFirmwareState());
-    return site.moveCold(guest, host)
-        .map(failure -> "was not moved: " + cause + "; its cold move failed: " + failure)
-        .orElse("moved cold to " + host.orElse("another host") + ", because " + cause);
+  private static Optional<Instant> runOf(MoveCold move) {
+    return move.record().map(it -> it.run().noted());
   }
 
-  /** Finds out, while the guest still runs, what would keep it from starting elsewhere. */
-  private Optional<String> obstacleToColdMove(Tenant guest) throws IOException {
-    if (guest.isPaused()) {
-      return Optional.of("it is paused, and so cannot shut down");
-    }
-    Optional<FailoverFacts> facts = site.facts();
-    Optional<GuestRecord> record = recordOf(guest, facts);
-    if (!guest.hasFirmwareState()) {
-      return record.flatMap(it -> it.guest().unfit()).map(Unfit::words);
-    }
-    if (record.isEmpty() || target.isPresent()) {
-      return Optional.of(
-          "only failover carries its UEFI variables and its TPM state, and that needs"
-              + " restart_guests, a disk with a lease, and a drain without --to");
-    }
-    FailoverFacts known = facts.orElseThrow();
-    boolean isPaused =
-        known.policyOf(record.get()).pauseAt(known.now()).isPresent()
-            || known.policyOf(machine).pauseAt(known.now()).isPresent();
-    return Veto.of(record.get(), new Veto.Loss(isPaused, false, true, true), known.now())
-        .map(veto -> veto.beforeLoss(record.get()).words());
+  private Request request(Set<String> excluded) {
+    return new Request(machine, target, Set.copyOf(excluded), mayMoveCold);
   }
 
-  private List<Move> plan(List<Tenant> guests, Set<String> excluded) throws IOException {
+  private Step plan(Tenant guest, Request request, Optional<String> failure) throws IOException {
+    return plan(List.of(guest), request, failure).getFirst();
+  }
+
+  /**
+   * Returns a step for each guest, in their order. Waits a while for obstacles that may vanish.
+   *
+   * @param failure see {@link DrainPlan#next}
+   */
+  private List<Step> plan(List<Tenant> guests, Request request, Optional<String> failure)
+      throws IOException {
     for (int pauses = 0; ; pauses++) {
-      List<Move> moves = planOnce(guests, excluded);
-      if (moves.stream().noneMatch(Move::isPending) || pauses == PATIENCE || site.isInterrupted()) {
-        return moves;
+      DrainPlan plan = new DrainPlan(request, facts(), unrecorded, site::obstacleOn);
+      List<Step> steps = new ArrayList<>();
+      for (Tenant guest : guests) {
+        steps.add(
+            site.mobility(guest)
+                .map(mobility -> plan.next(guest, mobility, failure))
+                .orElse(new Stay(Optional.empty(), "it has just ended or was restarted", false)));
+      }
+      boolean isPending =
+          steps.stream().anyMatch(it -> it instanceof Stay stay && stay.isPending());
+      if (!isPending || pauses == PATIENCE || site.isInterrupted()) {
+        return steps;
       }
       site.pause("the other hosts to check the guests");
     }
-  }
-
-  private List<Move> planOnce(List<Tenant> guests, Set<String> excluded) throws IOException {
-    Optional<FailoverFacts> facts =
-        site.facts().filter(it -> target.map(host -> hasOffer(it, host)).orElse(true));
-    if (facts.isPresent()) {
-      return new DrainPlan(
-              facts.get(),
-              machine,
-              host -> !excluded.contains(host) && target.map(host::equalsIgnoreCase).orElse(true),
-              unrecorded)
-          .of(guests);
-    }
-    // Only the user can name a host that has published no offer. Any other name on the storage may
-    // be forged.
-    Optional<String> host = target.filter(name -> !excluded.contains(name));
-    return guests.stream()
-        .map(
-            guest ->
-                host.map(name -> Move.to(guest, name))
-                    .orElseGet(
-                        () -> Move.nowhere(guest, "name its new host: leasehold drain --to HOST")))
-        .toList();
-  }
-
-  private static boolean hasOffer(FailoverFacts facts, String host) {
-    return facts.offers().stream().anyMatch(offer -> offer.host().equalsIgnoreCase(host));
   }
 
   /**

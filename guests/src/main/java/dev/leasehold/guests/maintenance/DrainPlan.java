@@ -2,75 +2,115 @@
 package dev.leasehold.guests.maintenance;
 
 import dev.leasehold.guests.maintenance.Drain.Tenant;
+import dev.leasehold.guests.maintenance.Mobility.Limit;
 import dev.leasehold.guests.placement.FailoverFacts;
 import dev.leasehold.guests.placement.Placement;
-import dev.leasehold.guests.record.FailoverObstacle;
+import dev.leasehold.guests.placement.Placement.Choice;
+import dev.leasehold.guests.placement.Veto;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestStore.Offer;
-import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
-import java.util.function.Predicate;
-import java.util.function.ToLongFunction;
+import java.util.Set;
+import java.util.function.BiFunction;
 
 /**
- * Chooses the hosts to which a drain moves guests. It uses the {@link Placement} of a failover. A
- * guest without a record, such as a guest without leases, goes to the host with the most free
- * memory, and libvirt checks the rest. Does no I/O.
+ * Decides for one guest after the other whether it migrates, moves cold or stays, and to which host
+ * it goes. A dry run prints these decisions, and a drain carries them out.
+ *
+ * <p>A guest with a record is placed as in a failover ({@link Placement}). A guest without a
+ * record, such as a guest without leases, goes to the host with the most free memory. Does no I/O
+ * of its own. Not thread-safe.
  */
 final class DrainPlan {
+  /** What is to happen to one guest. */
+  sealed interface Step {}
+
   /**
-   * The choice for one guest.
+   * The guest migrates while it runs.
    *
-   * @param host the name of its new host; empty if it has none
-   * @param obstacle why it has none
+   * @param uncheckedMedium a CD without which libvirt refuses that, and that the host may lack
+   */
+  record Migrate(String host, Optional<String> uncheckedMedium) implements Step {}
+
+  /**
+   * The guest is shut down, and another host starts it.
+   *
+   * @param cause why it does not migrate
+   * @param record the record from which that host starts it; empty if the guest has none
+   * @param ejects whether that host starts it without one of its CDs
+   */
+  record MoveCold(String host, String cause, Optional<GuestRecord> record, boolean ejects)
+      implements Step {}
+
+  /**
+   * The guest keeps running here.
+   *
+   * @param noMigration why it does not migrate, if the obstacle is one to a cold move
    * @param isPending whether the obstacle may vanish within seconds
    */
-  record Move(Tenant guest, Optional<String> host, String obstacle, boolean isPending) {
-    static Move to(Tenant guest, String host) {
-      return new Move(guest, Optional.of(host), "", false);
-    }
-
-    static Move nowhere(Tenant guest, String obstacle) {
-      return new Move(guest, Optional.empty(), obstacle, false);
+  record Stay(Optional<String> noMigration, String obstacle, boolean isPending) implements Step {
+    String words() {
+      return noMigration.map(cause -> cause + "; it cannot be moved cold: ").orElse("") + obstacle;
     }
   }
 
-  private final FailoverFacts facts;
-  private final String machine;
-  private final List<Offer> takers;
-
   /**
-   * Prepares the choice.
+   * What the user has asked for.
    *
    * @param machine the id of the host that is drained
-   * @param isAllowed whether the host with a name may be chosen
+   * @param target the only host that is to get guests, if the user has named one
+   * @param excluded the names of the hosts that are not to be chosen
+   */
+  record Request(
+      String machine, Optional<String> target, Set<String> excluded, boolean mayMoveCold) {
+    boolean allows(String host) {
+      return !excluded.contains(host) && target.map(host::equalsIgnoreCase).orElse(true);
+    }
+  }
+
+  private final Request request;
+  private final FailoverFacts facts;
+  private final Placement.Round round;
+  private final BiFunction<Tenant, String, Optional<String>> remoteCheck;
+
+  /**
+   * The host that the user has named, if it has published no offer. Only the user can name such a
+   * host, because any other name on the storage may be forged.
+   */
+  private final Optional<String> unknownTarget;
+
+  /**
+   * Prepares the decisions.
+   *
+   * @param all has no records and no offers in a cluster without HA
    * @param unpublished for each host name, the MiB of guests without records that the host's offer
    *     may not count yet
+   * @param remoteCheck see {@link Drain.Site#obstacleOn}
    */
   DrainPlan(
+      Request request,
       FailoverFacts all,
-      String machine,
-      Predicate<String> isAllowed,
-      Map<String, Long> unpublished) {
+      Map<String, Long> unpublished,
+      BiFunction<Tenant, String, Optional<String>> remoteCheck) {
     List<Offer> offers =
         all.offers().stream()
-            .filter(offer -> offer.machine().equals(machine) || isAllowed.test(offer.host()))
+            .filter(it -> it.machine().equals(request.machine()) || request.allows(it.host()))
             .map(offer -> lessArrivals(offer, all, unpublished.getOrDefault(offer.host(), 0L)))
             .toList();
-    this.machine = machine;
+    this.request = request;
+    this.remoteCheck = remoteCheck;
     this.facts =
         new FailoverFacts(
             all.records(), offers, all.policies(), all.isAlive(), all.rank(), all.now());
-    this.takers =
-        facts.liveOffers().stream()
-            .filter(offer -> !offer.machine().equals(machine) && offer.obstacle().isEmpty())
-            .filter(offer -> Placement.takesGuests(all.policyOf(offer.machine()), all))
-            .toList();
+    this.round = new Placement(facts).newRound();
+    this.unknownTarget =
+        request
+            .target()
+            .filter(request::allows)
+            .filter(host -> offers.stream().noneMatch(it -> it.host().equalsIgnoreCase(host)));
   }
 
   /**
@@ -90,54 +130,147 @@ final class DrainPlan {
   /** Returns the record of a guest's present run on a machine, if it has one. */
   static Optional<GuestRecord> recordOf(Tenant guest, FailoverFacts facts, String machine) {
     return facts.running().stream()
-        .filter(it -> it.uuid().equals(guest.uuid()) && it.run().machine().equals(machine))
+        .filter(it -> it.uuid().equals(guest.uuid()) && it.isOf(machine, guest.pid()))
         .findAny();
   }
 
-  /** Returns a move for each of these guests. */
-  List<Move> of(List<Tenant> guests) {
-    List<Move> moves = new ArrayList<>();
-    Map<GuestRecord, Tenant> placeable = new HashMap<>();
-    List<Tenant> unrecorded = new ArrayList<>();
-    for (Tenant guest : guests) {
-      Optional<GuestRecord> record = recordOf(guest, facts, machine);
-      if (record.isEmpty()) {
-        unrecorded.add(guest);
-      } else if (record.get().guest().bound().isEmpty()) {
-        placeable.put(record.get(), guest);
-      } else {
-        moves.add(Move.nowhere(guest, "it has " + record.get().guest().bound()));
-      }
+  /**
+   * Decides about the next guest. The memory of a guest that leaves is not given to later guests.
+   *
+   * @param failure why the guest does not migrate, if that is known already
+   */
+  Step next(Tenant guest, Mobility mobility, Optional<String> failure) {
+    Optional<GuestRecord> record = recordOf(guest, facts, request.machine());
+    Optional<String> obstacle =
+        mobility
+            .obstacleToAnyMove()
+            .or(
+                () ->
+                    record
+                        .map(it -> it.guest().bound())
+                        .filter(it -> !it.isEmpty())
+                        .map("it has "::concat));
+    if (obstacle.isPresent()) {
+      return new Stay(failure, obstacle.get(), false);
     }
-    Map<String, Long> given = new HashMap<>();
-    for (Placement.Choice choice : new Placement(facts).of(placeable.keySet())) {
-      Tenant guest = Objects.requireNonNull(placeable.get(choice.guest()));
-      choice.target().ifPresent(host -> given.merge(host.machine(), guest.memory(), Long::sum));
-      moves.add(
-          new Move(
-              guest,
-              choice.target().map(Offer::host),
-              choice.obstacle().map(FailoverObstacle::words).orElse(""),
-              choice.isPending()));
+    Optional<String> cause = failure.or(mobility::obstacleToMigration);
+    if (unknownTarget.isPresent()) {
+      return toUnknownHost(guest, mobility, record.isPresent(), cause, unknownTarget.get());
     }
-    unrecorded.forEach(guest -> moves.add(byMemory(guest, given)));
-    return moves;
+    return record.isPresent()
+        ? withRecord(record.get(), mobility, cause)
+        : withoutRecord(guest, mobility, cause);
   }
 
-  private Move byMemory(Tenant guest, Map<String, Long> given) {
-    ToLongFunction<Offer> left = it -> it.room().memory() - given.getOrDefault(it.machine(), 0L);
+  // ---- guests with records, which the other hosts have checked ----
+
+  private Step withRecord(GuestRecord record, Mobility mobility, Optional<String> noMigration) {
+    Choice best = round.choose(record, host -> !host.verdicts().ejects(record));
+    Choice choice = best.target().isPresent() ? best : round.choose(record, _ -> true);
+    if (choice.target().isEmpty() || best.isPending()) {
+      // A host that has yet to check the guest may have the CD that the others lack.
+      return new Stay(noMigration, best.obstacle().orElseThrow().words(), best.isPending());
+    }
+    String host = choice.target().get().host();
+    boolean ejects = best.target().isEmpty();
+    Optional<String> cause =
+        noMigration.or(
+            () ->
+                Optional.of("host " + host + " lacks a CD that is in its drive")
+                    .filter(_ -> ejects && mobility.has(Limit.REQUIRED_MEDIUM)));
+    Step step =
+        cause.isEmpty()
+            ? new Migrate(host, Optional.empty())
+            : coldByRecord(
+                new MoveCold(host, cause.get(), Optional.of(record), ejects), record, mobility);
+    if (!(step instanceof Stay)) {
+      round.take(choice);
+    }
+    return step;
+  }
+
+  private Step coldByRecord(MoveCold move, GuestRecord record, Mobility mobility) {
+    // No job is under way, so a record that differs from the guest is about to be written again.
+    if (!record.isWhole()
+        || !Set.copyOf(record.guest().disks()).equals(Set.copyOf(mobility.disks()))) {
+      return noColdMove(move, "its record does not name its present disks yet", true);
+    }
+    Veto.Loss shutDown = new Veto.Loss(false, false, true, true);
+    return cold(
+        move,
+        mobility,
+        Veto.of(record.ended(GuestRecord.End.DRAINED), shutDown, facts.now())
+            .map(veto -> veto.beforeLoss(record).words()));
+  }
+
+  // ---- guests that no other host has checked ----
+
+  private Step withoutRecord(Tenant guest, Mobility mobility, Optional<String> noMigration) {
+    List<Offer> takers =
+        round.offers().stream()
+            .filter(host -> !host.machine().equals(request.machine()) && host.obstacle().isEmpty())
+            .toList();
     Optional<Offer> best =
         takers.stream()
-            .filter(host -> guest.memory() <= Math.max(0, left.applyAsLong(host)))
-            .max(Comparator.comparingLong(left));
+            .filter(host -> guest.memory() <= Math.max(0, host.room().memory()))
+            .max(Comparator.comparingLong(host -> host.room().memory()));
     if (best.isEmpty()) {
-      return Move.nowhere(
-          guest,
+      return new Stay(
+          noMigration,
           takers.isEmpty()
               ? Placement.NO_HOST.words()
-              : "it needs %d MiB, and no other host has that much free".formatted(guest.memory()));
+              : "it needs %d MiB, and no other host has that much free".formatted(guest.memory()),
+          false);
     }
-    given.merge(best.get().machine(), guest.memory(), Long::sum);
-    return Move.to(guest, best.get().host());
+    Step step = unchecked(guest, mobility, noMigration, best.get().host());
+    if (!(step instanceof Stay)) {
+      round.reserve(best.get().machine(), guest.memory());
+    }
+    return step;
+  }
+
+  private Step toUnknownHost(
+      Tenant guest, Mobility mobility, boolean hasRecord, Optional<String> cause, String host) {
+    return hasRecord && cause.isPresent()
+        ? new Stay(
+            cause,
+            "host %s has no HA, so it cannot start the guest from its record".formatted(host),
+            false)
+        : unchecked(guest, mobility, cause, host);
+  }
+
+  private Step unchecked(Tenant guest, Mobility mobility, Optional<String> cause, String host) {
+    if (cause.isEmpty()) {
+      return new Migrate(
+          host, mobility.localMedium().filter(_ -> mobility.has(Limit.REQUIRED_MEDIUM)));
+    }
+    return cold(
+        new MoveCold(host, cause.get(), Optional.empty(), false),
+        mobility,
+        mobility
+            .obstacleWithoutRecord()
+            .or(() -> remoteCheck.apply(guest, host).map(it -> "on " + host + ": " + it)));
+  }
+
+  // ---- the outcomes ----
+
+  /** Returns a cold move, unless it has an obstacle or the user has not allowed cold moves. */
+  private Step cold(MoveCold move, Mobility mobility, Optional<String> obstacle) {
+    if (obstacle.isPresent()) {
+      return noColdMove(move, obstacle.get(), false);
+    }
+    if (mobility.has(Limit.PAUSED)) {
+      return noColdMove(move, "it is paused, and so cannot shut down", false);
+    }
+    return request.mayMoveCold()
+        ? move
+        : new Stay(
+            Optional.empty(),
+            move.cause() + "; to shut it down and start it elsewhere: leasehold drain --cold",
+            false);
+  }
+
+  private static Stay noColdMove(MoveCold move, String obstacle, boolean isPending) {
+    return new Stay(Optional.of(move.cause()), obstacle, isPending);
   }
 }

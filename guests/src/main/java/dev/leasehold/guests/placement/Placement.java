@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
@@ -105,9 +106,16 @@ public final class Placement {
     Round round = new Round();
     List<Choice> choices = new ArrayList<>();
     for (GuestRecord guest : guests.stream().sorted(FailoverFacts.order(facts.rank())).toList()) {
-      choices.add(round.place(guest));
+      Choice choice = round.choose(guest, _ -> true);
+      round.take(choice);
+      choices.add(choice);
     }
     return choices;
+  }
+
+  /** Begins a placement in which the caller goes through the guests itself. */
+  public Round newRound() {
+    return new Round();
   }
 
   /** Returns the huge pages that a guest takes, as its own host has published them. */
@@ -141,15 +149,18 @@ public final class Placement {
     }
   }
 
-  /** What the hosts have taken so far in one placement. */
-  private final class Round {
+  /** What the hosts have taken so far in one placement. Not thread-safe. */
+  public final class Round {
     private final List<Taker> hosts = takers.stream().map(Taker::new).toList();
     private final Map<Group, Integer> groups = new HashMap<>(mates);
 
     /** The hosts to which the guests of a machine may go, by the id of that machine. */
     private final Map<String, List<Taker>> othersThan = new HashMap<>();
 
-    Choice place(GuestRecord guest) {
+    private Round() {}
+
+    /** Chooses a guest's target among the allowed hosts. Only {@link #take} uses up its room. */
+    public Choice choose(GuestRecord guest, Predicate<Offer> isAllowed) {
       Optional<HugePages> pages = hugePagesOf(guest);
       String group = facts.policyOf(guest).apart();
       List<Taker> others =
@@ -160,6 +171,7 @@ public final class Placement {
       for (Taker host : others) {
         // The search for an obstacle comes last, because it costs most.
         if ((best == null || isBetter(host, best, group))
+            && isAllowed.test(host.offer)
             && host.obstacle(guest, pages).isEmpty()) {
           best = host;
         }
@@ -170,12 +182,40 @@ public final class Placement {
             others.isEmpty() ? NO_HOST : summary(others, host -> host.obstacle(guest, pages)),
             others.stream().anyMatch(host -> host.isPending(guest)));
       }
-      boolean isBesideMate = matesOn(best, group) > 0;
-      best.room = best.room.less(guest.guest().memory(), pages);
-      if (!group.isEmpty()) {
-        groups.merge(new Group(group, best.offer.machine()), 1, Integer::sum);
+      return new Choice(
+          guest, Optional.of(best.offer), Optional.empty(), false, matesOn(best, group) > 0);
+    }
+
+    /** Counts a guest as running on its target, if it has one. */
+    public void take(Choice choice) {
+      if (choice.target().isEmpty()) {
+        return;
       }
-      return new Choice(guest, Optional.of(best.offer), Optional.empty(), false, isBesideMate);
+      GuestRecord guest = choice.guest();
+      String machine = choice.target().get().machine();
+      reserve(machine, guest.guest().memory(), hugePagesOf(guest));
+      String group = facts.policyOf(guest).apart();
+      if (!group.isEmpty()) {
+        groups.merge(new Group(group, machine), 1, Integer::sum);
+      }
+    }
+
+    /** Takes so many MiB of a machine's room, for a guest without a record. */
+    public void reserve(String machine, long memory) {
+      reserve(machine, memory, Optional.empty());
+    }
+
+    private void reserve(String machine, long memory, Optional<HugePages> pages) {
+      for (Taker host : hosts) {
+        if (host.offer.machine().equals(machine)) {
+          host.room = host.room.less(memory, pages);
+        }
+      }
+    }
+
+    /** Returns the offers of the hosts that take guests, each with the room that it has left. */
+    public List<Offer> offers() {
+      return hosts.stream().map(host -> host.offer.withRoom(host.room)).toList();
     }
 
     private boolean isBetter(Taker host, Taker than, String group) {

@@ -4,12 +4,16 @@ package dev.leasehold.guests.maintenance;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.guests.maintenance.Drain.Tenant;
+import dev.leasehold.guests.maintenance.Mobility.Limit;
 import dev.leasehold.guests.placement.FailoverFacts;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestStore.Offer;
 import dev.leasehold.guests.record.Policy;
+import dev.leasehold.guests.record.Room;
 import dev.leasehold.guests.record.SampleOffers;
 import dev.leasehold.guests.record.SampleRecords;
+import dev.leasehold.guests.record.Verdicts;
+import dev.leasehold.guests.record.Verdicts.Verdict;
 import dev.leasehold.lease.Member;
 import java.io.IOException;
 import java.time.Instant;
@@ -23,6 +27,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** Drains of kvm1, beside kvm2 with 100 MiB and kvm3 with 70 MiB. */
 class DrainTest implements Drain.Site {
@@ -33,6 +39,15 @@ class DrainTest implements Drain.Site {
   /** The migrations that libvirt refuses, as GUEST>HOST. */
   private final Set<String> refused = new HashSet<>();
 
+  private final Map<String, Mobility> mobilities = new HashMap<>();
+
+  /** The hosts that lack the CD of a guest, as GUEST>HOST. */
+  private final Set<String> lackingCd = new HashSet<>();
+
+  /** What the libvirt of each other host lacks for a guest without a record. */
+  private Optional<String> lackedElsewhere = Optional.empty();
+
+  private Runnable beforeShutdown = () -> {};
   private final List<String> told = new ArrayList<>();
   private final List<String> done = new ArrayList<>();
   private Runnable meanwhile = () -> {};
@@ -46,7 +61,36 @@ class DrainTest implements Drain.Site {
   }
 
   private void runsWithoutLeases(String name, long memory) {
-    here.put(name, new Tenant(SampleRecords.uuid(name), name, memory, false, false, false));
+    here.put(name, new Tenant(SampleRecords.uuid(name), name, 42, memory, false));
+    has(name);
+  }
+
+  private void has(String name, Limit... limits) {
+    mobilities.put(name, new Mobility(Set.of(limits), List.of("/" + name), Optional.empty(), ""));
+  }
+
+  /**
+   * Makes a dry run and a drain, and returns the drain's lines, which the dry run must foretell.
+   */
+  private List<String> foretold(Optional<String> target, boolean cold) throws IOException {
+    told.clear();
+    List<String> staying = new Drain(this, "m1", target, cold).dryRun();
+    List<String> plan =
+        told.stream()
+            .map(
+                line ->
+                    line.replace("would migrate", "migrated")
+                        .replace("would move", "moved")
+                        .replace("would stay", "stays"))
+            .toList();
+    told.clear();
+    assertThat(new Drain(this, "m1", target, cold).run()).isEqualTo(staying);
+    assertThat(told).isEqualTo(plan);
+    return plan;
+  }
+
+  private List<String> foretold(boolean cold) throws IOException {
+    return foretold(Optional.empty(), cold);
   }
 
   private Drain drain(boolean cold) {
@@ -85,20 +129,106 @@ class DrainTest implements Drain.Site {
     assertThat(drain(false).run()).containsExactly("b");
     assertThat(told.getLast()).contains("the migration to kvm3 failed: no", "drain --cold");
     assertThat(drain(true).run()).isEmpty();
-    assertThat(done).containsExactly("a>kvm3", "b cold>kvm2");
+    assertThat(done).containsExactly("a>kvm3", "b by record>kvm2");
   }
 
   @Test
-  void firmwareStateMovesColdOnlyByAFailoverThatIsNotPaused() throws IOException {
+  void aGuestWithSnapshotsIsNotOfferedToLibvirtAndTakesRoomOnlyIfItMovesCold() throws IOException {
+    runs("a", 90);
+    has("a", Limit.SNAPSHOTS);
+    runs("b", 90);
+    assertThat(drain(true).dryRun()).containsExactly("b");
+    assertThat(told.getFirst())
+        .isEqualTo(
+            "a would move cold to kvm2, because libvirt does not migrate a guest that has"
+                + " snapshots");
+    assertThat(foretold(false).getFirst()).contains("a stays", "snapshots", "drain --cold");
+    assertThat(done).containsExactly("b>kvm2");
+  }
+
+  @Test
+  void aGuestWithARecordMovesColdByItDespiteAPauseAndToANamedHost() throws IOException {
     runs("uefi", 1);
-    here.put("uefi", new Tenant(SampleRecords.uuid("uefi"), "uefi", 1, false, false, true));
-    refused.addAll(List.of("uefi>kvm2", "uefi>kvm3"));
+    has("uefi", Limit.SNAPSHOTS, Limit.FIRMWARE_STATE);
     policies.put("m1", Policy.USUAL.withPause(SampleRecords.THEN.plusSeconds(60)));
-    assertThat(drain(true).run()).containsExactly("uefi");
-    assertThat(told.getLast()).contains("its failover is paused");
-    policies.clear();
-    assertThat(drain(true).run()).isEmpty();
-    assertThat(done).containsExactly("uefi cold>failover");
+    assertThat(foretold(Optional.of("stranger"), true).getFirst())
+        .contains("host stranger has no HA");
+    assertThat(foretold(Optional.of("kvm3"), true).getFirst())
+        .startsWith("uefi moved cold to kvm3");
+    assertThat(done).containsExactly("uefi by record>kvm3");
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"BACKUP", "BLOCK_JOB", "OTHER_JOB", "TRANSIENT_DISK"})
+  void aGuestInAJobOrWithATransientDiskIsLeftAlone(Limit limit) throws IOException {
+    runs("a", 1);
+    runsWithoutLeases("b", 1);
+    has("a", limit);
+    has("b", limit, Limit.SNAPSHOTS);
+    assertThat(foretold(true)).hasSize(2).allMatch(line -> line.contains(" stays: "));
+    assertThat(done).isEmpty();
+  }
+
+  @Test
+  void aGuestWithACdPrefersAHostThatHasItAndElseMovesOnlyCold() throws IOException {
+    for (String name : List.of("a", "b", "optional")) {
+      runs(name, 1);
+    }
+    has("a", Limit.REQUIRED_MEDIUM);
+    has("b", Limit.REQUIRED_MEDIUM);
+    lackingCd.addAll(List.of("a>kvm2", "b>kvm2", "b>kvm3", "optional>kvm2", "optional>kvm3"));
+    assertThat(foretold(false).get(1)).startsWith("b stays: host kvm2 lacks a CD");
+    assertThat(foretold(true).getFirst()).startsWith("b moved cold to kvm2 with an empty CD drive");
+    assertThat(done).containsExactly("a>kvm3", "optional>kvm2", "b by record>kvm2");
+  }
+
+  @Test
+  void aGuestWithoutARecordIsShutDownOnlyIfAnotherHostIsKnownToStartIt() throws IOException {
+    for (String name : List.of("disk", "iso", "paused", "plain", "uefi")) {
+      runsWithoutLeases(name, 1);
+    }
+    Set<Limit> snapshots = Set.of(Limit.SNAPSHOTS);
+    mobilities.put("disk", new Mobility(snapshots, List.of(), Optional.empty(), "a local disk"));
+    mobilities.put("iso", new Mobility(snapshots, List.of(), Optional.of("/root/x.iso"), ""));
+    has("paused", Limit.SNAPSHOTS, Limit.PAUSED);
+    has("plain", Limit.SNAPSHOTS);
+    has("uefi", Limit.SNAPSHOTS, Limit.FIRMWARE_STATE);
+    lackedElsewhere = Optional.of("network lan is not active");
+    assertThat(foretold(true).get(3)).endsWith("on kvm2: network lan is not active");
+    assertThat(done).isEmpty();
+    lackedElsewhere = Optional.empty();
+    assertThat(foretold(true).get(1)).contains("its CD /root/x.iso is not on shared storage");
+    assertThat(done).containsExactly("plain by definition>kvm2");
+  }
+
+  @Test
+  void aGuestWhoseRecordNamesOtherDisksIsNotShutDown() throws IOException {
+    runs("a", 1);
+    mobilities.put(
+        "a", new Mobility(Set.of(Limit.SNAPSHOTS), List.of("/top"), Optional.empty(), ""));
+    assertThat(foretold(true).getFirst()).endsWith("does not name its present disks yet");
+    assertThat(done).containsOnly("pause");
+  }
+
+  @Test
+  void aBackupThatBeginsDuringAFailingMigrationPreventsTheColdMove() throws IOException {
+    runs("a", 1);
+    refused.add("a>kvm2");
+    meanwhile = () -> has("a", Limit.BACKUP);
+    assertThat(drain(true).run()).containsExactly("a");
+    assertThat(told.getLast()).contains("the migration to kvm2 failed", "a backup of it");
+  }
+
+  @Test
+  void theGuestAndItsTargetAreCheckedAgainRightBeforeTheShutdown() throws IOException {
+    runs("a", 1);
+    has("a", Limit.SNAPSHOTS);
+    beforeShutdown = () -> policies.put("m2", Policy.USUAL.withDrained(true));
+    assertThat(drain(true).run()).containsExactly("a");
+    assertThat(told.getLast()).contains("no other host is available");
+    beforeShutdown = () -> has("a", Limit.BACKUP);
+    assertThat(drain(true).run()).containsExactly("a");
+    assertThat(told.getLast()).contains("a backup of it is under way");
   }
 
   @Test
@@ -111,7 +241,7 @@ class DrainTest implements Drain.Site {
 
   @Test
   void aGuestThatIsArrivingIsAwaitedAndMovedOn() throws IOException {
-    here.put("late", new Tenant(SampleRecords.uuid("late"), "late", 1, true, true, false));
+    here.put("late", new Tenant(SampleRecords.uuid("late"), "late", 42, 1, true));
     meanwhile = () -> runs("late", 1);
     assertThat(drain(false).run()).isEmpty();
     assertThat(done).containsExactly("pause", "late>kvm2");
@@ -161,14 +291,32 @@ class DrainTest implements Drain.Site {
   }
 
   @Override
+  public Optional<Mobility> mobility(Tenant guest) {
+    return Optional.ofNullable(mobilities.get(guest.name()));
+  }
+
+  @Override
+  public Optional<String> obstacleOn(Tenant guest, String host) {
+    return lackedElsewhere;
+  }
+
+  private Offer offer(int host, long room, List<GuestRecord> checked) {
+    List<Verdict> verdicts =
+        checked.stream()
+            .map(
+                it ->
+                    Verdict.on(it, Optional.empty())
+                        .ejecting(lackingCd.contains(it.guest().name() + ">kvm" + host)))
+            .toList();
+    return SampleOffers.of(host, Room.of(room), false, Verdicts.of(verdicts));
+  }
+
+  @Override
   public Optional<FailoverFacts> facts() {
     List<GuestRecord> all = List.copyOf(records.values());
     List<GuestRecord> checked = hasChecked ? all : List.of();
     List<Offer> offers =
-        List.of(
-            SampleOffers.of(1, 500, checked, Map.of()),
-            SampleOffers.of(2, 100, checked, Map.of()),
-            SampleOffers.of(3, 70, checked, Map.of()));
+        List.of(offer(1, 500, checked), offer(2, 100, checked), offer(3, 70, checked));
     return Optional.of(
             new FailoverFacts(all, offers, policies, _ -> true, _ -> 0, SampleRecords.THEN))
         .filter(_ -> hasHa);
@@ -207,10 +355,18 @@ class DrainTest implements Drain.Site {
   }
 
   @Override
-  public Optional<String> moveCold(Tenant guest, Optional<String> host) {
-    here.remove(guest.name());
-    done.add(guest.name() + " cold>" + host.orElse("failover"));
-    return Optional.empty();
+  public Optional<String> moveCold(
+      Tenant guest, String host, Optional<GuestRecord> record, Drain.LastCheck check)
+      throws IOException {
+    beforeShutdown.run();
+    Optional<String> objection = check.objection();
+    if (objection.isEmpty()) {
+      here.remove(guest.name());
+      record.ifPresent(
+          it -> records.put(guest.name(), arrived(it, Integer.parseInt(host.substring(3)))));
+      done.add(guest.name() + (record.isPresent() ? " by record>" : " by definition>") + host);
+    }
+    return objection;
   }
 
   @Override

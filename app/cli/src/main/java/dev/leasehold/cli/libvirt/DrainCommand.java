@@ -29,7 +29,9 @@ import dev.leasehold.guests.libvirt.LibvirtException;
 import dev.leasehold.guests.libvirt.Virsh;
 import dev.leasehold.guests.maintenance.Drain;
 import dev.leasehold.guests.maintenance.Drain.Tenant;
+import dev.leasehold.guests.maintenance.Mobility;
 import dev.leasehold.guests.placement.FailoverFacts;
+import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.linux.Signals;
 import dev.leasehold.storage.Reason;
@@ -64,10 +66,9 @@ public final class DrainCommand implements Command {
             "Ctrl-C aborts the migration that is under way, and that guest keeps running here. The"
                 + " exit code is 0 if no guest runs on this host any more.")
         .with(
-            Option.flag("dry-run", "Show where each guest would go, and change nothing."),
+            Option.flag("dry-run", "Show what would happen to each guest, and change nothing."),
             Option.flag(
-                "cold",
-                "Shut down each guest whose migration fails, and start it on another host."),
+                "cold", "Shut down each guest that cannot migrate, and start it on another host."),
             Option.value(
                 "to", "HOST", "Move all guests to this host. A cluster without HA needs this."),
             Option.flag("end", "End the drain, so that this host takes guests again."))
@@ -237,11 +238,22 @@ public final class DrainCommand implements Command {
                   new Tenant(
                       guest.uuid(),
                       guest.name(),
+                      guest.pid(),
                       guest.memory(),
-                      guest.status().migrates() || guest.status().is(DomainStatus.Operation.START),
-                      !guest.status().isRunning(),
-                      guest.domain().nvram().isPresent() || guest.domain().tpmState().isPresent()))
+                      guest.status().migrates() || guest.status().is(DomainStatus.Operation.START)))
           .toList();
+    }
+
+    @Override
+    public Optional<Mobility> mobility(Tenant guest) {
+      return GuestFiles.of(guest.name())
+          .filter(it -> it.pid() == guest.pid())
+          .map(files -> Mobility.of(files, config));
+    }
+
+    @Override
+    public Optional<String> obstacleOn(Tenant guest, String host) {
+      return new GuestMover(guest, config, store, terminal).obstacleOn(host);
     }
 
     @Override
@@ -265,9 +277,13 @@ public final class DrainCommand implements Command {
     }
 
     @Override
-    public Optional<String> moveCold(Tenant guest, Optional<String> host) throws IOException {
+    public Optional<String> moveCold(
+        Tenant guest, String host, Optional<GuestRecord> record, Drain.LastCheck check)
+        throws IOException {
       GuestMover mover = new GuestMover(guest, config, store, terminal);
-      return host.isPresent() ? mover.restartOn(host.get()) : mover.handOver();
+      return record.isPresent()
+          ? mover.handOver(record.get(), host, check)
+          : mover.restartOn(host, check);
     }
 
     @Override

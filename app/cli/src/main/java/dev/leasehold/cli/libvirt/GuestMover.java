@@ -4,24 +4,33 @@ package dev.leasehold.cli.libvirt;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
+import dev.leasehold.guests.GuestDisks;
+import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.host.DefinitionFiles;
 import dev.leasehold.guests.host.DiskSuccession;
 import dev.leasehold.guests.host.GuestFiles;
+import dev.leasehold.guests.host.RemoteCheck;
+import dev.leasehold.guests.libvirt.DomainState;
 import dev.leasehold.guests.libvirt.Libvirt;
 import dev.leasehold.guests.libvirt.LibvirtException;
 import dev.leasehold.guests.libvirt.Virsh;
+import dev.leasehold.guests.maintenance.Drain.LastCheck;
 import dev.leasehold.guests.maintenance.Drain.Tenant;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestStore;
+import dev.leasehold.guests.record.Policy.HandOver;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 
 /**
  * Moves one running guest to another host. The guest is defined there if it is defined here, and
@@ -44,7 +53,13 @@ final class GuestMover {
   /** How long the other hosts have to start a guest that was handed over to them. */
   private static final Duration HAND_OVER = Duration.ofMinutes(3);
 
-  /** How long the daemon has to release the leases of a guest, and to record its end. */
+  /** How long a hand-over counts. It outlasts {@link #SHUTDOWN} and {@link #HAND_OVER} together. */
+  private static final Duration HAND_OVER_COUNTS = Duration.ofMinutes(10);
+
+  /** How long the record of a new run must last if the libvirt of its host cannot be asked. */
+  private static final Duration SETTLED = Duration.ofSeconds(10);
+
+  /** How long the daemon has to release the leases of a guest. */
   private static final Duration RELEASE = Duration.ofSeconds(30);
 
   private final LeaseholdConfig config;
@@ -76,6 +91,10 @@ final class GuestMover {
     Libvirt there = Virsh.at(uri);
     try {
       there.ping(); // A migration would wait without end for a libvirt that hangs.
+      Optional<String> conflict = renameOldDefinition(there);
+      if (conflict.isPresent()) {
+        return conflict;
+      }
       Optional<String> xml =
           isPersistent && hasOlderDefinition() ? Optional.of(definition()) : Optional.empty();
       watch(
@@ -131,14 +150,74 @@ final class GuestMover {
     }
   }
 
-  /** Shuts the guest down, and starts it from its definition on another host. */
-  Optional<String> restartOn(String host) throws IOException {
+  /**
+   * Gives the guest's present name to the definition that the other host has kept from before a
+   * rename, because libvirt refuses a guest whose UUID it knows under another name.
+   *
+   * @return why that definition is in the way
+   */
+  private Optional<String> renameOldDefinition(Libvirt there) {
+    try {
+      Optional<Domain> old = definitionOn(there).filter(it -> !it.name().equals(name));
+      if (old.isEmpty()) {
+        return Optional.empty();
+      }
+      if (there.state(uuid).hasProcess() || isCopy(old.get())) {
+        return Optional.of(
+            "another guest there, %s, has its UUID; undefine that guest, or give it another UUID"
+                .formatted(old.get().name()));
+      }
+      there.rename(uuid, name);
+      return Optional.empty();
+    } catch (LibvirtException e) {
+      return Optional.of(e.words());
+    } catch (IOException e) {
+      return Optional.of("its record cannot be read: " + Reason.of(e));
+    }
+  }
+
+  private Optional<Domain> definitionOn(Libvirt there) throws LibvirtException {
+    try {
+      return GuestFiles.parse(there.persistentXml(uuid).getBytes(StandardCharsets.UTF_8));
+    } catch (LibvirtException e) {
+      if (e.isRefusal()) {
+        return Optional.empty(); // That host does not know the guest.
+      }
+      throw e;
+    }
+  }
+
+  /** Whether a definition with the guest's UUID has disks, and none that the guest ever had. */
+  private boolean isCopy(Domain other) throws IOException {
+    List<String> disks = GuestDisks.exclusive(other);
+    return !disks.isEmpty()
+        && Stream.concat(
+                process().stream().flatMap(it -> Stream.of(it.disks(), it.below())),
+                record().stream().map(it -> it.guest().former()))
+            .allMatch(own -> Collections.disjoint(own, disks));
+  }
+
+  /** Says why another host might not start the guest from its definition. Changes nothing. */
+  Optional<String> obstacleOn(String host) {
+    try {
+      return new RemoteCheck(
+              Virsh.at(config.maintenance().uriOf(host)), HostPorts.clock()::bootNanos)
+          .obstacle(definition());
+    } catch (IOException e) {
+      return Optional.of("its definition cannot be read: " + Reason.of(e));
+    }
+  }
+
+  /** Shuts down a guest that has no record, and starts it from its definition on another host. */
+  Optional<String> restartOn(String host, LastCheck check) throws IOException {
     Libvirt there = Virsh.at(config.maintenance().uriOf(host));
     String xml = definition();
     // The guest is not shut down unless the other host answers, and accepts the definition.
-    Optional<String> failure = failureOf(isPersistent ? () -> there.define(xml) : there::ping);
+    Optional<String> failure =
+        renameOldDefinition(there)
+            .or(() -> failureOf(isPersistent ? () -> there.define(xml) : there::ping));
     if (failure.isEmpty()) {
-      failure = shutDown();
+      failure = shutDown(check);
     }
     if (failure.isPresent()) {
       return failure;
@@ -152,59 +231,99 @@ final class GuestMover {
     return Optional.empty();
   }
 
-  /** Shuts the guest down, and notes in its record that another host is to start it. */
-  Optional<String> handOver() throws IOException {
-    GuestStore records = store.orElseThrow();
-    Optional<GuestRecord.Run> run = records.record(uuid).map(GuestRecord::run);
+  /**
+   * Shuts down a guest that has a record, for another host to start it from that record. The
+   * hand-over is in the guest's policy before the shutdown begins, so the daemons complete the move
+   * if this command or this host dies.
+   */
+  Optional<String> handOver(GuestRecord record, String host, LastCheck check) throws IOException {
     String xml = definition();
-    Optional<String> failure = shutDown();
-    if (failure.isPresent()) {
-      return failure;
-    }
+    GuestRecord.Run run = record.run();
+    Instant until = HostPorts.clock().wallTime().plus(HAND_OVER_COUNTS);
+    HandOver move = new HandOver(run.machine(), run.pid(), run.noted(), host, until);
+    store.orElseThrow().change(uuid.toString(), it -> it.withHandOver(Optional.of(move)));
+    Optional<String> failure;
     try {
-      if (await("the record of " + name, RELEASE, () -> offer(records, run))
-          && await("another host to start " + name, HAND_OVER, () -> hasLeft(records, run))) {
-        disableAutostart();
-        return Optional.empty();
+      failure = shutDown(check);
+      if (failure.isPresent()) {
+        return failure;
       }
-      failure = Optional.of("no other host has started it; \"leasehold status\" there says why");
-    } catch (IOException e) {
-      failure = Optional.of("its record cannot be changed: " + Reason.of(e));
+      failure = awaitStart(record, HAND_OVER);
+    } finally {
+      endHandOver();
     }
-    return Optional.of(failure.get() + "; " + takeBack(xml));
+    if (failure.isPresent()) {
+      String outcome = takeBack(xml);
+      // The record still asks for a start, so another host may have been faster than this one.
+      if (process().isPresent() || awaitStart(record, Duration.ZERO).isPresent()) {
+        return Optional.of(failure.get() + "; " + outcome);
+      }
+    }
+    disableAutostart();
+    return Optional.empty();
+  }
+
+  private void endHandOver() {
+    try {
+      store.orElseThrow().change(uuid.toString(), it -> it.withHandOver(Optional.empty()));
+    } catch (IOException e) {
+      terminal.say(
+          "the end of the cold move of guest %s cannot be recorded: %s\nIf the guest shuts down here within %d minutes, another host starts it."
+              .formatted(name, Reason.of(e), HAND_OVER_COUNTS.toMinutes()));
+    }
   }
 
   /**
-   * Marks the guest's record as drained, so that another host starts the guest. Returns false and
-   * changes nothing while the daemon has not yet recorded the guest's shutdown.
+   * Waits until another host runs the guest or has failed to start it, and says why none runs it.
    */
-  private boolean offer(GuestStore records, Optional<GuestRecord.Run> run) throws IOException {
-    Optional<GuestStore.Kept> last =
-        records
-            .kept(uuid)
-            .filter(it -> isOf(it.record(), run) && it.record().run().end() == End.ON_PURPOSE);
-    if (last.isPresent()) {
-      records.keep(last.get().record().ended(End.DRAINED), last.get().archive());
+  private Optional<String> awaitStart(GuestRecord left, Duration limit) {
+    try {
+      if (await("another host to start " + name, limit, () -> hasFailed(left) || hasLeft(left))
+          && !hasFailed(left)) {
+        return Optional.empty();
+      }
+      return Optional.of("no other host has started it; the log of the daemon there says why");
+    } catch (IOException e) {
+      return Optional.of("its record cannot be read: " + Reason.of(e));
     }
-    return last.isPresent();
+  }
+
+  private boolean hasFailed(GuestRecord left) throws IOException {
+    return record()
+        .filter(it -> it.isOfSameRun(left) && it.tried() && it.starter().isEmpty())
+        .isPresent();
   }
 
   /**
    * Whether another host runs the guest. Its record is written before the start is complete, and is
-   * put back if the start fails, so the new record must last for a while.
+   * put back if the start fails. So libvirt there must confirm it, or it must last for a while.
    */
-  private boolean hasLeft(GuestStore records, Optional<GuestRecord.Run> run) throws IOException {
-    Condition isBack = () -> records.record(uuid).map(it -> isOf(it, run)).orElse(true);
-    return !isBack.holds() && !await("the start of " + name, Duration.ofSeconds(10), isBack);
+  private boolean hasLeft(GuestRecord left) throws IOException {
+    Optional<GuestRecord> next =
+        record().filter(it -> !it.run().machine().equals(left.run().machine()));
+    if (next.isEmpty()) {
+      return false;
+    }
+    Libvirt there = Virsh.at(config.maintenance().uriOf(next.get().run().host()));
+    try {
+      return next.get().run().end() == End.ON_PURPOSE || there.state(uuid) == DomainState.RUNNING;
+    } catch (LibvirtException e) {
+      return !await(
+          "the start of " + name,
+          SETTLED,
+          () -> record().filter(next.get()::isOfSameRun).isEmpty());
+    }
   }
 
-  private static boolean isOf(GuestRecord record, Optional<GuestRecord.Run> run) {
-    return run.filter(
-            it -> it.machine().equals(record.run().machine()) && it.pid() == record.run().pid())
-        .isPresent();
+  private Optional<GuestRecord> record() throws IOException {
+    return store.isPresent() ? store.get().record(uuid) : Optional.empty();
   }
 
-  private Optional<String> shutDown() throws IOException {
+  private Optional<String> shutDown(LastCheck check) throws IOException {
+    Optional<String> objection = check.objection();
+    if (objection.isPresent()) {
+      return Optional.of("it was not shut down, because " + objection.get());
+    }
     try {
       here.shutdown(uuid);
     } catch (LibvirtException e) {
@@ -258,8 +377,7 @@ final class GuestMover {
     if (!Collections.disjoint(GuestFiles.definedDisks(name), below)) {
       return true;
     }
-    Optional<GuestRecord> record = store.isPresent() ? store.get().record(uuid) : Optional.empty();
-    return record
+    return record()
         .flatMap(
             it ->
                 GuestFiles.definitionOf(name)

@@ -25,6 +25,7 @@ class DrainRuns {
   private static final Duration LONG = Duration.ofMinutes(2);
   private static final String CONF = "/etc/leasehold/leasehold.conf";
   private static final String VARIABLES = "/var/lib/libvirt/qemu/nvram/uefi_VARS.fd";
+  private static final String LOCAL_ISO = "/var/lib/libvirt/local.iso";
 
   private interface Story {
     void tell(LibvirtLab lab) throws Exception;
@@ -34,8 +35,9 @@ class DrainRuns {
     LibvirtLab.require();
     String lines =
         "restart_guests = 'all'\nrestart_reserve = 0\nreboot_wait = 3600\nio_timeout = 5\n"
+            + "watchdog_fire_timeout = 10\ngrace_period = 2\n"
             + LibvirtLab.STATUS_PAGE;
-    try (LibvirtLab lab = LibvirtLab.up(Map.of("CONF_LINES", lines))) {
+    try (LibvirtLab lab = LibvirtLab.up(Map.of("CONF_LINES", lines, "WDMD_FIRE", "10"))) {
       lab.explained(
           () -> {
             lab.shareNewKey();
@@ -64,13 +66,12 @@ class DrainRuns {
           withSnapshot(lab, "uefi", true);
           lab.leasehold("a", "ha", "uefi", "off").succeeded();
 
-          assertThat(drain(lab, "a", "--dry-run").succeeded().output())
-              .contains("guest web would migrate to labb", "guest diskless would migrate to labb");
-          assertThat(running(lab, "b")).isEmpty();
-          assertThat(drain(lab, "a").failed().output())
-              .contains(
-                  "guest web migrated to labb", "guest snap stays: the migration to labb failed")
+          assertThat(foretold(lab, "a").failed().output())
+              .contains("guest web migrated to labb", "guest diskless migrated to labb")
+              .contains("guest snap stays: libvirt does not migrate a guest that has snapshots")
               .contains("Host laba is NOT empty: it still has snap, uefi.");
+          lab.awaitEvent("a", "host_drained");
+          awaitMoved(lab, "b", "web", "live");
           assertThat(running(lab, "b")).containsExactly("brief", "diskless", "web");
           lab.keepPage("a", "drain");
           assertThat(virsh(lab, "b", "desc web --config")).contains("pending-change");
@@ -78,11 +79,13 @@ class DrainRuns {
           assertThat(virsh(lab, "a", "list --all --autostart --name")).doesNotContain("web");
           assertThat(virsh(lab, "b", "list --transient --name").strip()).isEqualTo("brief");
 
-          assertThat(drain(lab, "a", "--cold").succeeded().output())
+          assertThat(foretold(lab, "a", "--cold", "--to", "labb").succeeded().output())
               .contains(
                   "guest snap moved cold to labb", "guest uefi moved cold", "Host laba is empty");
           assertThat(running(lab, "b")).containsExactly("brief", "diskless", "snap", "uefi", "web");
           lab.on("b", "grep", "-q", "boot order", VARIABLES).succeeded();
+          assertThat(virsh(lab, "b", "snapshot-list snap --name").strip()).isEqualTo("one");
+          awaitMoved(lab, "b", "snap", "cold");
 
           reboot(lab, "shutdown");
           for (String host : List.of("a", "b")) {
@@ -93,10 +96,185 @@ class DrainRuns {
           assertThat(drain(lab, "b", "--dry-run").failed().output())
               .contains("guest web would stay: no other host is available");
           drain(lab, "a", "--end").succeeded();
-          await("laba takes guests", () -> drain(lab, "b", "--dry-run").code() == 0);
+          lab.awaitEvent("a", "drain_ended");
+          await("laba takes guests", () -> drain(lab, "b", "--dry-run", "--cold").code() == 0);
           await("the drain has ended", () -> !status(lab, "b").contains("is drained"));
           assertThat(running(lab, "a")).isEmpty();
         });
+  }
+
+  @Test
+  void theDryRunKnowsWhatLibvirtRefusesAndNoGuestIsShutDownForNothing() throws Exception {
+    play(
+        lab -> {
+          renameAfterAStayOnB(lab);
+          lab.sh("a", "truncate -s 1M " + LOCAL_ISO);
+          start(lab, "iso", cd(""));
+          start(lab, "optional", cd("startupPolicy='optional'"));
+          start(lab, "backup", "");
+          start(lab, "copy", "");
+          start(
+              lab,
+              "scratch",
+              "<disk type='file'><source file='%s'/><target dev='vdb'/><transient/></disk>"
+                  .formatted(lab.disk("base.raw")));
+          lab.sh(
+              "a",
+              """
+              echo "<domainbackup mode='pull'><server transport='unix' socket='/run/nbd'/></domainbackup>" |
+                virsh backup-begin backup /dev/stdin
+              virsh blockcopy copy vda %s/mirror.raw --transient-job
+              """
+                  .formatted(LibvirtLab.IMAGES));
+          startWithoutRecord(lab, "bare", "");
+          startWithoutRecord(lab, "bare-iso", cd(""));
+          List<String> staying = List.of("backup", "bare-iso", "copy", "scratch");
+          List<String> pids = pids(lab, staying);
+
+          assertThat(foretold(lab, "a").failed().output())
+              .contains("guest renamed migrated to labb", "guest optional migrated to labb")
+              .contains("guest iso stays: host labb lacks a CD")
+              .contains("guest backup stays: a backup of it is under way")
+              .contains("guest copy stays: a block job")
+              .contains("guest scratch stays: libvirt does not migrate a guest with a transient");
+          assertThat(foretold(lab, "a", "--cold").failed().output())
+              .contains("guest iso moved cold to labb with an empty CD drive")
+              .contains("guest bare moved cold to labb")
+              .containsPattern("guest bare-iso stays: .* is not on shared storage");
+          assertThat(running(lab, "a")).isEqualTo(staying);
+          assertThat(pids(lab, staying)).isEqualTo(pids);
+          assertThat(running(lab, "b")).containsExactly("bare", "iso", "optional", "renamed");
+
+          virsh(lab, "a", "domjobabort backup; blockjob copy vda --abort");
+          assertThat(foretold(lab, "a").failed().output())
+              .contains("guest backup migrated to labb", "guest copy migrated to labb");
+        });
+  }
+
+  /** Starts a guest on host a of which host b has a definition under an earlier name. */
+  private static void renameAfterAStayOnB(LibvirtLab lab) {
+    guest(lab, "named");
+    lab.sh(
+        "b",
+        "virsh define /dev/stdin <<'END'\n%s\nEND".formatted(virsh(lab, "a", "dumpxml named")));
+    virsh(lab, "a", "domrename named renamed; start renamed");
+  }
+
+  private static String cd(String attributes) {
+    return "<disk type='file' device='cdrom'><source file='%s' %s/><target dev='hdc'/><readonly/></disk>"
+        .formatted(LOCAL_ISO, attributes);
+  }
+
+  /** Starts a guest on host a that has a disk, and these further devices. */
+  private static void start(LibvirtLab lab, String name, String devices) {
+    lab.define(Map.of("LEASE_XML", devices), "a", name, lab.disk(name + ".raw"));
+    virsh(lab, "a", "start " + name);
+    lab.run("wait-boot", "a", name).succeeded();
+  }
+
+  /** Starts a guest that has a snapshot, and no record because its disk is read-only. */
+  private static void startWithoutRecord(LibvirtLab lab, String name, String devices) {
+    lab.define(Map.of("LEASE_XML", devices), "a", name, lab.disk(name + ".raw") + ":ro");
+    virsh(lab, "a", "start " + name);
+    lab.run("wait-boot", "a", name).succeeded();
+    virsh(
+        lab, "a", "snapshot-create-as %1$s one --live --memspec /run/%1$s.memory".formatted(name));
+  }
+
+  private static List<String> pids(LibvirtLab lab, List<String> guests) {
+    return guests.stream().map(it -> lab.sh("a", "cat /run/libvirt/qemu/" + it + ".pid")).toList();
+  }
+
+  /** Makes a dry run and then the drain, which must do to each guest what the dry run has said. */
+  private static LibvirtLab.Result foretold(LibvirtLab lab, String host, String... options) {
+    List<String> before = running(lab, host);
+    LibvirtLab.Result dryRun =
+        drain(
+            lab,
+            host,
+            Stream.concat(Stream.of("--dry-run"), Stream.of(options)).toArray(String[]::new));
+    assertThat(running(lab, host)).isEqualTo(before);
+    LibvirtLab.Result drain = drain(lab, host, options);
+    String plan =
+        dryRun
+            .output()
+            .replace("would migrate", "migrated")
+            .replace("would move", "moved")
+            .replace("would stay", "stays");
+    assertThat(linesOfGuests(drain.output())).hasSameSizeAs(before).isEqualTo(linesOfGuests(plan));
+    assertThat(drain.code()).isEqualTo(dryRun.code());
+    return drain;
+  }
+
+  private static List<String> linesOfGuests(String output) {
+    return output.lines().filter(line -> line.startsWith("guest ")).toList();
+  }
+
+  private static void awaitMoved(LibvirtLab lab, String host, String guest, String how) {
+    await(
+        "the event guest_moved of " + guest,
+        () ->
+            lab.log(host)
+                .lines()
+                .anyMatch(
+                    line ->
+                        Stream.of("event=guest_moved ", "guest " + guest + " ", "how=" + how)
+                            .allMatch(line::contains)));
+  }
+
+  /** The guest's own HA is off, so only the hand-over of the drain can have it started. */
+  @Test
+  void aColdMoveIsCompletedIfTheDrainedHostLosesItsPower() throws Exception {
+    play(
+        lab -> {
+          withSnapshot(lab, "web", false);
+          lab.leasehold("a", "ha", "web", "off").succeeded();
+
+          // The power fails at the moment at which the guest has shut down.
+          lab.sh(
+              "a",
+              """
+              qemu=$(cat /run/libvirt/qemu/web.pid)
+              %s drain --cold >/run/drain.out 2>&1 </dev/null &
+              while [ -d /proc/$qemu ] && [ -d /proc/$! ]; do sleep 0.01; done
+              kill -KILL $(cat /run/lab-virtlockd.pid) $! || { cat /run/drain.out; exit 1; }
+              """
+                  .formatted(lab.leasehold()));
+          runsOnceAfterPowerCut(lab, "a", "b");
+          drain(lab, "a", "--end").succeeded();
+
+          // The power fails while the guest, which now ignores its power button, still runs.
+          lab.run("wait-boot", "b", "web").succeeded();
+          String _ = lab.monitor("b", "web", "o /h 0x602 0");
+          lab.sh(
+              "b",
+              "(virsh qemu-monitor-event web --event POWERDOWN >/run/button 2>&1 &) </dev/null");
+          await("laba takes web", () -> drain(lab, "b", "--dry-run", "--cold").code() == 0);
+          lab.sh(
+              "b",
+              "(%s drain --cold >/run/drain.out 2>&1 &) </dev/null".formatted(lab.leasehold()));
+          await(
+              "the power button was pressed",
+              () -> lab.on("b", "grep", "-q", "POWERDOWN", "/run/button").code() == 0);
+          runsOnceAfterPowerCut(lab, "b", "a");
+        });
+  }
+
+  private static void runsOnceAfterPowerCut(LibvirtLab lab, String drained, String other) {
+    lab.run("cut", drained).succeeded();
+    awaitMoved(lab, other, "web", "cold");
+    long joins = lab.timesOfEvent(drained, "lockspace_joined");
+    lab.run("boot", drained).succeeded();
+    await("the host has joined", () -> lab.timesOfEvent(drained, "lockspace_joined") > joins);
+    await(
+        "the host knows where web runs",
+        () ->
+            lab.leasehold(drained, "guests")
+                .output()
+                .matches("(?s).*web +running +lab" + other + ".*"));
+    assertThat(running(lab, other)).containsExactly("web");
+    assertThat(running(lab, drained)).isEmpty();
+    assertThat(lab.timesOfEvent(other, "guest_moved")).isOne();
   }
 
   /** The guest has so much random memory that its slow migration would take most of a minute. */
