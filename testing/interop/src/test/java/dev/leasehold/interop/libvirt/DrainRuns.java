@@ -32,12 +32,17 @@ class DrainRuns {
   }
 
   private static void play(Story story) throws Exception {
+    play(false, story);
+  }
+
+  private static void play(boolean hasWatchdogs, Story story) throws Exception {
     LibvirtLab.require();
     String lines =
         "restart_guests = 'all'\nrestart_reserve = 0\nreboot_wait = 3600\nio_timeout = 5\n"
-            + "watchdog_fire_timeout = 10\ngrace_period = 2\n"
+            + (hasWatchdogs ? "watchdog_fire_timeout = 10\ngrace_period = 2\n" : "")
             + LibvirtLab.STATUS_PAGE;
-    try (LibvirtLab lab = LibvirtLab.up(Map.of("CONF_LINES", lines, "WDMD_FIRE", "10"))) {
+    try (LibvirtLab lab =
+        LibvirtLab.up(Map.of("CONF_LINES", lines, "WDMD_FIRE", hasWatchdogs ? "10" : ""))) {
       lab.explained(
           () -> {
             lab.shareNewKey();
@@ -218,7 +223,7 @@ class DrainRuns {
                 .lines()
                 .anyMatch(
                     line ->
-                        Stream.of("event=guest_moved ", "guest " + guest + " ", "how=" + how)
+                        Stream.of("event=guest_moved ", "guest " + guest + " ", "how=\"" + how)
                             .allMatch(line::contains)));
   }
 
@@ -226,6 +231,7 @@ class DrainRuns {
   @Test
   void aColdMoveIsCompletedIfTheDrainedHostLosesItsPower() throws Exception {
     play(
+        true,
         lab -> {
           withSnapshot(lab, "web", false);
           lab.leasehold("a", "ha", "web", "off").succeeded();
