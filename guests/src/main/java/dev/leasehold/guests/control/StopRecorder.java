@@ -171,6 +171,11 @@ final class StopRecorder {
     List<FirmwareFiles.Copy> copies = files.map(FirmwareFiles::copies).orElse(List.of());
     if (files.isPresent()) {
       next = withFirmware(next, version.orElseThrow(), files.get(), copies, defined);
+      // While the storage was read, the guest may have been defined anew, with new and empty files.
+      if (!files.get().copies().equals(copies)
+          || !ports.definitions().find(ledger.uuid(), known.guest().name()).equals(defined)) {
+        return false;
+      }
     }
     next = withDefinition(next, defined);
     if (!next.record().equals(known)

@@ -29,6 +29,8 @@ final class FailoverHost {
     NO_HA,
     NO_KEY,
     FENCE_COMMAND,
+    /** Each read of a guest's record takes longer than a line of a scenario. */
+    SLOW_READS,
     /** The host stays off after a reset, until it is booted. */
     STAYS_OFF
   }

@@ -159,6 +159,9 @@ final class SharedRecords implements GuestRecords {
 
   @Override
   public Optional<Kept> kept(UUID guest) throws IOException {
+    if (host.traits().contains(FailoverHost.Trait.SLOW_READS)) {
+      world.scheduler().waitUntil(world.scheduler().now() + 8 * World.SECOND);
+    }
     Optional<Kept> stored = callWithKey(() -> content.kept(guest));
     seen.put(guest, stored.map(Kept::record));
     if (stored.map(Kept::record).filter(listed::contains).isEmpty()) {
