@@ -299,7 +299,11 @@ final class RunRecorder {
           packed ->
               recordOf(
                   traits.packed(isWanted, packed.fault(), packed.unfit(), packed.digest()), packed);
-      Packing packed = storeIfChanged(recordOf);
+      Optional<Packing> result = storeIfChanged(recordOf);
+      if (result.isEmpty()) {
+        return stored;
+      }
+      Packing packed = result.get();
       packed
           .fault()
           .ifPresentOrElse(why -> fail(guest, "it has " + why), () -> fault = Optional.empty());
@@ -404,8 +408,10 @@ final class RunRecorder {
     /**
      * Writes the record, unless the storage has it already. The files are packed only if that is
      * needed, because a start calls this once for each disk.
+     *
+     * @return empty if nothing is written, because the process has exited meanwhile
      */
-    private Packing storeIfChanged(Function<Packing, GuestRecord> recordOf) throws IOException {
+    private Optional<Packing> storeIfChanged(Function<Packing, GuestRecord> recordOf) throws IOException {
       boolean withFirmware = ownsFirmware();
       List<Object> version = List.of(process.outline(), process.details(), withFirmware);
       Optional<Packing> current =
@@ -413,11 +419,11 @@ final class RunRecorder {
               .filter(it -> it.version().equals(version) && it.fault().isEmpty())
               .filter(it -> stored.equals(Optional.of(recordOf.apply(it))));
       return current.isPresent()
-          ? current.get()
+          ? current
           : slots.run(() -> store(version, withFirmware, recordOf));
     }
 
-    private Packing store(
+    private Optional<Packing> store(
         List<Object> version, boolean withFirmware, Function<Packing, GuestRecord> recordOf)
         throws IOException {
       long begunAt = ports.nanos();
@@ -432,6 +438,10 @@ final class RunRecorder {
                 files.fault(),
                 files.leftOut(),
                 files.unfit());
+        // The files may already be the empty ones that libvirt has made for the guest's next start.
+        if (process.hasFirmware() && ports.processes().find(guest).isEmpty()) {
+          return Optional.empty();
+        }
         if (!next.leftOut().isEmpty()
             && !packing.map(Packing::leftOut).equals(Optional.of(next.leftOut()))) {
           ports
@@ -452,7 +462,7 @@ final class RunRecorder {
           ledger.write(record, files.archive());
         }
         packing = Optional.of(next);
-        return next;
+        return packing;
       } finally {
         pause.packed(begunAt, ports.nanos());
       }
