@@ -192,15 +192,23 @@ record FirmwareRules(
               "its record lacks the %s that it had on host %s; start it there"
                   .formatted(what, last.host()),
               false);
-      case MISFIT ->
-          refusal(
-              copy,
-              ("its definition here has another firmware or TPM than the one that wrote its %s on"
-                      + " host %s; to get that definition: leasehold guests %s --xml | virsh define"
-                      + " /dev/stdin")
-                  .formatted(what, last.host(), ShellWord.of(guest)),
-              false);
+      case MISFIT -> isChosen ? Optional.empty() : Optional.of(misfit(what, last));
     };
+  }
+
+  /** Does not advise {@code --firmware local}, which would also throw the other file's state away. */
+  private Refusal misfit(String what, FirmwareVersion last) {
+    String command = "leasehold guests " + ShellWord.of(guest);
+    // The record has each edit on the guest's last host, so its definition is of no help there.
+    String remedy =
+        last.machine().equals(host.machine())
+            ? "undo that change"
+            : "to get that host's definition: %s --xml | virsh define /dev/stdin".formatted(command);
+    return new Refusal(
+        ("guest %s is not started, because its definition here has another firmware or TPM than the one that wrote its %s on host %s; %s."
+          + " If the change is meant, and the guest is to lose its %2$s, first run: %s --firmware recorded")
+            .formatted(guest, what, last.host(), remedy, command),
+        false);
   }
 
   private Optional<Refusal> refusal(FirmwareFiles.Copy copy, String cause, boolean mayPass) {

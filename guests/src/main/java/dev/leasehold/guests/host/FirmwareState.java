@@ -64,15 +64,10 @@ public final class FirmwareState implements FirmwareFiles {
     this.log = log;
     GuestArchive archive = recorded.map(Kept::archive).orElse(GuestArchive.EMPTY);
     Optional<Domain> last = archive.xml(GuestArchive.RUNNING).flatMap(GuestFiles::parse);
-    Optional<Domain> edited = archive.xml(GuestArchive.DEFINED).flatMap(GuestFiles::parse);
     List<FirmwareFile> had = last.map(FirmwareFile::withoutUser).orElse(List.of());
     for (FirmwareFile file : FirmwareFile.of(domain)) {
       boolean wasUsed = had.stream().anyMatch(it -> it.kind() == file.kind());
-      // An administrator may have given the guest another firmware on its last host.
-      boolean fits =
-          !wasUsed
-              || Stream.concat(last.stream(), edited.stream())
-                  .anyMatch(it -> file.fits(it, domain));
+      boolean fits = !wasUsed || file.fits(last.orElseThrow(), domain);
       Recorded content =
           archive.has(file.kind())
               ? (fits ? Recorded.PRESENT : Recorded.MISFIT)

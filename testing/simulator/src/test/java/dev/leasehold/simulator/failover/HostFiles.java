@@ -201,9 +201,7 @@ final class HostFiles implements LocalDefinitions {
       if (!recorded.firmware().containsKey(kind)) {
         return recorded.running().isPresent() ? Recorded.MISSING : Recorded.UNUSED;
       }
-      boolean fits =
-          Stream.concat(recorded.running().stream(), recorded.defined().stream())
-              .anyMatch(it -> it.loader().equals(started.loader()));
+      boolean fits = recorded.running().filter(it -> it.loader().equals(started.loader())).isPresent();
       return fits || kind == FirmwareKind.TPM_STATE ? Recorded.PRESENT : Recorded.MISFIT;
     }
 
