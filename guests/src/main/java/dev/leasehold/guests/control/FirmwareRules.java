@@ -97,7 +97,7 @@ record FirmwareRules(
     Optional<LastWriter> unrecorded = unrecordedRun();
     if (unrecorded.isPresent()) {
       boolean isBetter =
-          copy.recorded() != FirmwareFiles.Recorded.PRESENT
+          (copy.recorded() != FirmwareFiles.Recorded.PRESENT && !isRecordRefused)
               || !mayBeMadeByLibvirt(copy, unrecorded.get().since(), defined);
       return copy.isShared() || (unrecorded.get().hostName().equals(host.name()) && isBetter);
     }
@@ -159,6 +159,13 @@ record FirmwareRules(
     Optional<LastWriter> unrecorded = unrecordedRun();
     if (unrecorded.isPresent() && !isChosen) {
       String there = HostNames.shown(unrecorded.get().hostName());
+      if (unrecorded.get().hostName().equals(host.name())) {
+        return refusal(
+            copy,
+            "no readable record has the %s of its last run on this host, and libvirt may have made a new file since"
+                .formatted(what),
+            false);
+      }
       return refusal(
           copy,
           "it ran last on host %s, which has not recorded its %s; start it there"
