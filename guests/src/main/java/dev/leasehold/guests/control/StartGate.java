@@ -239,8 +239,12 @@ public final class StartGate {
    */
   public void beforeExec(Guest guest, GuestProcess process) throws LeaseFailure {
     if (ledger.note().restart().isPresent()) {
-      requireNextVersions(guest); // The restart has installed the state before it called libvirt.
-    } else if (process.hasFirmware()) {
+      requireNextVersions(guest);
+    }
+    // A restart installs the state before it calls libvirt. Once that restart is given up, the
+    // files may be removed, and the record may get newer state.
+    boolean isInstalled = ledger.note().restart().isPresent() && controller.underWay() == Action.RESTART;
+    if (process.hasFirmware() && !isInstalled) {
       try {
         installFirmware(guest, process);
       } catch (ClusterKeyException e) {
