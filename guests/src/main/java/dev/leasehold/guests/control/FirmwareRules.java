@@ -27,6 +27,7 @@ import java.util.Set;
  * @param mayBeRecorded whether the host of {@code version} lives, and so may yet record newer state
  * @param lastWriter the last process of this guest that has run on its disks
  * @param defined when this host's persistent definition of the guest was written
+ * @param booted when this host was booted
  * @param choice what an administrator has chosen for this start
  */
 record FirmwareRules(
@@ -38,6 +39,7 @@ record FirmwareRules(
     Optional<LastWriter> lastWriter,
     List<FirmwareFiles.Copy> copies,
     Optional<Instant> defined,
+    Instant booted,
     Optional<FirmwareChoice> choice) {
 
   /** The result for one start. */
@@ -105,7 +107,7 @@ record FirmwareRules(
       return copy.isShared();
     }
     return (copy.isShared() || version.get().machine().equals(host.machine()))
-        && ownCopies(copies, version.get(), defined).contains(copy);
+        && ownCopies(copies, version.get(), defined, booted).contains(copy);
   }
 
   /**
@@ -115,11 +117,12 @@ record FirmwareRules(
    * those of a persistent guest with its definition.
    *
    * @param defined when this host's persistent definition of the guest was written
+   * @param booted when this host was booted
    */
   static List<FirmwareFiles.Copy> ownCopies(
-      List<FirmwareFiles.Copy> copies, FirmwareVersion version, Optional<Instant> defined) {
+      List<FirmwareFiles.Copy> copies, FirmwareVersion version, Optional<Instant> defined, Instant booted) {
     List<FirmwareFiles.Copy> own =
-        copies.stream().filter(it -> mayBeOwn(it, version, defined)).toList();
+        copies.stream().filter(it -> mayBeOwn(it, version, defined, booted)).toList();
     boolean hasLostOne = copies.stream().anyMatch(it -> it.isSameFile() && !own.contains(it));
     // A host that has lost one of the files has probably lost both, and libvirt has made them anew.
     return own.stream()
@@ -128,13 +131,16 @@ record FirmwareRules(
   }
 
   private static boolean mayBeOwn(
-      FirmwareFiles.Copy copy, FirmwareVersion version, Optional<Instant> defined) {
+      FirmwareFiles.Copy copy, FirmwareVersion version, Optional<Instant> defined, Instant booted) {
     if (!copy.isSameFile() || copy.written().isEmpty()) {
       return false;
     }
     Instant written = copy.written().get();
     if (written.isBefore(version.written().getOrDefault(copy.kind(), Instant.MIN))) {
       return false; // The file is older than the recorded one, as after a restore of the host.
+    }
+    if (!version.isFinal() && booted.isAfter(version.until()) && written.isAfter(booted)) {
+      return false; // The run has ended before this boot, so libvirt has made the file anew.
     }
     // No command of libvirt changes the TPM of a guest that is shut off.
     boolean isForeignTpm =

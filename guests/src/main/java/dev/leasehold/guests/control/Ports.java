@@ -116,4 +116,9 @@ public record Ports(
   void warn(String line) {
     site.log(System.Logger.Level.WARNING, line);
   }
+
+  /** Returns when this host was booted, by its present time of day. */
+  Instant booted() {
+    return clock.wallTime().minusNanos(nanos());
+  }
 }

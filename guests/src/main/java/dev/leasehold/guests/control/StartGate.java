@@ -329,6 +329,7 @@ public final class StartGate {
         writer,
         files.copies(),
         defined,
+        ports.booted(),
         choice);
   }
 

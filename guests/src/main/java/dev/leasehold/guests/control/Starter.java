@@ -136,6 +136,7 @@ final class Starter {
             Optional.empty(),
             firmware.copies(),
             ports.definitions().find(lost.uuid(), name).map(Definition.Local::written),
+            ports.booted(),
             Optional.empty());
     return switch (rules.judge()) {
       case FirmwareRules.Start start -> start.fromRecord();
