@@ -120,7 +120,10 @@ record FirmwareRules(
    * @param booted when this host was booted
    */
   static List<FirmwareFiles.Copy> ownCopies(
-      List<FirmwareFiles.Copy> copies, FirmwareVersion version, Optional<Instant> defined, Instant booted) {
+      List<FirmwareFiles.Copy> copies,
+      FirmwareVersion version,
+      Optional<Instant> defined,
+      Instant booted) {
     List<FirmwareFiles.Copy> own =
         copies.stream().filter(it -> mayBeOwn(it, version, defined, booted)).toList();
     boolean hasLostOne = copies.stream().anyMatch(it -> it.isSameFile() && !own.contains(it));
@@ -209,17 +212,21 @@ record FirmwareRules(
     };
   }
 
-  /** Does not advise {@code --firmware local}, which would also throw the other file's state away. */
+  /**
+   * Does not advise {@code --firmware local}, which would also throw the other file's state away.
+   */
   private Refusal misfit(String what, FirmwareVersion last) {
     String command = "leasehold guests " + ShellWord.of(guest);
     // The record has each edit on the guest's last host, so its definition is of no help there.
     String remedy =
         last.machine().equals(host.machine())
             ? "undo that change"
-            : "to get that host's definition: %s --xml | virsh define /dev/stdin".formatted(command);
+            : "to get that host's definition: %s --xml | virsh define /dev/stdin"
+                .formatted(command);
     return new Refusal(
-        ("guest %s is not started, because its definition here has another firmware or TPM than the one that wrote its %s on host %s; %s."
-          + " If the change is meant, and the guest is to lose its %2$s, first run: %s --firmware recorded")
+        ("guest %s is not started, because its definition here has another firmware or TPM than the"
+             + " one that wrote its %s on host %s; %s. If the change is meant, and the guest is to"
+             + " lose its %2$s, first run: %s --firmware recorded")
             .formatted(guest, what, last.host(), remedy, command),
         false);
   }

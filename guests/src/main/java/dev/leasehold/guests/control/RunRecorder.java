@@ -418,7 +418,8 @@ final class RunRecorder {
      *
      * @return empty if nothing is written, because the process has exited meanwhile
      */
-    private Optional<Packing> storeIfChanged(Function<Packing, GuestRecord> recordOf) throws IOException {
+    private Optional<Packing> storeIfChanged(Function<Packing, GuestRecord> recordOf)
+        throws IOException {
       boolean withFirmware = ownsFirmware();
       List<Object> version = List.of(process.outline(), process.details(), withFirmware);
       Optional<Packing> current =

@@ -243,7 +243,8 @@ public final class StartGate {
     }
     // A restart installs the state before it calls libvirt. Once that restart is given up, the
     // files may be removed, and the record may get newer state.
-    boolean isInstalled = ledger.note().restart().isPresent() && controller.underWay() == Action.RESTART;
+    boolean isInstalled =
+        ledger.note().restart().isPresent() && controller.underWay() == Action.RESTART;
     if (process.hasFirmware() && !isInstalled) {
       try {
         installFirmware(guest, process);

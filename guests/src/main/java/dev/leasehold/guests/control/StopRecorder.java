@@ -319,7 +319,8 @@ final class StopRecorder {
       List<FirmwareFiles.Copy> copies,
       Optional<Definition.Local> defined) {
     Optional<Instant> definedAt = defined.map(Definition.Local::written);
-    List<FirmwareFiles.Copy> own = FirmwareRules.ownCopies(copies, version, definedAt, ports.booted());
+    List<FirmwareFiles.Copy> own =
+        FirmwareRules.ownCopies(copies, version, definedAt, ports.booted());
     Map<FirmwareKind, Instant> changed = new EnumMap<>(FirmwareKind.class);
     for (FirmwareFiles.Copy copy : own) {
       Instant written = copy.written().orElseThrow();

@@ -25,11 +25,11 @@ class FirmwareStateTest {
 
   private static byte[] definition(String loader, String tpm) {
     return """
-        <domain><name>web</name><uuid>%s</uuid>
-          <os><loader>%s</loader><nvram>/var/lib/libvirt/qemu/nvram/web_VARS.fd</nvram></os>
-          <devices><tpm><backend type='emulator' version='%s'/></tpm></devices>
-        </domain>
-        """
+    <domain><name>web</name><uuid>%s</uuid>
+      <os><loader>%s</loader><nvram>/var/lib/libvirt/qemu/nvram/web_VARS.fd</nvram></os>
+      <devices><tpm><backend type='emulator' version='%s'/></tpm></devices>
+    </domain>
+    """
         .formatted(SampleRecords.uuid("web"), loader, tpm)
         .getBytes(UTF_8);
   }
@@ -49,17 +49,20 @@ class FirmwareStateTest {
                 FirmwareKind.TPM_STATE.part(),
                 new ByteArrayInputStream(new byte[] {2})));
     Kept kept = new Kept(SampleRecords.of("web"), archive);
-    return new FirmwareState(GuestFiles.parse(edited).orElseThrow(), Optional.of(kept), leases, _ -> {})
+    return new FirmwareState(
+            GuestFiles.parse(edited).orElseThrow(), Optional.of(kept), leases, _ -> {})
         .copies().stream().map(Copy::recorded).toList();
   }
 
   @Test
   void theStateOfATpm12DoesNotSuitATpm2() throws IOException {
-    assertThat(recordedAfterEdit("/plain.fd", "2.0")).containsExactly(Recorded.PRESENT, Recorded.MISFIT);
+    assertThat(recordedAfterEdit("/plain.fd", "2.0"))
+        .containsExactly(Recorded.PRESENT, Recorded.MISFIT);
   }
 
   @Test
   void theVariablesOfOneFirmwareDoNotSuitAnother() throws IOException {
-    assertThat(recordedAfterEdit("/secure.fd", "1.2")).containsExactly(Recorded.MISFIT, Recorded.PRESENT);
+    assertThat(recordedAfterEdit("/secure.fd", "1.2"))
+        .containsExactly(Recorded.MISFIT, Recorded.PRESENT);
   }
 }

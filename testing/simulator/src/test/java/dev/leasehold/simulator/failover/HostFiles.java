@@ -19,7 +19,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
-import java.util.stream.Stream;
 
 /**
  * libvirt's files on the own disk of a simulated host: definitions, UEFI variables and TPM states.
@@ -201,7 +200,8 @@ final class HostFiles implements LocalDefinitions {
       if (!recorded.firmware().containsKey(kind)) {
         return recorded.running().isPresent() ? Recorded.MISSING : Recorded.UNUSED;
       }
-      boolean fits = recorded.running().filter(it -> it.loader().equals(started.loader())).isPresent();
+      boolean fits =
+          recorded.running().filter(it -> it.loader().equals(started.loader())).isPresent();
       return fits || kind == FirmwareKind.TPM_STATE ? Recorded.PRESENT : Recorded.MISFIT;
     }
 
