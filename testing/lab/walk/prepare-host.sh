@@ -5,7 +5,12 @@
 set -eu
 id=$1 lock_manager=$2 io_timeout=$3 here=$(dirname "$0") lib=/usr/local/lib/walk
 mkdir -p $lib /srv/local
-cp "$here/nolock.so" $lib
+cp "$here/nolock.so" "$here/write-flash" $lib
+
+# The firmware of guests with UEFI variables: SeaBIOS, and an empty variable store.
+mkdir -p /usr/share/OVMF
+cp /usr/share/seabios/bios-256k.bin /usr/share/OVMF/walk-code.fd
+head -c 128K /dev/zero >/usr/share/OVMF/walk-vars.fd
 
 # The guests' boot sector sleeps until the ACPI power button is pressed, and then powers off:
 #   outw 0x100 -> 0x602; sti; L: hlt; inw 0x600; test ah,1; jz L; outw 0x2000 -> 0x604; jmp L

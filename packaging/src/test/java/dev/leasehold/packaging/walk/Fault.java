@@ -126,6 +126,7 @@ record Fault(Kind kind, Host host, int delayMillis) {
       guest.state = State.RUNNING;
       step.checks.awaitLeasesOn(guest.host, guest);
       guest.writePattern();
+      guest.writeVariablesOn(guest.host);
     }
     guest.undefineEverywhere();
     guest.state = State.OFF;

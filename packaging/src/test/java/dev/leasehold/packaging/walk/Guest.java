@@ -31,8 +31,13 @@ final class Guest {
    * The snapshot that the guest can be reverted to.
    *
    * @param patterns the patterns of each disk when the snapshot was taken
+   * @param variables the patterns of the UEFI variables in the snapshot's memory state
    */
-  record Snapshot(String name, boolean external, Map<Disk, Map<Integer, Integer>> patterns) {}
+  record Snapshot(
+      String name,
+      boolean external,
+      Map<Disk, Map<Integer, Integer>> patterns,
+      Set<Integer> variables) {}
 
   final Cluster cluster;
 
@@ -45,6 +50,9 @@ final class Guest {
 
   /** The only host that has a persistent definition of the guest. */
   Host host;
+
+  /** Empty for a guest that has a BIOS. */
+  Optional<Variables> variables = Optional.empty();
 
   State state = State.OFF;
   Optional<Snapshot> snapshot = Optional.empty();
@@ -160,7 +168,7 @@ final class Guest {
         """
         <domain type='qemu' xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'>
         <name>%s</name><uuid>%s</uuid><memory unit='MiB'>16</memory>
-        <os><type arch='x86_64' machine='pc'>hvm</type></os><features><acpi/></features>
+        <os><type arch='x86_64' machine='pc'>hvm</type>%s</os><features><acpi/></features>
         <devices><controller type='usb' model='none'/><memballoon model='none'/>
         <controller type='scsi' model='virtio-scsi'/>
         %s</devices>
@@ -170,6 +178,7 @@ final class Guest {
             .formatted(
                 name,
                 UUID.nameUUIDFromBytes(name.getBytes(StandardCharsets.UTF_8)),
+                variables.map(Variables::xml).orElse(""),
                 someDisks.stream()
                     .map(disk -> disk.xml(imageOf.apply(disk)))
                     .collect(Collectors.joining())));
@@ -184,7 +193,7 @@ final class Guest {
   void moveTo(Host target) {
     if (target != host) {
       forgetSnapshot();
-      virsh("undefine");
+      virsh("undefine", "--keep-nvram");
       host = target;
       define();
     }
@@ -216,6 +225,16 @@ final class Guest {
       monitor(where, "qemu-io -d %s \"%s\"".formatted(disk.device(), command));
     }
     disk.patterns.put(slot, lastPattern);
+  }
+
+  /** Checks the UEFI variables of a guest that runs on a host, and changes them. */
+  void writeVariablesOn(Host where) {
+    variables.ifPresent(it -> it.writeNext(where));
+  }
+
+  /** Returns the patterns that the guest's UEFI variables may have now. */
+  Set<Integer> patternsOfVariables() {
+    return variables.map(Variables::patterns).orElse(Set.of());
   }
 
   /** Sends a command to the human monitor of the guest's QEMU on a host. */
@@ -256,7 +275,7 @@ final class Guest {
       if (any.tryVirsh("domstate " + name).ok()) {
         any.tryVirsh("destroy " + name);
         any.tryVirsh(
-            "undefine %s --managed-save --snapshots-metadata --checkpoints-metadata"
+            "undefine %s --keep-nvram --managed-save --snapshots-metadata --checkpoints-metadata"
                 .formatted(name));
       }
     }
@@ -267,6 +286,7 @@ final class Guest {
     undefineEverywhere();
     for (Host any : cluster.hosts()) {
       any.tryShell("rm -rf %s %s.*".formatted(directory, directory));
+      variables.ifPresent(it -> any.tryShell("rm -f " + it.file()));
     }
   }
 }

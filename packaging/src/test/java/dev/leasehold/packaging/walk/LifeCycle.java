@@ -24,6 +24,11 @@ final class LifeCycle {
               40,
               in(OFF).and(guest -> guest.leftImage.isPresent()),
               LifeCycle::startOldDefinition),
+          new Operation(
+              "define-anew",
+              6,
+              in(OFF).and(guest -> guest.variables.isPresent()),
+              LifeCycle::defineAnew),
           new Operation("suspend", 8, in(RUNNING), LifeCycle::suspend),
           new Operation("resume", 40, in(PAUSED), LifeCycle::resume),
           new Operation("reboot", 3, in(RUNNING), LifeCycle::reboot),
@@ -92,6 +97,15 @@ final class LifeCycle {
     Guest guest = step.guest;
     String definition = Rivals.definitionWith(guest, guest.leftImage.orElseThrow());
     step.rivals.assertRefused(guest, step.otherHost, Rivals.startCommand(guest, definition));
+  }
+
+  /** Deletes the definition with this host's UEFI variables, which only the record has then. */
+  private static void defineAnew(Step step) {
+    Guest guest = step.guest;
+    guest.forgetSnapshot();
+    HighAvailability.awaitRecord(guest);
+    guest.virsh("undefine", "--nvram");
+    guest.define();
   }
 
   private static void suspend(Step step) {
@@ -186,6 +200,7 @@ final class LifeCycle {
     Guest guest = step.guest;
     step.otherHost.virsh("create " + guest.definition());
     guest.writePatternOn(step.otherHost);
+    guest.writeVariablesOn(step.otherHost);
     step.otherHost.virsh("destroy " + guest.name);
     step.checks.awaitLeases(guest);
     step.rivals.assertRefused(guest, guest.host, restoreCommand(guest));

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
 
@@ -21,7 +22,7 @@ import java.util.concurrent.CompletableFuture;
  * flushed pattern must be in the images, {@code qemu-img check} must find no errors, and each host
  * must have the leases of the images that it has open. The walk chooses only operations that
  * succeed without a lock manager, so a command that fails is a finding, too. {@link
- * HighAvailability} has the further checks of a walk with HA.
+ * HighAvailability} and {@link Variables} have the further checks of a walk with HA.
  *
  * <p>Each guest has a seed of its own, so that a finding late in a long walk can be replayed
  * quickly. A seed repeats the choices, but not the timing of races and faults.
@@ -84,6 +85,10 @@ public final class RandomWalk {
     Random random = new Random(new SplittableRandom(seed).nextLong());
     Host host = cluster.hosts().get(random.nextInt(settings.hosts()));
     Guest guest = new Guest(cluster, random, "g" + seed, Cluster.SHARE + "/images", host);
+    // libvirt takes no internal snapshots of a guest with such variables, so some guests have none.
+    if (settings.ha() && seed % 3 != 0) {
+      guest.variables = Optional.of(new Variables(guest));
+    }
     Instant begin = Instant.now();
     history.clear();
     guest.install();
@@ -126,7 +131,12 @@ public final class RandomWalk {
       }
       checks.assertData(guest);
       checks.awaitLeases(guest);
-
+      // The write comes last, so that the next operation races with the recording of the variables.
+      if (guest.state == State.RUNNING) {
+        guest.writeVariablesOn(guest.host);
+      } else if (guest.state == State.PAUSED) {
+        guest.variables.ifPresent(it -> it.assertNewest(guest.host));
+      }
     } finally {
       System.out.printf("%s [%s] %.2f s%n", title, step.remarks(), secondsSince(begin));
     }
@@ -158,6 +168,7 @@ public final class RandomWalk {
     if (powerCut && settings.ha()) {
       HighAvailability.awaitRecord(step.guest);
     }
+    Set<Integer> recordedVariables = step.guest.patternsOfVariables();
     step.expectLossOfGuest(powerCut);
     Optional<CompletableFuture<Fault>> strike = fault.map(chosen -> chosen.begin(step.guest));
     boolean brokenOff = false;
@@ -174,6 +185,8 @@ public final class RandomWalk {
       step.finishRace();
     }
     if (powerCut && settings.ha()) {
+      // The power cut may have lost what this very operation has written to the variables.
+      step.guest.variables.ifPresent(it -> it.allow(recordedVariables));
       HighAvailability.assertOutcomeOfPowerCut(step, operation, before);
     }
     if (brokenOff || powerCut) {

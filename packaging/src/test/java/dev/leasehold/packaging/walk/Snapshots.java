@@ -11,6 +11,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /** The operations with snapshots, checkpoints and backups. */
 final class Snapshots {
@@ -19,7 +20,10 @@ final class Snapshots {
   static final List<Operation> OPERATIONS =
       List.of(
           new Operation(
-              "snapshot-internal", 5, in(OFF).or(Guest::hasActiveImages), Snapshots::internal),
+              "snapshot-internal",
+              5,
+              in(OFF).or(Guest::hasActiveImages).and(guest -> guest.variables.isEmpty()),
+              Snapshots::internal),
           new Operation("snapshot-disks", 5, Snapshots::canGrow, step -> external(step, false)),
           new Operation("snapshot-memory", 3, Snapshots::canGrow, step -> external(step, true)),
           new Operation(
@@ -40,10 +44,10 @@ final class Snapshots {
     return guest.snapshot.filter(snapshot -> snapshot.external() || !guest.hasBitmaps).isPresent();
   }
 
-  private static void remember(Guest guest, String name, boolean external) {
+  private static void remember(Guest guest, String name, boolean external, Set<Integer> variables) {
     Map<Disk, Map<Integer, Integer>> patterns = new HashMap<>();
     guest.disks.forEach(disk -> patterns.put(disk, Map.copyOf(disk.patterns)));
-    guest.snapshot = Optional.of(new Snapshot(name, external, patterns));
+    guest.snapshot = Optional.of(new Snapshot(name, external, patterns, variables));
   }
 
   private static void internal(Step step) {
@@ -54,7 +58,7 @@ final class Snapshots {
       step.race();
     }
     guest.virsh("snapshot-create-as", name);
-    remember(guest, name, false);
+    remember(guest, name, false, Set.of());
   }
 
   private static void external(Step step, boolean withMemory) {
@@ -85,7 +89,7 @@ final class Snapshots {
     guest.inactiveUntilResumed = withMemory; // QEMU saves the memory as it does in a migration.
     guest.leftImage = Optional.of(guest.bootDisk().top());
     overlays.forEach((disk, overlay) -> disk.chain.addFirst(overlay));
-    remember(guest, name, true);
+    remember(guest, name, true, withMemory ? guest.patternsOfVariables() : Set.of());
     if (!step.cluster.revertsExternalSnapshots()) {
       guest.forgetSnapshot();
     }
@@ -98,6 +102,8 @@ final class Snapshots {
     String option = step.anyOption("--running", "--running", "--paused");
     // If a fault interrupts the revert, only what both states have in common is certain.
     snapshot.patterns().forEach((disk, old) -> disk.patterns.entrySet().retainAll(old.entrySet()));
+    // QEMU writes the variables of a memory state back into their file once the guest runs.
+    guest.variables.ifPresent(it -> it.allow(snapshot.variables()));
     if (guest.isLive() && !snapshot.external()) {
       step.race();
     }
