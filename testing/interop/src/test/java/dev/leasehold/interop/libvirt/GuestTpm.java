@@ -5,12 +5,8 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.Waiting;
-import java.io.BufferedReader;
 import java.io.IOException;
-import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
-import java.nio.channels.Channels;
-import java.nio.channels.SocketChannel;
 import java.time.Duration;
 import java.util.HexFormat;
 
@@ -38,24 +34,15 @@ final class GuestTpm implements AutoCloseable {
   private static final int HEADER_BYTES = 10;
   private static final int SLOT_BYTES = 32;
 
-  private final SocketChannel channel;
-  private final BufferedReader answers;
+  private final Qtest qemu;
 
-  private GuestTpm(SocketChannel channel) {
-    this.channel = channel;
-    this.answers = new BufferedReader(Channels.newReader(channel, US_ASCII));
+  private GuestTpm(Qtest qemu) {
+    this.qemu = qemu;
   }
 
-  /** Connects to a guest's QEMU, which gets its qtest socket at the first call. */
+  /** Connects to a guest's QEMU. */
   static GuestTpm of(LibvirtLab lab, String host, String guest) throws IOException {
-    String socket = "/run/%s.qtest".formatted(guest);
-    if (!lab.monitor(host, guest, "info chardev").contains(socket)) {
-      String chardev = "chardev-add socket,id=qtest,server=on,wait=off,path=" + socket;
-      assertThat(lab.monitor(host, guest, chardev)).isBlank();
-      assertThat(lab.monitor(host, guest, "object_add qtest,id=qtest,chardev=qtest,log=none"))
-          .isBlank();
-    }
-    return new GuestTpm(SocketChannel.open(UnixDomainSocketAddress.of(lab.file(host, socket))));
+    return new GuestTpm(Qtest.of(lab, host, guest));
   }
 
   /** Stores a text of at most 32 characters in a new slot of the TPM's non-volatile memory. */
@@ -63,6 +50,11 @@ final class GuestTpm implements AutoCloseable {
     String description =
         index(slot) + SHA_256 + OWNER_READS_AND_WRITES + sized("") + u16(SLOT_BYTES);
     command(NV_DEFINE_SPACE + OWNER + EMPTY_PASSWORD + sized("") + sized(description));
+    replace(slot, text);
+  }
+
+  /** Replaces the text of a slot that exists. */
+  void replace(int slot, String text) throws IOException {
     String data = HexFormat.of().formatHex("%-32s".formatted(text).getBytes(US_ASCII));
     command(NV_WRITE + OWNER + index(slot) + EMPTY_PASSWORD + sized(data) + u16(0));
   }
@@ -90,15 +82,16 @@ final class GuestTpm implements AutoCloseable {
   /** Runs a command that has a session, and returns the beginning of its successful response. */
   private byte[] command(String body) throws IOException {
     int size = 6 + body.length() / 2;
-    ask("writel 0x%x 1".formatted(LOCALITY_CONTROL));
-    ask("writel 0x%x 1".formatted(REQUEST));
-    ask("write 0x%x %d 0x8002%08x%s".formatted(BUFFER, size, size, body));
-    ask("writel 0x%x 1".formatted(START));
+    qemu.ask("writel 0x%x 1".formatted(LOCALITY_CONTROL));
+    qemu.ask("writel 0x%x 1".formatted(REQUEST));
+    qemu.ask("write 0x%x %d 0x8002%08x%s".formatted(BUFFER, size, size, body));
+    qemu.ask("writel 0x%x 1".formatted(START));
     Waiting.until(
         "the TPM's response",
         Duration.ofMinutes(2),
-        () -> Long.decode(ask("readl 0x%x".formatted(START))) == 0);
-    byte[] response = HexFormat.of().parseHex(ask("read 0x%x 64".formatted(BUFFER)).substring(2));
+        () -> Long.decode(qemu.ask("readl 0x%x".formatted(START))) == 0);
+    byte[] response =
+        HexFormat.of().parseHex(qemu.ask("read 0x%x 64".formatted(BUFFER)).substring(2));
     assertThat(ByteBuffer.wrap(response).getInt(HEADER_BYTES - 4))
         .as("the TPM's response code for %s; 0x28b means that the slot is missing", body)
         .inHexadecimal()
@@ -106,15 +99,8 @@ final class GuestTpm implements AutoCloseable {
     return response;
   }
 
-  private String ask(String line) throws IOException {
-    channel.write(US_ASCII.encode(line + "\n"));
-    String answer = answers.readLine();
-    assertThat(answer).as("QEMU's answer to %s", line).startsWith("OK");
-    return answer.substring(2).strip();
-  }
-
   @Override
   public void close() throws IOException {
-    channel.close();
+    qemu.close();
   }
 }

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.interop.libvirt;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.interop.libvirt.FirmwareGuest.Numbers;
+import dev.leasehold.testkit.NeedsRoot;
+import java.io.IOException;
+import org.junit.jupiter.api.Test;
+
+/**
+ * A guest starts with its newest UEFI variables and TPM state, whatever an administrator has done
+ * since it wrote them. One guest goes through all scenes, with real libvirt and swtpm. It changes
+ * its state in each run, so that a stale copy is noticed as well as an empty one.
+ */
+@NeedsRoot
+class FirmwareStateTest {
+  private static final String GUEST = "vault";
+
+  private HaCluster cluster;
+  private LibvirtLab lab;
+  private FirmwareGuest guest;
+
+  @Test
+  void aGuestAlwaysStartsWithItsNewestState() throws Exception {
+    FirmwareGuest.require();
+    try (HaCluster hosts = HaCluster.up("a", "b")) {
+      cluster = hosts;
+      lab = hosts.lab();
+      guest = new FirmwareGuest(hosts, GUEST);
+      lab.explained(
+          () -> {
+            guest.defineOn("a");
+            guest.startOn("a");
+            guest.writeOn("a");
+            itEndsAsATransientGuestAndIsDefinedThere();
+            itIsDestroyedAndStartedElsewhereAtOnce();
+            itIsForgotten();
+            itIsUndefinedAndDefinedAgain();
+            itsVariablesAreResetOnPurpose();
+          });
+    }
+  }
+
+  /** libvirt deletes the TPM of a transient guest when that guest ends. */
+  private void itEndsAsATransientGuestAndIsDefinedThere() throws IOException {
+    lab.run("migrate", "a", GUEST).succeeded();
+    checkAndWrite("b");
+    lab.virsh("b", "shutdown", GUEST).succeeded();
+    cluster.await("b", "the guest's end", () -> lab.virsh("b", "domstate", GUEST).code() != 0);
+
+    guest.defineOn("b");
+    guest.startOn("b");
+    checkAndWrite("b");
+  }
+
+  /** The leases are free before the state is recorded. */
+  private void itIsDestroyedAndStartedElsewhereAtOnce() throws IOException {
+    for (int round = 0; round < 2; round++) {
+      move("b", "a");
+      move("a", "b");
+    }
+  }
+
+  private void move(String from, String to) throws IOException {
+    lab.destroy(from, GUEST);
+    guest.startOn(to);
+    checkAndWrite(to);
+  }
+
+  private void itIsForgotten() throws IOException {
+    guest.stopOn("b");
+    lab.leasehold("a", "guests", GUEST, "--forget").succeeded();
+
+    guest.startOn("a");
+    checkAndWrite("a");
+  }
+
+  /** libvirt deletes both files with the definition, and makes empty ones at the next start. */
+  private void itIsUndefinedAndDefinedAgain() throws IOException {
+    guest.stopOn("a");
+    lab.virsh("a", "undefine", GUEST, "--nvram").succeeded();
+    guest.defineOn("a");
+
+    guest.startOn("a");
+    checkAndWrite("a");
+  }
+
+  private void itsVariablesAreResetOnPurpose() throws IOException {
+    Numbers reset = new Numbers(0, guest.written());
+    guest.stopOn("a");
+
+    guest.startOn("a", "--reset-nvram");
+    assertThat(guest.readOn("a")).isEqualTo(reset);
+
+    lab.destroy("a", GUEST);
+    guest.startOn("b");
+    assertThat(guest.readOn("b")).as("the reset state is the newest one").isEqualTo(reset);
+  }
+
+  private void checkAndWrite(String host) throws IOException {
+    guest.assertNewestOn(host);
+    guest.writeOn(host);
+  }
+}
