@@ -30,9 +30,12 @@ final class HighAvailability {
   private static final Pattern MAY_STOP =
       Pattern.compile("shutdown|destroy.*|crash|save|managedsave|suspend|revert|migrate.*");
 
-  /** The operations after whose interruption no host can know which images have the data. */
+  /**
+   * The operations after whose interruption no host can know which images have the data. libvirt
+   * asks for the lease of a backup's file before its status file says that this is a backup.
+   */
   private static final Pattern CHANGES_DISKS =
-      Pattern.compile("snapshot-(disks|memory)|commit-.*|pull|copy|attach|detach");
+      Pattern.compile("snapshot-(disks|memory)|commit-.*|pull|copy|attach|detach|backup-.*");
 
   /** The state of a guest that has never run, and so has no record. */
   private static final String NO_RECORD = "no record";
