@@ -60,19 +60,21 @@ final class FirmwareGuest {
   }
 
   /** Makes the guest's disk, and defines the guest nowhere. */
-  FirmwareGuest(HaCluster cluster, String name) {
+  FirmwareGuest(HaCluster cluster, String name) throws IOException {
     this.cluster = cluster;
     this.lab = cluster.lab();
     this.name = name;
     this.disk = lab.disk(name + ".raw");
+    for (String host : cluster.hosts()) {
+      Files.write(lab.file(host, TEMPLATE), new byte[STORE_BYTES]);
+    }
   }
 
   String name() {
     return name;
   }
 
-  void defineOn(String host) throws IOException {
-    Files.write(lab.file(host, TEMPLATE), new byte[STORE_BYTES]);
+  void defineOn(String host) {
     UUID uuid = UUID.nameUUIDFromBytes(name.getBytes(UTF_8));
     String xml = DEFINITION.formatted(name, uuid, FIRMWARE, TEMPLATE, disk);
     lab.sh(host, "virsh define /dev/stdin <<END\n" + xml + "END");
