@@ -224,6 +224,10 @@ class GuestIdentityRuns {
           cluster.startOnA("auto");
           virsh("a", "autostart auto");
           lab.run("migrate", "a", "auto").succeeded();
+          cluster.awaitReport(
+              "a",
+              "guest auto on host b",
+              report -> HaCluster.guest(report, "auto").path("host").asText().equals("labb"));
           virsh("b", "shutdown auto");
           cluster.await("b", "the guest's end", () -> cluster.processes("auto").isEmpty());
           cluster.awaitReport(
