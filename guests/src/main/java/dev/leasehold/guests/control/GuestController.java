@@ -514,16 +514,17 @@ final class GuestController {
       Action busy,
       GuestView.Comparison comparison,
       GuestView.Turn turn) {
-    Optional<GuestView.Process> running =
+    Optional<GuestView.LocalProcess> running =
         process.map(
             it ->
-                new GuestView.Process(
+                new GuestView.LocalProcess(
                     it.guest().pid(),
                     it.isStarting(),
                     it.isSuspended(),
                     !leases.isEmpty(),
                     runs.written(it.guest().pid())));
-    boolean hasEnabledAutostart = running.map(GuestView.Process::pid).equals(autostartEnabledFor);
+    boolean hasEnabledAutostart =
+        running.map(GuestView.LocalProcess::pid).equals(autostartEnabledFor);
     GuestView.Progress progress =
         new GuestView.Progress(decision, busy, comparison, hasEnabledAutostart, attempts);
     return new GuestView(uuid, here, snapshot, record(), running, note(), findings, progress, turn);

@@ -84,7 +84,7 @@ final class GuestMachine {
   // ---- what this host has to do for the guest ----
 
   /** The guest has a process here. It need not be the recorded one, as during a migration. */
-  private Decision withProcess(GuestView.Process process, Decision byRecord) {
+  private Decision withProcess(GuestView.LocalProcess process, Decision byRecord) {
     boolean isUnrecorded =
         !process.isStarting()
             && !view.note().isCopy(process.pid())
@@ -113,7 +113,7 @@ final class GuestMachine {
    * Whether the other hosts are going to restart a guest that the loss of a store does not stop.
    * The guest has given up its last leased disk, and they have not learned of it.
    */
-  private boolean isLeftOver(GuestView.Process process) {
+  private boolean isLeftOver(GuestView.LocalProcess process) {
     Optional<GuestRecord> restartable =
         process
             .written()
@@ -132,7 +132,7 @@ final class GuestMachine {
                                     && loss.member().equals(Optional.of(it.member()))));
   }
 
-  private boolean lacksAutostart(GuestView.Process process) {
+  private boolean lacksAutostart(GuestView.LocalProcess process) {
     return view.host().mayStart()
         && !process.isStarting()
         && !view.progress().hasEnabledAutostart()

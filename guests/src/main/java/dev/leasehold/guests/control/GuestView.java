@@ -28,7 +28,7 @@ public record GuestView(
     Host host,
     Optional<ClusterSnapshot> cluster,
     Optional<GuestRecord> record,
-    Optional<Process> process,
+    Optional<LocalProcess> process,
     GuestNote note,
     Optional<Findings> findings,
     Progress progress,
@@ -82,7 +82,7 @@ public record GuestView(
    * @param hasLeases whether it holds an exclusive lease
    * @param written the last record that this daemon has written of it
    */
-  public record Process(
+  public record LocalProcess(
       int pid,
       boolean isStarting,
       boolean isSuspended,

@@ -365,7 +365,7 @@ final class RestartRules {
     if (host.obstacle().isPresent()) {
       return Optional.of(blocked(HOST_UNFIT, here, host.obstacle().get().words()));
     }
-    if (view.process().filter(GuestView.Process::isStarting).isPresent()) {
+    if (view.process().filter(GuestView.LocalProcess::isStarting).isPresent()) {
       return Optional.of(waiting(QUEUED)); // libvirt is starting it, which may be refused.
     }
     if (view.process().isPresent()) {
