@@ -99,7 +99,6 @@ public record LeaseEvidence(
       Optional<Membership> store = hosts.in(lease.lockspace());
       boolean mayBeHeld =
           !newest.free() && store.filter(it -> it.liveness(newest.owner()).isGone()).isEmpty();
-      inUse |= mayBeHeld && state.ballot().isEmpty();
       long lastHost = state.leader().owner().hostId();
       wasUsedElsewhere |=
           lastHost != record.ownerOf(lease).hostId()
@@ -109,12 +108,21 @@ public record LeaseEvidence(
       boolean isStarters = isNext && record.starterOf(lease).equals(Optional.of(newest.owner()));
       // The write of a ballot can land after its host has recorded that the restart failed.
       boolean isAbandoned = isNext && state.leader().lver() == lease.lver() && !mayBeHeld;
-      if (stillHeld.contains(lease)
-          || (mayBeFree && newest.lver() == lease.lver())
-          || isAbandoned
-          || isStarters) {
+      boolean isUntouched =
+          stillHeld.contains(lease)
+              || (mayBeFree && newest.lver() == lease.lver())
+              || isAbandoned
+              || isStarters;
+      if (isUntouched) {
         untouched.add(lease.with(newest.lver(), Optional.empty()));
       }
+      // Another host's ballot can complete the acquisition of a restart that has failed here. Then
+      // nobody has the lease, and only this host can acquire it.
+      boolean isLeftToThisHost =
+          record.tried()
+              && isUntouched
+              && store.filter(it -> it.me().equals(newest.owner())).isPresent();
+      inUse |= mayBeHeld && state.ballot().isEmpty() && !isLeftToThisHost;
     }
     return new LeaseEvidence(untouched, inUse, !stillHeld.isEmpty(), wasUsedElsewhere);
   }

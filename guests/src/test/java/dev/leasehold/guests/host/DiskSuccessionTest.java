@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.domain.Domain;
+import dev.leasehold.guests.domain.Hardware;
 import dev.leasehold.guests.record.Definition;
 import dev.leasehold.guests.record.GuestArchive;
 import dev.leasehold.guests.record.GuestRecord;
@@ -104,9 +105,15 @@ class DiskSuccessionTest {
   void aDiskThatWasAttachedForTheNextStartDoesNotMakeADefinitionOlder() {
     String defined = xml(1024, "system", "new");
     Definition edited =
-        Definition.UNKNOWN
-            .next(Optional.of(local(original, Instant.EPOCH)), true, Instant.EPOCH)
-            .next(Optional.of(local(defined, EARLIER)), true, Instant.EPOCH);
+        new Definition(
+            false,
+            false,
+            Definition.Presence.DEFINED,
+            Optional.empty(),
+            Hardware.of(defined),
+            EARLIER,
+            EARLIER,
+            List.of());
     Kept known = new Kept(with(kept.record(), edited), kept.archive());
 
     assertThat(refusal(known, defined, EARLIER)).isEmpty();

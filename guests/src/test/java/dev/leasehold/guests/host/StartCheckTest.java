@@ -28,6 +28,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -119,7 +120,7 @@ class StartCheckTest implements Capabilities {
     Files.setLastModifiedTime(root.resolve("etc/libvirt/qemu"), FileTime.fromMillis(0));
     HostInventory first = new HostInventory(root);
     assertThat(first.conflictsWith(WEB.uuid(), "web")).isFalse();
-    write("etc/libvirt/qemu/other.xml", "<domain><uuid>" + WEB.uuid() + "</uuid></domain>");
+    write("etc/libvirt/qemu/web.xml", "<domain><uuid>" + new UUID(7, 7) + "</uuid></domain>");
     Waiting.until(
         "the conflict", Duration.ofMinutes(1), () -> first.next().conflictsWith(WEB.uuid(), "web"));
   }
