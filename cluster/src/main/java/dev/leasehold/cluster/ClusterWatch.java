@@ -120,10 +120,10 @@ public final class ClusterWatch {
    * Returns the liveness of all hosts; empty unless this host's delta lease in the primary store is
    * valid. Reads the delta leases of the hosts that have missed a renewal.
    */
-  public Optional<Membership> membership() {
-    Map<String, Membership> others = new HashMap<>();
+  public Optional<MembershipView> membership() {
+    Map<String, MembershipView> others = new HashMap<>();
     additional().forEach((name, store) -> store.membership().ifPresent(it -> others.put(name, it)));
-    return primary().membership().map(hosts -> new Membership(hosts.me(), hosts.all(), others));
+    return primary().membership().map(hosts -> new MembershipView(hosts.me(), hosts.all(), others));
   }
 
   /** Returns the leases that the processes of this host hold or wait for. Does not block. */

@@ -60,7 +60,7 @@ public final class StoreWatch {
   }
 
   /** See {@link ClusterWatch#membership}. */
-  Optional<Membership> membership() {
+  Optional<MembershipView> membership() {
     Optional<Member> me = member();
     if (me.isEmpty()) {
       return Optional.empty();
@@ -75,7 +75,7 @@ public final class StoreWatch {
       }
       all.put(me.get(), Liveness.ALIVE);
       lastHeartbeat.put(me.get(), clock.wallTime());
-      return Optional.of(new Membership(me.get(), all, Map.of()));
+      return Optional.of(new MembershipView(me.get(), all, Map.of()));
     } catch (LeaseException e) {
       return Optional.empty(); // The lockspace was left meanwhile.
     }

@@ -18,7 +18,7 @@ public enum Action {
   /** Kills a process that the other hosts are going to restart, because its lease is lost. */
   KILL,
 
-  /** Reads the guest's record, policies and leases from the storage; see {@link Findings}. */
+  /** Reads the guest's record, policies and leases from the storage; see {@link Examination}. */
   EXAMINE,
 
   /** Says that the guest's disks are needed, so that {@code fence_command} may fence its host. */

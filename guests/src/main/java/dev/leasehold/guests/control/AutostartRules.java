@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.control;
 
-import dev.leasehold.cluster.Membership;
+import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.guests.record.Definition;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.End;
@@ -34,7 +34,7 @@ final class AutostartRules {
     if (!view.note().autostart().orElseThrow().needsLeases()) {
       return Verdict.STARTS;
     }
-    Optional<Findings> found =
+    Optional<Examination> found =
         view.findingsFor(view.record())
             .filter(it -> !it.isStale(view.host()) && it.fault().isEmpty());
     if (view.hosts().isEmpty() || found.isEmpty()) {
@@ -49,7 +49,7 @@ final class AutostartRules {
   }
 
   private static Verdict judge(
-      GuestView view, GuestRecord record, Membership hosts, Findings found) {
+      GuestView view, GuestRecord record, MembershipView hosts, Examination found) {
     End end = record.run().end();
     if (!view.isOfThisMachine(record)) {
       return hasNoHome(record) ? Verdict.STARTS : Verdict.MOVED;

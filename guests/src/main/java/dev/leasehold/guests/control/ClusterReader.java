@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.control;
 
-import dev.leasehold.cluster.Membership;
+import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.guests.placement.FailoverFacts;
@@ -64,7 +64,7 @@ final class ClusterReader {
    * @return whether there is a new snapshot
    */
   boolean read(boolean isUrgent) throws IOException {
-    Optional<Membership> hosts = ports.cluster().membership();
+    Optional<MembershipView> hosts = ports.cluster().membership();
     long now = ports.nanos();
     Optional<ClusterSnapshot> same = last.filter(it -> hosts.equals(Optional.of(it.hosts())));
     if (hosts.isEmpty()
@@ -114,13 +114,13 @@ final class ClusterReader {
     }
   }
 
-  private static Map<String, Membership> byLockspace(Membership hosts) {
-    Map<String, Membership> stores = new HashMap<>(hosts.additional());
+  private static Map<String, MembershipView> byLockspace(MembershipView hosts) {
+    Map<String, MembershipView> stores = new HashMap<>(hosts.additional());
     stores.put(LeaseholdConfig.LOCKSPACE, hosts);
     return stores;
   }
 
-  private Map<String, Long> joinedAt(Membership hosts, long now) {
+  private Map<String, Long> joinedAt(MembershipView hosts, long now) {
     Map<String, Long> joinedAt =
         new HashMap<>(last.map(ClusterSnapshot::joinedAt).orElse(Map.of()));
     byLockspace(hosts)
@@ -133,7 +133,7 @@ final class ClusterReader {
     return joinedAt;
   }
 
-  private Map<ClusterSnapshot.StoreMember, Long> freeAt(Membership hosts) {
+  private Map<ClusterSnapshot.StoreMember, Long> freeAt(MembershipView hosts) {
     Map<ClusterSnapshot.StoreMember, Long> freeAt = new HashMap<>();
     byLockspace(hosts)
         .forEach(

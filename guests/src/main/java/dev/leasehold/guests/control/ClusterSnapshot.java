@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.control;
 
-import dev.leasehold.cluster.Membership;
+import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.guests.placement.FailoverFacts;
 import dev.leasehold.guests.placement.FailoverForecast;
@@ -27,7 +27,7 @@ import java.util.UUID;
  */
 public record ClusterSnapshot(
     long readAt,
-    Membership hosts,
+    MembershipView hosts,
     Map<String, Long> joinedAt,
     Map<StoreMember, Long> freeAt,
     FailoverFacts facts,

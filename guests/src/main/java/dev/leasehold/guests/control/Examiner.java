@@ -2,7 +2,7 @@
 package dev.leasehold.guests.control;
 
 import dev.leasehold.cluster.ClusterWatch;
-import dev.leasehold.cluster.Membership;
+import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.guests.record.Definition;
 import dev.leasehold.guests.record.GuestRecord;
@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
-/** Reads the {@link Findings} about one guest ({@link Action#EXAMINE}). Blocks on storage. */
+/** Makes the {@link Examination} of one guest ({@link Action#EXAMINE}). Blocks on storage. */
 record Examiner(Ports ports, GuestLedger ledger) {
 
   /**
@@ -22,61 +22,69 @@ record Examiner(Ports ports, GuestLedger ledger) {
    *
    * @param stopped a run that this host has stopped in an outage, to examine in place of the record
    */
-  Findings examine(Optional<GuestRecord> stopped, Membership hosts) {
+  Examination examine(Optional<GuestRecord> stopped, MembershipView hosts) {
     long at = ports.nanos();
     try {
       return stopped.isPresent() ? ofOutage(stopped.get(), hosts, at) : ofRecord(hosts, at);
     } catch (IOException | RuntimeException e) {
-      Findings.Fault fault =
-          new Findings.Fault(Reason.of(e), e instanceof ClusterWatch.StoreAwayException);
-      return new Findings(
+      Examination.Fault fault =
+          new Examination.Fault(Reason.of(e), e instanceof ClusterWatch.StoreAwayException);
+      return new Examination(
           at,
           stopped.or(ledger::record),
-          Findings.RecordFile.READ,
-          Findings.Policies.USUAL,
+          Examination.RecordFile.READ,
+          Examination.Policies.USUAL,
           LeaseEvidence.NONE,
           false,
           Optional.of(fault));
     }
   }
 
-  private Findings ofOutage(GuestRecord run, Membership hosts, long at) throws IOException {
+  private Examination ofOutage(GuestRecord run, MembershipView hosts, long at) throws IOException {
     boolean isTakenInHand =
         definedDisks(run)
             .filter(it -> Set.copyOf(it).equals(Set.copyOf(run.guest().disks())))
             .isEmpty();
-    return new Findings(
+    return new Examination(
         at,
         Optional.of(run),
-        Findings.RecordFile.READ,
-        Findings.Policies.USUAL,
+        Examination.RecordFile.READ,
+        Examination.Policies.USUAL,
         LeaseEvidence.read(run, hosts, ports.cluster()),
         isTakenInHand,
         Optional.empty());
   }
 
-  private Findings ofRecord(Membership hosts, long at) throws IOException {
+  private Examination ofRecord(MembershipView hosts, long at) throws IOException {
     GuestRecords store = ports.store();
     Optional<GuestRecord> stored = Optional.empty();
-    Findings.RecordFile file;
+    Examination.RecordFile file;
     try {
       stored = ledger.read();
       file = ledger.fileOf(stored);
     } catch (ClusterKeyException e) {
       file =
-          store.hasFile(ledger.uuid()) ? Findings.RecordFile.LOCKED : Findings.RecordFile.MISSING;
+          store.hasFile(ledger.uuid())
+              ? Examination.RecordFile.LOCKED
+              : Examination.RecordFile.MISSING;
     }
     if (stored.isEmpty()) {
-      return new Findings(
-          at, stored, file, Findings.Policies.USUAL, LeaseEvidence.NONE, false, Optional.empty());
+      return new Examination(
+          at,
+          stored,
+          file,
+          Examination.Policies.USUAL,
+          LeaseEvidence.NONE,
+          false,
+          Optional.empty());
     }
     GuestRecord record = stored.get();
-    Findings.Policies policies =
-        new Findings.Policies(
+    Examination.Policies policies =
+        new Examination.Policies(
             store.policy(record.uuid().toString()),
             store.policy(record.run().machine()),
             store.policy(ports.settings().machine()));
-    return new Findings(
+    return new Examination(
         at,
         stored,
         file,
@@ -86,7 +94,7 @@ record Examiner(Ports ports, GuestLedger ledger) {
         Optional.empty());
   }
 
-  /** See {@link Findings#isTakenInHand}. */
+  /** See {@link Examination#isTakenInHand}. */
   private boolean isTakenInHand(GuestRecord record) throws IOException {
     if (!record.run().machine().equals(ports.settings().machine())
         || !record.wantsFailover()

@@ -61,7 +61,7 @@ final class GuestController {
   private volatile Action underWay = Action.NONE;
   private volatile Optional<GuestProcess> process = Optional.empty();
   private volatile List<RecordedLease> leases = List.of();
-  private volatile Optional<Findings> findings = Optional.empty();
+  private volatile Optional<Examination> findings = Optional.empty();
   private volatile GuestView.Attempts attempts = GuestView.Attempts.NONE;
   private volatile Optional<Arrival> arrival = Optional.empty();
 
@@ -672,7 +672,7 @@ final class GuestController {
    * Examines the guest anew, and returns the findings if the machine still decides on the same
    * action. So nothing is started or fenced by a record, a policy or a lease that was read earlier.
    */
-  private Optional<Findings> confirm(GuestView view, Decision chosen) {
+  private Optional<Examination> confirm(GuestView view, Decision chosen) {
     examine(view);
     GuestView.Progress progress =
         new GuestView.Progress(
@@ -742,7 +742,7 @@ final class GuestController {
     }
     try (Ports.Claim _ = claim.get()) {
       // Another host may have held the claim since the decision.
-      Optional<Findings> found = confirm(view, chosen);
+      Optional<Examination> found = confirm(view, chosen);
       return found.isEmpty()
           ? Optional.empty()
           : noteStart(starter.restart(lost, found.get().leases(), view.hosts().orElseThrow()));
@@ -750,7 +750,7 @@ final class GuestController {
   }
 
   private Optional<String> startAfterOutage(GuestView view, Decision chosen) throws IOException {
-    Optional<Findings> found = confirm(view, chosen);
+    Optional<Examination> found = confirm(view, chosen);
     return found.isEmpty()
         ? Optional.empty()
         : noteStart(
@@ -843,7 +843,8 @@ final class GuestController {
   /** Judges the autostart that libvirt is making, and gives it up if it is refused for good. */
   AutostartRules.Verdict judgeAutostart() {
     Optional<ClusterSnapshot> snapshot = cluster.snapshot();
-    Optional<Findings> found = snapshot.map(it -> examiner.examine(Optional.empty(), it.hosts()));
+    Optional<Examination> found =
+        snapshot.map(it -> examiner.examine(Optional.empty(), it.hosts()));
     GuestView.Progress none =
         new GuestView.Progress(
             Optional.empty(),

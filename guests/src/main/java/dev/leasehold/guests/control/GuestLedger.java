@@ -95,16 +95,16 @@ final class GuestLedger {
   }
 
   /** Says what has become of a read of the record that has returned {@code stored}. */
-  Findings.RecordFile fileOf(Optional<GuestRecord> stored) throws IOException {
+  Examination.RecordFile fileOf(Optional<GuestRecord> stored) throws IOException {
     if (stored.isPresent()) {
-      return Findings.RecordFile.READ;
+      return Examination.RecordFile.READ;
     }
     if (!ports.store().hasFile(uuid)) {
-      return Findings.RecordFile.MISSING;
+      return Examination.RecordFile.MISSING;
     }
     return ports.store().hasForeignKey(uuid)
-        ? Findings.RecordFile.LOCKED
-        : Findings.RecordFile.REFUSED;
+        ? Examination.RecordFile.LOCKED
+        : Examination.RecordFile.REFUSED;
   }
 
   /**

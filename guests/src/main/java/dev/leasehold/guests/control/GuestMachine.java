@@ -27,7 +27,7 @@ import static dev.leasehold.guests.control.GuestState.UNKNOWN;
 import static dev.leasehold.guests.control.GuestState.WAITING_FOR_FENCING;
 
 import dev.leasehold.cluster.Liveness;
-import dev.leasehold.cluster.Membership;
+import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.guests.libvirt.Halt;
 import dev.leasehold.guests.record.Definition;
 import dev.leasehold.guests.record.GuestRecord;
@@ -170,7 +170,7 @@ final class GuestMachine {
     if (view.hosts().isEmpty()) {
       return unchanged(); // This host has just lost its lease, and the snapshot is about to expire.
     }
-    Membership hosts = view.hosts().get();
+    MembershipView hosts = view.hosts().get();
     Liveness liveness = RecordedLeases.liveness(record, hosts);
     if (hasUnrecordedEnd(record)) {
       return justEnded(record, liveness);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.control;
 
-import dev.leasehold.cluster.Membership;
+import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.guests.record.FailoverObstacle;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.lease.Member;
@@ -30,7 +30,7 @@ public record GuestView(
     Optional<GuestRecord> record,
     Optional<LocalProcess> process,
     GuestNote note,
-    Optional<Findings> findings,
+    Optional<Examination> findings,
     Progress progress,
     Turn turn) {
 
@@ -151,7 +151,7 @@ public record GuestView(
   }
 
   /** Returns the hosts, if this host may act on what it has read of them. */
-  Optional<Membership> hosts() {
+  Optional<MembershipView> hosts() {
     return cluster
         .map(ClusterSnapshot::hosts)
         .filter(it -> host.member().equals(Optional.of(it.me())));
@@ -163,7 +163,7 @@ public record GuestView(
   }
 
   /** Returns the findings, if they were made for this very record. */
-  Optional<Findings> findingsFor(Optional<GuestRecord> examined) {
+  Optional<Examination> findingsFor(Optional<GuestRecord> examined) {
     return findings.filter(it -> it.record().equals(examined));
   }
 }

@@ -4,7 +4,7 @@ package dev.leasehold.guests.control;
 import dev.leasehold.cluster.ClusterWatch;
 import dev.leasehold.cluster.LeaseVersion;
 import dev.leasehold.cluster.LeaseVersion.WithBallot;
-import dev.leasehold.cluster.Membership;
+import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.cluster.StoreWatch;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.End;
@@ -45,7 +45,7 @@ public record LeaseEvidence(
   static final LeaseEvidence NONE = new LeaseEvidence(List.of(), false, false, false);
 
   /** Reads the leases of a record. Blocks on storage. */
-  static LeaseEvidence read(GuestRecord record, Membership hosts, ClusterWatch stores)
+  static LeaseEvidence read(GuestRecord record, MembershipView hosts, ClusterWatch stores)
       throws IOException {
     Map<RecordedLease, WithBallot> states = new LinkedHashMap<>();
     for (RecordedLease lease : record.leases()) {
@@ -74,7 +74,7 @@ public record LeaseEvidence(
 
   /** Judges the leases of a record that still exist. */
   static LeaseEvidence of(
-      GuestRecord record, Membership hosts, Map<RecordedLease, WithBallot> states) {
+      GuestRecord record, MembershipView hosts, Map<RecordedLease, WithBallot> states) {
     End end = record.run().end();
     boolean isExplained = record.tried() || end.isUnintended() || end == End.STORE_LOST;
     List<RecordedLease> stillHeld =
@@ -96,7 +96,7 @@ public record LeaseEvidence(
       RecordedLease lease = found.getKey();
       WithBallot state = found.getValue();
       LeaseVersion newest = state.newest();
-      Optional<Membership> store = hosts.in(lease.lockspace());
+      Optional<MembershipView> store = hosts.in(lease.lockspace());
       boolean mayBeHeld =
           !newest.free() && store.filter(it -> it.liveness(newest.owner()).isGone()).isEmpty();
       long lastHost = state.leader().owner().hostId();
@@ -133,9 +133,9 @@ public record LeaseEvidence(
   }
 
   /** Returns the untouched leases for the record that this host writes when it starts the guest. */
-  List<RecordedLease> forStartBy(Membership hosts) {
+  List<RecordedLease> forStartBy(MembershipView hosts) {
     return untouched.stream()
-        .map(lease -> lease.with(lease.lver(), hosts.in(lease.lockspace()).map(Membership::me)))
+        .map(lease -> lease.with(lease.lver(), hosts.in(lease.lockspace()).map(MembershipView::me)))
         .toList();
   }
 }

@@ -2,7 +2,7 @@
 package dev.leasehold.guests.control;
 
 import dev.leasehold.cluster.Liveness;
-import dev.leasehold.cluster.Membership;
+import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.guests.record.GuestRecord;
@@ -38,7 +38,7 @@ public final class RecordedLeases {
    * survives the loss of any other store, and is stopped by the loss of any of these stores. For a
    * store that this host cannot use, the primary store stands in.
    */
-  static Liveness liveness(GuestRecord guest, Membership hosts) {
+  static Liveness liveness(GuestRecord guest, MembershipView hosts) {
     Liveness inPrimary = hosts.liveness(guest.run().member());
     if (hosts.additional().isEmpty() || inPrimary == Liveness.FENCED) {
       return inPrimary;
@@ -58,7 +58,7 @@ public final class RecordedLeases {
    * Whether a guest is lost according to its record: it should run, and its QEMU or its host has
    * ended. Only its leases can confirm that ({@link LeaseEvidence}).
    */
-  static boolean seemsLost(GuestRecord guest, Membership hosts) {
+  static boolean seemsLost(GuestRecord guest, MembershipView hosts) {
     return guest.wantsFailover()
         && (guest.run().end().isUnintended() || liveness(guest, hosts).isGone());
   }
@@ -71,7 +71,7 @@ public final class RecordedLeases {
   }
 
   /** Like {@link #owners}, but only for the stores in which the host has missed a renewal. */
-  static List<ClusterSnapshot.StoreMember> overdueOwners(GuestRecord guest, Membership hosts) {
+  static List<ClusterSnapshot.StoreMember> overdueOwners(GuestRecord guest, MembershipView hosts) {
     return owners(guest)
         .filter(
             owner ->

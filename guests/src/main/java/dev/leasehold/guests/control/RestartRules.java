@@ -34,7 +34,7 @@ import static dev.leasehold.guests.control.GuestState.WAITING_FOR_FENCING;
 import static dev.leasehold.guests.control.GuestState.WAITING_FOR_HOST;
 
 import dev.leasehold.cluster.Liveness;
-import dev.leasehold.cluster.Membership;
+import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.guests.placement.FailoverFacts;
 import dev.leasehold.guests.placement.Veto;
@@ -102,11 +102,11 @@ final class RestartRules {
   }
 
   private Decision lost() {
-    Optional<Findings> examined = findings();
+    Optional<Examination> examined = findings();
     if (examined.isEmpty()) {
       return unexamined();
     }
-    Findings found = examined.get();
+    Examination found = examined.get();
     if (found.fault().isPresent()) {
       return again(found, blocked(UNREADABLE, found.fault().get().words()));
     }
@@ -149,13 +149,13 @@ final class RestartRules {
     if (view.hosts().isEmpty()) {
       return notDue(STORE_AWAY);
     }
-    Optional<Findings> examined = findings();
+    Optional<Examination> examined = findings();
     if (examined.isEmpty()) {
       return unexamined();
     }
-    Findings found = examined.get();
+    Examination found = examined.get();
     if (found.fault().isPresent()) {
-      Findings.Fault fault = found.fault().get();
+      Examination.Fault fault = found.fault().get();
       return again(
           found, fault.isStoreAway() ? notDue(STORE_AWAY) : blocked(UNREADABLE, fault.words()));
     }
@@ -186,15 +186,15 @@ final class RestartRules {
       return false;
     }
     FailoverFacts facts = view.cluster().orElseThrow().facts();
-    Optional<Findings> found =
+    Optional<Examination> found =
         view.findingsFor(Optional.of(record)).filter(it -> it.fault().isEmpty());
-    Findings.Policies policies =
+    Examination.Policies policies =
         found
             .filter(it -> !it.isStale(view.host()))
-            .map(Findings::policies)
+            .map(Examination::policies)
             .orElseGet(
                 () ->
-                    new Findings.Policies(
+                    new Examination.Policies(
                         facts.policyOf(record),
                         facts.policyOf(record.run().machine()),
                         facts.policyOf(view.host().settings().machine())));
@@ -214,7 +214,7 @@ final class RestartRules {
   // ---- what holds a restart back, in the order in which it is asked ----
 
   /** Returns the findings about the record, unless they are older than the loss. */
-  private Optional<Findings> findings() {
+  private Optional<Examination> findings() {
     Optional<Decision> last = view.progress().last();
     boolean isSettled = last.filter(it -> it.reason() == DISKS_RELEASED).isPresent();
     return view.findingsFor(Optional.of(record))
@@ -229,14 +229,14 @@ final class RestartRules {
             last ->
                 downtime.blockedSince().isPresent()
                     || last.state() == WAITING_FOR_HOST
-                    || !host.isOver(downtime.since(), Findings.FRESH))
+                    || !host.isOver(downtime.since(), Examination.FRESH))
         .map(last -> last.during(downtime))
         .orElseGet(() -> waiting(EXAMINING))
         .doing(Action.EXAMINE);
   }
 
   /** Has a guest that waits examined again every few seconds, unless it has other work. */
-  private Decision again(Findings found, Decision decision) {
+  private Decision again(Examination found, Decision decision) {
     return found.isStale(host) && decision.action() == Action.NONE
         ? decision.doing(Action.EXAMINE)
         : decision;
@@ -278,7 +278,7 @@ final class RestartRules {
    * Holds back a guest while one of its leases is held. Its host may be dead in one store and only
    * unresponsive in another, where fencing still shortens the wait.
    */
-  private Optional<Decision> forHeldLease(Findings found) {
+  private Optional<Decision> forHeldLease(Examination found) {
     if (!found.leases().inUse()) {
       return Optional.empty();
     }
@@ -289,7 +289,7 @@ final class RestartRules {
   /**
    * Holds back a guest that a drain has meant for another host, or that its own host may restart.
    */
-  private Optional<Decision> forAnotherHost(Findings found) {
+  private Optional<Decision> forAnotherHost(Examination found) {
     return targetOfDrain(found)
         .filter(target -> !target.equalsIgnoreCase(host.settings().name()))
         .or(() -> Optional.of(record.run().host()).filter(_ -> isLeftToItsHost()))
@@ -299,7 +299,7 @@ final class RestartRules {
   /**
    * Returns the host to which a cold move is to bring the guest, for as long as that host lives.
    */
-  private Optional<String> targetOfDrain(Findings found) {
+  private Optional<String> targetOfDrain(Examination found) {
     return found
         .policies()
         .ofGuest()
@@ -360,7 +360,7 @@ final class RestartRules {
   }
 
   /** Says why the guest may not be started here, and what to do. */
-  private Optional<Decision> refusal(Findings found) {
+  private Optional<Decision> refusal(Examination found) {
     String here = host.settings().name();
     if (host.obstacle().isPresent()) {
       return Optional.of(blocked(HOST_UNFIT, here, host.obstacle().get().words()));
@@ -456,7 +456,7 @@ final class RestartRules {
   }
 
   /** Passes over a guest for which the placement has found a better host. */
-  private Optional<Decision> forBetterHost(Findings found) {
+  private Optional<Decision> forBetterHost(Examination found) {
     if (isAtHome() || targetOfDrain(found).isPresent()) {
       return Optional.empty();
     }
@@ -471,7 +471,7 @@ final class RestartRules {
   }
 
   /** Starts a guest that nothing holds back, once its turn has come. */
-  private Decision inTurn(Findings found, Action start) {
+  private Decision inTurn(Examination found, Action start) {
     Optional<String> earlier = view.turn().earlierGuest();
     if (earlier.isPresent()) {
       return notDue(EARLIER_GROUP, earlier.get());
@@ -528,7 +528,7 @@ final class RestartRules {
     return RecordedLeases.liveness(record, hosts());
   }
 
-  private Membership hosts() {
+  private MembershipView hosts() {
     return cluster().hosts();
   }
 

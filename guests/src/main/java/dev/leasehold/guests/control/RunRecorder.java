@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.control;
 
-import dev.leasehold.cluster.Membership;
+import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.guests.leases.Guest;
 import dev.leasehold.guests.libvirt.Halt;
@@ -238,7 +238,7 @@ final class RunRecorder {
     if (isRelated || !process.guest().name().equals(known.name())) {
       return !isRelated;
     }
-    Optional<Membership> hosts = cluster.snapshot().map(ClusterSnapshot::hosts);
+    Optional<MembershipView> hosts = cluster.snapshot().map(ClusterSnapshot::hosts);
     return original.run().end() == End.NONE
         && hosts.isPresent()
         && LeaseEvidence.read(original, hosts.get(), ports.cluster()).inUse();

@@ -279,12 +279,12 @@ public final class StartGate {
       // This host's own save of the state may still be under way.
       Optional<Kept> kept = ledger.exclusively(() -> ports.store().kept(guest.uuid()));
       Optional<GuestRecord> record = kept.map(Kept::record);
-      Findings.RecordFile file = ledger.fileOf(record);
-      if (file == Findings.RecordFile.LOCKED || runs.isCopy(guest, process, record)) {
+      Examination.RecordFile file = ledger.fileOf(record);
+      if (file == Examination.RecordFile.LOCKED || runs.isCopy(guest, process, record)) {
         return;
       }
       FirmwareFiles files = process.firmware(kept);
-      switch (rules(guest, record, file == Findings.RecordFile.REFUSED, writer, files, choice)
+      switch (rules(guest, record, file == Examination.RecordFile.REFUSED, writer, files, choice)
           .judge()) {
         case FirmwareRules.Start start -> {
           files.restore(kept.map(Kept::archive).orElse(GuestArchive.EMPTY), start.fromRecord());

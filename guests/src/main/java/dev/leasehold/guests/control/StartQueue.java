@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.control;
 
-import dev.leasehold.cluster.Membership;
+import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.guests.placement.FailoverFacts;
 import dev.leasehold.guests.placement.FailoverPlan;
 import dev.leasehold.guests.record.GuestRecord;
@@ -51,7 +51,7 @@ final class StartQueue {
   private Optional<GuestController> firstPending = Optional.empty();
   private boolean isRoomAwaited;
 
-  private record Plan(Membership hosts, FailoverPlan placement) {}
+  private record Plan(MembershipView hosts, FailoverPlan placement) {}
 
   private record Memory(long free, long readAt) {}
 
@@ -200,7 +200,7 @@ final class StartQueue {
    * for the reboot of another host.
    */
   private FailoverPlan planFor(GuestRecord lost, ClusterSnapshot cluster) {
-    Membership hosts = cluster.hosts();
+    MembershipView hosts = cluster.hosts();
     if (plan.filter(it -> it.hosts().equals(hosts) && it.placement().covers(lost)).isEmpty()) {
       FailoverFacts known = cluster.facts();
       FailoverFacts facts =

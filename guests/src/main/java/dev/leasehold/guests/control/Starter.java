@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.control;
 
-import dev.leasehold.cluster.Membership;
+import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.guests.leases.Guest;
 import dev.leasehold.guests.libvirt.LibvirtException;
 import dev.leasehold.guests.record.Definition;
@@ -59,7 +59,7 @@ final class Starter {
    * Starts a lost guest, unless its record has changed. The caller holds the claim. The start is
    * refused unless it gets the next version of each lease ({@link StartGate#got}).
    */
-  Optional<String> restart(GuestRecord lost, LeaseEvidence leases, Membership hosts)
+  Optional<String> restart(GuestRecord lost, LeaseEvidence leases, MembershipView hosts)
       throws IOException {
     // The restart is counted first: if the guest crashes this host, nothing can be written later.
     Instant now = ports.clock().wallTime();
@@ -231,8 +231,8 @@ final class Starter {
   // ---- from this host's definition ----
 
   /** Starts a guest that this host has stopped in an outage. */
-  Optional<String> startAfterOutage(GuestNote.Outage outage, LeaseEvidence leases, Membership hosts)
-      throws IOException {
+  Optional<String> startAfterOutage(
+      GuestNote.Outage outage, LeaseEvidence leases, MembershipView hosts) throws IOException {
     GuestRecord run = outage.run();
     String name = run.guest().name();
     GuestRecord begun = run.attempted(leases.forStartBy(hosts), List.of(), Optional.of(hosts.me()));

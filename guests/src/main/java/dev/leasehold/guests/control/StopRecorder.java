@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.control;
 
-import dev.leasehold.cluster.Membership;
+import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.guests.record.Definition;
 import dev.leasehold.guests.record.FirmwareKind;
 import dev.leasehold.guests.record.FirmwareVersion;
@@ -77,7 +77,7 @@ final class StopRecorder {
 
   /** Whether the recorded run has ended, and no live host is restarting the guest. */
   private boolean isOver(GuestRecord record) {
-    Optional<Membership> hosts = cluster.snapshot().map(ClusterSnapshot::hosts);
+    Optional<MembershipView> hosts = cluster.snapshot().map(ClusterSnapshot::hosts);
     return (record.run().end() != End.NONE
             || hosts.filter(it -> RecordedLeases.liveness(record, it).isGone()).isPresent())
         && record

@@ -14,7 +14,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.cluster.LeaseVersion;
 import dev.leasehold.cluster.LeaseVersion.WithBallot;
 import dev.leasehold.cluster.Liveness;
-import dev.leasehold.cluster.Membership;
+import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.cluster.config.StoreAddress;
@@ -320,10 +320,10 @@ class GuestMachineTest {
     record = GuestRecord.of(web.guest(), web.run(), held);
   }
 
-  private Membership hosts() {
+  private MembershipView hosts() {
     Map<Member, Liveness> all = new HashMap<>(inPrimary);
     all.put(me, ALIVE);
-    return new Membership(me, all, Map.of(FAR, new Membership(meInFar, inFar, Map.of())));
+    return new MembershipView(me, all, Map.of(FAR, new MembershipView(meInFar, inFar, Map.of())));
   }
 
   // ---- the controller ----
@@ -347,7 +347,7 @@ class GuestMachineTest {
   private Decision decide() {
     long nanos = Duration.ofSeconds(second).toNanos();
     Instant now = THEN.plusSeconds(second);
-    Membership hosts = hosts();
+    MembershipView hosts = hosts();
     GuestView.Host host =
         new GuestView.Host(
             new Ports.Settings(machine, "here", "/leases", HA, Duration.ofMinutes(5)),
@@ -391,7 +391,7 @@ class GuestMachineTest {
     return decision;
   }
 
-  private Findings examine(long nanos, Membership hosts) {
+  private Examination examine(long nanos, MembershipView hosts) {
     GuestRecord run = note.outage().map(GuestNote.Outage::run).orElse(record);
     Map<RecordedLease, WithBallot> states = new LinkedHashMap<>();
     for (RecordedLease lease : run.leases()) {
@@ -399,11 +399,11 @@ class GuestMachineTest {
           leases.getOrDefault(lease.disk(), held(run.ownerOf(lease), lease.lver()));
       states.put(lease, new WithBallot(leader, Optional.empty()));
     }
-    return new Findings(
+    return new Examination(
         nanos,
         Optional.of(run),
-        Findings.RecordFile.READ,
-        Findings.Policies.USUAL,
+        Examination.RecordFile.READ,
+        Examination.Policies.USUAL,
         LeaseEvidence.of(run, hosts, states),
         false,
         Optional.empty());

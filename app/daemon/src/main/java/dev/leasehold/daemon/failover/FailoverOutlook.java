@@ -3,7 +3,7 @@ package dev.leasehold.daemon.failover;
 
 import dev.leasehold.cluster.ClusterWatch;
 import dev.leasehold.cluster.HostRecord;
-import dev.leasehold.cluster.Membership;
+import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.console.report.Problem;
@@ -101,14 +101,14 @@ final class FailoverOutlook {
     }
     verdicts = checker.round(store.records());
     if (now - forecastDue >= 0) {
-      Optional<Membership> hosts = stores.membership();
+      Optional<MembershipView> hosts = stores.membership();
       if (hosts.isPresent()) {
         forecast(hosts.get());
       }
     }
   }
 
-  private void forecast(Membership hosts) throws IOException {
+  private void forecast(MembershipView hosts) throws IOException {
     FailoverFacts facts =
         new FailoverFacts(
             store.records(),

@@ -13,10 +13,11 @@ import java.util.Optional;
  * @param all the liveness of the last generation of each host id, in the primary store
  * @param additional the hosts in each additional store that this host can use, by its lockspace
  */
-public record Membership(Member me, Map<Member, Liveness> all, Map<String, Membership> additional) {
+public record MembershipView(
+    Member me, Map<Member, Liveness> all, Map<String, MembershipView> additional) {
 
   /** Returns the hosts of the store with this lockspace; empty if this host cannot use it. */
-  public Optional<Membership> in(String lockspace) {
+  public Optional<MembershipView> in(String lockspace) {
     return lockspace.equals(LeaseholdConfig.LOCKSPACE)
         ? Optional.of(this)
         : Optional.ofNullable(additional.get(lockspace));

@@ -11,8 +11,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * What a controller has read about its guest from the storage, past all caches. Only findings
- * decide a start. Immutable.
+ * What a controller has read about its guest from the storage, past all caches. Only an examination
+ * decides a start. Immutable.
  *
  * @param at when the reading began, by the boot-time clock
  * @param record the record that was examined
@@ -20,7 +20,7 @@ import java.util.stream.Stream;
  *     last one, or has given it another name or other disks
  * @param fault why the storage could not be read; the other components are then empty
  */
-public record Findings(
+public record Examination(
     long at,
     Optional<GuestRecord> record,
     RecordFile file,
