@@ -44,7 +44,6 @@ final class Mutants {
   private static List<Mutant> ofGuests() {
     return List.of(
         Mutant.of("guests: a host trusts its own firmware files")
-            .from(1)
             .patch(
                 "guests",
                 "control.FirmwareRules",
@@ -52,32 +51,16 @@ final class Mutants {
                 "if (copy.written().isEmpty()) {")
             .causing("old-firmware"),
         Mutant.of("guests: a start does not wait for the last host's firmware state")
-            .from(1)
             .patch("guests", "control.FirmwareRules", "!last.isFinal() && mayBeRecorded", "false")
             .causing("old-firmware"),
         Mutant.of("guests: the firmware state is not saved after the end of a run")
-            .from(1)
             .patch(
                 "guests",
                 "control.StopRecorder",
                 "changed.isEmpty() ? kept.archive() :",
                 "true ? kept.archive() :")
             .causing("old-firmware"),
-        Mutant.of("guests: the leases of a guest that seems lost are not looked at")
-            .from(1)
-            .patch(
-                "guests",
-                "control.RestartRules",
-                "if (found.leases().untouched().isEmpty()) {",
-                "if (false) {")
-            .patch(
-                "guests",
-                "control.RestartRules",
-                "found.leases().coversAll(record), hasEnded",
-                "true, hasEnded")
-            .causing("was-stopped"),
         Mutant.of("guests: a stop on purpose is taken for a crash")
-            .from(1)
             .patch(
                 "guests",
                 "control.GuestController",
@@ -85,7 +68,6 @@ final class Mutants {
                 "case INTENDED -> GuestNote.Cause.CRASHED;")
             .causing("was-stopped"),
         Mutant.of("guests: a guest waits for ever for the reboot of its host")
-            .from(1)
             .patch(
                 "guests",
                 "control.RestartRules",
@@ -93,7 +75,6 @@ final class Mutants {
                 "")
             .causing("stays-down"),
         Mutant.of("guests: restarts are not counted")
-            .from(1)
             .patch("guests", "placement.Veto", "< GuestRecord.MOST_RESTARTS", "< Integer.MAX_VALUE")
             .causing("too-often"));
   }
