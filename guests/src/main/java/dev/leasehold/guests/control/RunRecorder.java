@@ -192,7 +192,7 @@ final class RunRecorder {
   boolean isCopy(Guest guest, GuestProcess process, Optional<GuestRecord> stored)
       throws IOException {
     Optional<GuestRecord> original =
-        stored.filter(it -> mayStillExist(it) && !it.isOf(ports.settings().machine(), guest.pid()));
+        stored.filter(it -> it.isListed() && !it.isOf(ports.settings().machine(), guest.pid()));
     boolean wasCopy = ledger.note().isCopy(guest.pid());
     boolean isCopy =
         original.isPresent()
@@ -218,13 +218,6 @@ final class RunRecorder {
       }
     }
     return isCopy;
-  }
-
-  /** A guest that has ended on a host that never had its definition may be defined on another. */
-  private static boolean mayStillExist(GuestRecord record) {
-    return record.isListed()
-        || (record.isDeleted()
-            && record.guest().definition().presence() == Definition.Presence.TRANSIENT);
   }
 
   private boolean differs(GuestProcess process, GuestRecord original) throws IOException {

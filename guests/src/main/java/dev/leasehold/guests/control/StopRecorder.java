@@ -2,6 +2,7 @@
 package dev.leasehold.guests.control;
 
 import dev.leasehold.cluster.MembershipView;
+import dev.leasehold.guests.domain.Hardware;
 import dev.leasehold.guests.record.Definition;
 import dev.leasehold.guests.record.FirmwareKind;
 import dev.leasehold.guests.record.FirmwareVersion;
@@ -361,9 +362,11 @@ final class StopRecorder {
     Traits guest = record.guest();
     Definition next = guest.definition().next(defined, true, record.run().since());
     if (defined.isEmpty()) {
-      // A transient guest that has failed stays listed, because nobody has taken note of that yet.
-      if (record.run().end() != End.ON_PURPOSE
-          && next.presence() != Definition.Presence.UNDEFINED) {
+      // A transient guest stays listed if it has failed, because nobody has taken note of that yet.
+      // It also stays if another host has had its definition, as after a plain "virsh migrate".
+      boolean isOnlyTransient =
+          record.run().end() == End.ON_PURPOSE && next.hardware().equals(Hardware.UNKNOWN);
+      if (next.presence() != Definition.Presence.UNDEFINED && !isOnlyTransient) {
         return kept;
       }
       Definition deleted =
