@@ -95,11 +95,6 @@ record Mutant(String name, List<Patch> patches, Search search, String expected) 
     return in(new Search("", 0, search.from, search.seeds, order));
   }
 
-  /** It shows in a seed of the controllers of guests. */
-  Mutant inFailovers() {
-    return in(new Search("", 0, search.from, search.seeds, MutantEntry.FAILOVER));
-  }
-
   Mutant causing(String violation) {
     return new Mutant(name, patches, search, violation);
   }

@@ -5,7 +5,6 @@ import dev.leasehold.simulator.cluster.ClusterRun;
 import dev.leasehold.simulator.cluster.Fault;
 import dev.leasehold.simulator.cluster.Scenes;
 import dev.leasehold.simulator.cluster.WorstCase;
-import dev.leasehold.simulator.failover.FailoverRun;
 import dev.leasehold.simulator.kernel.Violation;
 import java.util.EnumSet;
 import java.util.Optional;
@@ -15,20 +14,16 @@ import java.util.function.UnaryOperator;
 /**
  * Runs one seed inside a mutant's class loader. Takes {@code seed,hosts,seconds,ioTimeout,FAULTS}
  * with the faults separated by a bar, or {@code seed,worst case,WAY,ioTimeout,fire,driftPpm}, or
- * {@code seed,scene,NAME}, or {@code seed,failover}; gives the violation in words, or nothing.
+ * {@code seed,scene,NAME}; gives the violation in words, or nothing.
  */
 public final class MutantEntry implements UnaryOperator<String> {
 
   static final String WORST_CASE = "worst case";
   static final String SCENE = "scene";
-  static final String FAILOVER = "failover";
 
   @Override
   public String apply(String order) {
     String[] parts = order.split(",", -1);
-    if (parts[1].equals(FAILOVER)) {
-      return FailoverRun.play(Long.parseLong(parts[0]), false).violation().orElse("");
-    }
     if (parts[1].equals(SCENE)) {
       return Scenes.violation(parts[2], Long.parseLong(parts[0]));
     }

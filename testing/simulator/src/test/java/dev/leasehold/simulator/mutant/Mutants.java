@@ -37,7 +37,8 @@ final class Mutants {
   private Mutants() {}
 
   static List<Mutant> all() {
-    return Stream.concat(ofLeases().stream(), ofGuests().stream().map(Mutant::inFailovers))
+    return Stream.concat(
+            ofLeases().stream(), ofGuests().stream().map(it -> it.inScene(Scenes.FAILOVER)))
         .toList();
   }
 
@@ -516,42 +517,12 @@ final class Mutants {
                 "return 0;")
             .inScene(Scenes.SITE)
             .causing("two-holders"),
-        Mutant.of("failover: a lease that was released counts as lost")
-            .from(19)
-            .patch(
-                "guests",
-                "failover.LeaseEvidence",
-                "(mayBeFree && newest.lver() == lease.lver())",
-                "newest.lver() == lease.lver()")
-            .inScene(Scenes.FAILOVER)
-            .within(500)
-            .causing("was-stopped"),
-        Mutant.of("failover: a host without a watchdog counts as fenced")
-            .from(69)
-            .patch(
-                "guests", "failover.Veto", "!record.run().watchdog() && !loss.isHostOff()", "false")
-            .inScene(Scenes.FAILOVER)
-            .within(500)
-            .causing("runs-twice"),
-        Mutant.of("failover: an unfinished ballot is not counted")
-            .from(36)
-            .patch("guests", "failover.LeaseEvidence", "if (record.tried()) {", "if (false) {")
-            .inScene(Scenes.FAILOVER)
-            .within(500)
-            .causing("stays-down"),
         Mutant.of("failover: a lease that the starter has acquired counts as used")
             .from(4)
-            .patch("guests", "failover.LeaseEvidence", "|| isStarters", "")
+            .patch("guests", "control.LeaseEvidence", "|| isStarters", "")
             .inScene(Scenes.FAILOVER)
             .within(500)
             .causing("stays-down"),
-        Mutant.of("failover: restarts are not limited")
-            .from(22)
-            .patch(
-                "guests", "failover.Veto", ".size() < GuestRecord.MOST_RESTARTS", ".size() < 100")
-            .inScene(Scenes.FAILOVER)
-            .within(500)
-            .causing("too-often"),
         Mutant.of("outage: a lease is prolonged without promises")
             .from(28)
             .patch(
