@@ -24,7 +24,10 @@ final class AutostartWindow {
     this.createdAt = ports.nanos();
   }
 
-  /** Notes that a process of the autostart has asked, and returns whether it may still be held. */
+  /**
+   * Whether a guest that libvirt's autostart is starting may wait longer for this host to join its
+   * store. All such guests share one waiting time, which begins with the first call.
+   */
   synchronized boolean mayWait() {
     long now = ports.nanos();
     firstAskedAt = firstAskedAt.or(() -> Optional.of(now));

@@ -122,7 +122,7 @@ public record GuestView(
    * @param notBefore the earliest time of the next attempt, by the boot-time clock
    */
   public record Attempts(int failures, Optional<String> failure, Optional<Long> notBefore) {
-    /** The attempts of a guest that this host has not tried to start. */
+    /** This host has not tried to start the guest yet. */
     static final Attempts NONE = new Attempts(0, Optional.empty(), Optional.empty());
   }
 
@@ -162,7 +162,7 @@ public record GuestView(
     return run.run().machine().equals(host.settings().machine());
   }
 
-  /** Returns the findings, if they were made for this very record. */
+  /** Returns the last examination; empty if it has read another record than the given one. */
   Optional<Examination> findingsFor(Optional<GuestRecord> examined) {
     return findings.filter(it -> it.record().equals(examined));
   }

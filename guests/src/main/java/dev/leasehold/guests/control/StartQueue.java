@@ -65,7 +65,12 @@ final class StartQueue {
     this.all = all;
   }
 
-  /** Begins a round in which these controllers decide. Each guest that waits is among them. */
+  /**
+   * Resets the queue for a new round of the scheduler.
+   *
+   * @param due the controllers that decide in this round, which must include those of all guests
+   *     that wait for a start
+   */
   void beginRound(List<GuestController> due) {
     boolean hadStarts = !starting.isEmpty();
     starting.clear();
