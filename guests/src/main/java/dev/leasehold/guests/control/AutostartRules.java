@@ -35,7 +35,7 @@ final class AutostartRules {
       return Verdict.STARTS;
     }
     Optional<Examination> found =
-        view.findingsFor(view.record())
+        view.examinationOf(view.record())
             .filter(it -> !it.isStale(view.host()) && it.fault().isEmpty());
     if (view.hosts().isEmpty() || found.isEmpty()) {
       return Verdict.LATER;
@@ -101,7 +101,7 @@ final class AutostartRules {
 
   private static Decision later(GuestView view, Decision byRecord) {
     boolean isExamined =
-        view.findingsFor(view.record()).filter(it -> !it.isStale(view.host())).isPresent();
+        view.examinationOf(view.record()).filter(it -> !it.isStale(view.host())).isPresent();
     if (view.hosts().isEmpty() || isExamined) {
       return byRecord;
     }

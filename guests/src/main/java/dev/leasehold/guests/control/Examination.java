@@ -67,7 +67,7 @@ public record Examination(
    */
   public record Fault(String words, boolean isStoreAway) {}
 
-  /** Whether these findings are too old to decide a start. */
+  /** Whether this examination is too old to decide a start. */
   boolean isStale(GuestView.Host host) {
     return host.isOver(at, FRESH);
   }

@@ -61,7 +61,7 @@ final class GuestController {
   private volatile Action underWay = Action.NONE;
   private volatile Optional<GuestProcess> process = Optional.empty();
   private volatile List<RecordedLease> leases = List.of();
-  private volatile Optional<Examination> findings = Optional.empty();
+  private volatile Optional<Examination> examination = Optional.empty();
   private volatile GuestView.Attempts attempts = GuestView.Attempts.NONE;
   private volatile Optional<Arrival> arrival = Optional.empty();
 
@@ -527,7 +527,8 @@ final class GuestController {
         running.map(GuestView.LocalProcess::pid).equals(autostartEnabledFor);
     GuestView.Progress progress =
         new GuestView.Progress(decision, busy, comparison, hasEnabledAutostart, attempts);
-    return new GuestView(uuid, here, snapshot, record(), running, note(), findings, progress, turn);
+    return new GuestView(
+        uuid, here, snapshot, record(), running, note(), examination, progress, turn);
   }
 
   /** Makes a decision the present one, and tells of what has changed. */
@@ -658,7 +659,7 @@ final class GuestController {
   }
 
   private void examine(GuestView view) {
-    findings =
+    examination =
         Optional.of(
             examiner.examine(
                 view.note()
@@ -669,7 +670,7 @@ final class GuestController {
   }
 
   /**
-   * Examines the guest anew, and returns the findings if the machine still decides on the same
+   * Examines the guest anew, and returns that examination if the machine still decides on the same
    * action. So nothing is started or fenced by a record, a policy or a lease that was read earlier.
    */
   private Optional<Examination> confirm(GuestView view, Decision chosen) {
@@ -689,10 +690,10 @@ final class GuestController {
             record(),
             view.process(),
             note(),
-            findings,
+            examination,
             progress,
             view.turn());
-    return findings.filter(
+    return examination.filter(
         it ->
             it.fault().isEmpty()
                 && fresh.record().equals(view.record())
@@ -743,9 +744,26 @@ final class GuestController {
     try (Ports.Claim _ = claim.get()) {
       // Another host may have held the claim since the decision.
       Optional<Examination> found = confirm(view, chosen);
-      return found.isEmpty()
-          ? Optional.empty()
-          : noteStart(starter.restart(lost, found.get().leases(), view.hosts().orElseThrow()));
+      if (found.isEmpty()) {
+        return Optional.empty();
+      }
+      Optional<GuestNote.Ending> ending = note().ending();
+      try {
+        return noteStart(starter.restart(lost, found.get().leases(), view.hosts().orElseThrow()));
+      } finally {
+        keepEndingOf(lost, ending);
+      }
+    }
+  }
+
+  /**
+   * Undoes the note of a failed start's end, if it would count as the end of the lost run. After a
+   * reboot, the new process may well have the pid of the lost one.
+   */
+  private void keepEndingOf(GuestRecord lost, Optional<GuestNote.Ending> before) {
+    observe.run();
+    if (record().filter(lost::isOfSameRun).isPresent()) {
+      ledger.change(it -> it.endingOf(lost.run().pid()).isPresent() ? it.withEnding(before) : it);
     }
   }
 

@@ -20,7 +20,7 @@ import java.util.UUID;
  * @param record the guest's record, which may be some seconds old
  * @param process the guest's process on this host
  * @param note what this host has noted about the guest on its own disk
- * @param findings what the last {@link Action#EXAMINE} has read from the storage
+ * @param examination what the last {@link Action#EXAMINE} has read from the storage
  * @param turn the guest's place among the starts of this host
  */
 public record GuestView(
@@ -30,7 +30,7 @@ public record GuestView(
     Optional<GuestRecord> record,
     Optional<LocalProcess> process,
     GuestNote note,
-    Optional<Examination> findings,
+    Optional<Examination> examination,
     Progress progress,
     Turn turn) {
 
@@ -163,7 +163,7 @@ public record GuestView(
   }
 
   /** Returns the last examination; empty if it has read another record than the given one. */
-  Optional<Examination> findingsFor(Optional<GuestRecord> examined) {
-    return findings.filter(it -> it.record().equals(examined));
+  Optional<Examination> examinationOf(Optional<GuestRecord> examined) {
+    return examination.filter(it -> it.record().equals(examined));
   }
 }

@@ -102,7 +102,7 @@ final class RestartRules {
   }
 
   private Decision lost() {
-    Optional<Examination> examined = findings();
+    Optional<Examination> examined = examination();
     if (examined.isEmpty()) {
       return unexamined();
     }
@@ -149,7 +149,7 @@ final class RestartRules {
     if (view.hosts().isEmpty()) {
       return notDue(STORE_AWAY);
     }
-    Optional<Examination> examined = findings();
+    Optional<Examination> examined = examination();
     if (examined.isEmpty()) {
       return unexamined();
     }
@@ -187,7 +187,7 @@ final class RestartRules {
     }
     FailoverFacts facts = view.cluster().orElseThrow().facts();
     Optional<Examination> found =
-        view.findingsFor(Optional.of(record)).filter(it -> it.fault().isEmpty());
+        view.examinationOf(Optional.of(record)).filter(it -> it.fault().isEmpty());
     Examination.Policies policies =
         found
             .filter(it -> !it.isStale(view.host()))
@@ -213,11 +213,11 @@ final class RestartRules {
 
   // ---- what holds a restart back, in the order in which it is asked ----
 
-  /** Returns the findings about the record, unless they are older than the loss. */
-  private Optional<Examination> findings() {
+  /** Returns the examination of the record, unless it is older than the loss. */
+  private Optional<Examination> examination() {
     Optional<Decision> last = view.progress().last();
     boolean isSettled = last.filter(it -> it.reason() == DISKS_RELEASED).isPresent();
-    return view.findingsFor(Optional.of(record))
+    return view.examinationOf(Optional.of(record))
         .filter(it -> isSettled || it.at() - downtime.since() >= 0);
   }
 

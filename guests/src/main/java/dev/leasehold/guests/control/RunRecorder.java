@@ -330,6 +330,7 @@ final class RunRecorder {
               .orElse(Definition.UNKNOWN)
               .next(
                   defined,
+                  ports.settings().machine(),
                   runOnThisMachine().isPresent(),
                   before.map(it -> it.run().since()).orElse(Instant.EPOCH));
       Optional<List<PathLinks>> links =

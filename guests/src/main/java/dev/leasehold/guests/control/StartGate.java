@@ -269,8 +269,10 @@ public final class StartGate {
               .formatted(guest.name()));
       return;
     }
+    // The archive is out of reach then, but it may well be better than a file that libvirt has
+    // made.
     if (isWithoutPrimary()
-        && rules(guest, ledger.record(), false, writer, process.firmware(Optional.empty()), choice)
+        && rules(guest, ledger.record(), true, writer, process.firmware(Optional.empty()), choice)
             .areAllNewest()) {
       return;
     }
@@ -303,7 +305,7 @@ public final class StartGate {
   private FirmwareRules rules(
       Guest guest,
       Optional<GuestRecord> record,
-      boolean isRefused,
+      boolean isUnreadable,
       Optional<LastWriter> writer,
       FirmwareFiles files,
       Optional<FirmwareChoice> choice) {
@@ -325,7 +327,7 @@ public final class StartGate {
         guest.name(),
         ports.settings(),
         version,
-        isRefused,
+        isUnreadable,
         mayBeRecorded,
         writer,
         files.copies(),

@@ -60,6 +60,7 @@ final class StopRecorder {
   /** Whether this host may have something to add to a record. */
   boolean isConcernedWith(GuestRecord record) {
     return isOwnRun(record)
+        || isAwayFromHome(record)
         || hasOwnFirmware(record)
         || (record.firmware().isPresent() && isOver(record) && ledger.note().ending().isPresent());
   }
@@ -74,6 +75,18 @@ final class StopRecorder {
 
   private boolean isOwnRun(GuestRecord record) {
     return record.run().machine().equals(ports.settings().machine());
+  }
+
+  /**
+   * Whether a guest has left this host without its definition, as after a plain {@code virsh
+   * migrate}, and was stopped elsewhere. Its last host has then written all that it is going to.
+   */
+  private boolean isAwayFromHome(GuestRecord record) {
+    return !isOwnRun(record)
+        && record.guest().definition().home().equals(ports.settings().machine())
+        && record.guest().definition().presence() == Definition.Presence.TRANSIENT
+        && record.run().end() == End.ON_PURPOSE
+        && record.firmware().map(FirmwareVersion::isFinal).orElse(true);
   }
 
   /** Whether the recorded run has ended, and no live host is restarting the guest. */
@@ -356,21 +369,30 @@ final class StopRecorder {
    */
   private Kept withDefinition(Kept kept, Optional<Definition.Local> defined) throws IOException {
     GuestRecord record = kept.record();
+    Traits guest = record.guest();
+    if (isAwayFromHome(record)) {
+      Definition known = guest.definition();
+      return new Kept(
+          record.with(
+              guest.defined(
+                  guest.name(), defined.isEmpty() ? deleted(known, known) : known.present())),
+          kept.archive());
+    }
     if (!isOwnRun(record) || record.wantsFailover() || !isOver(record)) {
       return kept;
     }
-    Traits guest = record.guest();
-    Definition next = guest.definition().next(defined, true, record.run().since());
+    Definition next =
+        guest.definition().next(defined, ports.settings().machine(), true, record.run().since());
     if (defined.isEmpty()) {
       // A transient guest stays listed if it has failed, because nobody has taken note of that yet.
-      // It also stays if another host has had its definition, as after a plain "virsh migrate".
+      // If another host has had its definition, that host says whether the guest is deleted.
       boolean isOnlyTransient =
           record.run().end() == End.ON_PURPOSE && next.hardware().equals(Hardware.UNKNOWN);
       if (next.presence() != Definition.Presence.UNDEFINED && !isOnlyTransient) {
         return kept;
       }
-      Definition deleted =
-          next.deletedSince(guest.definition().deleted().orElseGet(ports.clock()::wallTime));
+      Definition deleted = deleted(next, guest.definition());
+
       return new Kept(
           record.with(guest.defined(guest.name(), deleted)).ended(End.ON_PURPOSE), kept.archive());
     }
@@ -389,5 +411,10 @@ final class StopRecorder {
         withDisks.defined(
             defined.get().name(), next.withUnplugged(withDisks.definition().unplugged()));
     return new Kept(edited.get().record().with(renamed), edited.get().archive());
+  }
+
+  /** Marks a definition as deleted, from now on unless the recorded one has been so for longer. */
+  private Definition deleted(Definition next, Definition recorded) {
+    return next.deletedSince(recorded.deleted().orElseGet(ports.clock()::wallTime));
   }
 }

@@ -6,6 +6,7 @@ import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LastWriter;
@@ -49,6 +50,9 @@ final class DiskHistory {
 
   /** The images whose records have named this very process. */
   private final Set<String> written = ConcurrentHashMap.newKeySet();
+
+  /** What the records said when this process, which had never run, offered its leases. */
+  private final Map<ResourceId, LastWriter> beforeOffer = new ConcurrentHashMap<>();
 
   DiskHistory(GuestServices services, Guest guest, HolderId holder, ProcessId process) {
     this.services = services;
@@ -170,7 +174,13 @@ final class DiskHistory {
     Instant started =
         ProcessHandle.of(process.pid()).flatMap(it -> it.info().startInstant()).orElse(Instant.MAX);
     boolean wasOwn = lease.disk().filter(written::contains).isPresent();
-    if (last.isPresent() && !isOwn(last.get()) && (wasOwn || last.get().since().isAfter(started))) {
+    boolean hasChanged =
+        Optional.ofNullable(beforeOffer.get(lease.id()))
+            .filter(before -> !last.map(it -> it.withOverlay("")).equals(Optional.of(before)))
+            .isPresent();
+    if (last.isPresent()
+        && !isOwn(last.get())
+        && (wasOwn || hasChanged || last.get().since().isAfter(started))) {
       throw new LeaseFailure(
           LeaseFailure.Kind.BUSY,
           ("%s was in use by %s, while guest %s was paused here without its lease: the memory state"
@@ -224,6 +234,27 @@ final class DiskHistory {
     }
     services.world().tasks().runAll("records of " + guest, jobs);
     return isDone.get();
+  }
+
+  /**
+   * Prepares {@link #requireNoLaterWriter} before the process offers its leases to the destination
+   * of a migration. If a record changes after this, the guest has run in another process.
+   *
+   * @param hasRun false for a process that has arrived paused and leaves paused. It must not become
+   *     the last writer, because its host's file does not have the guest's UEFI variables
+   */
+  void beforeOffer(GuestNeeds needs, GuestLeases leases, boolean hasRun) {
+    if (hasRun) {
+      boolean _ = update(needs, leases, true);
+      return;
+    }
+    for (Wanted wanted : needs.exclusive()) {
+      for (Need lease : leases.heldFor(wanted)) {
+        if (!beforeOffer.containsKey(lease.id())) {
+          read(lease).ifPresent(last -> beforeOffer.put(lease.id(), last.withOverlay("")));
+        }
+      }
+    }
   }
 
   /**

@@ -85,6 +85,9 @@ final class GuestHolder {
   /** Whether the guest's CPUs have run in this process, or a revert has changed its disks. */
   private boolean hasWritten;
 
+  /** Whether libvirt was allowed to start the CPUs, which it may have stopped again unseen. */
+  private boolean wasLetRun;
+
   /**
    * Whether the process had no file of saved memory open at its start. It may be a restore all the
    * same, which is then checked later.
@@ -440,6 +443,7 @@ final class GuestHolder {
             .waitingForSameGuest(patience(needs))
             .withShareEnough(migration.isHeld()));
     handover.cpusStart(status);
+    wasLetRun = true;
     // The destination of a migration is recorded as the last writer only once it runs, since the
     // source may still resume.
     if (!status.is(Operation.MIGRATION_IN)) {
@@ -512,7 +516,7 @@ final class GuestHolder {
   }
 
   private Outcome reconcile(GuestNeeds needs) throws LeaseFailure {
-    hasWritten |= needs.runs();
+    hasWritten |= needs.runs() || (wasLetRun && !needs.is(Operation.MIGRATION_IN));
     Role role = role(needs);
     List<Wanted> late = new ArrayList<>();
     List<LeaseFailure> failures = new ArrayList<>();
@@ -580,9 +584,7 @@ final class GuestHolder {
    */
   private boolean giveUpUnneeded(GuestNeeds needs, Role role) throws LeaseFailure {
     if (role == Role.OFFERING || role == Role.YIELDING) {
-      // Record this process as the last writer. If the record later names another process, the
-      // guest has run in that one.
-      boolean _ = history.update(needs, leases, true);
+      history.beforeOffer(needs, leases, hasWritten);
     }
     Set<ResourceId> unneeded = formerLeases(needs);
     Map<ResourceId, Need> needed = new HashMap<>();

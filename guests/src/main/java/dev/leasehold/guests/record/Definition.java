@@ -17,7 +17,8 @@ import java.util.Optional;
  * @param autostart whether the guest has autostart enabled, on whichever host that was done
  * @param hasAutostartThere whether libvirt had autostart enabled on the host of the recorded run
  * @param presence whether that host has a definition of the guest
- * @param deleted since when the guest has been stopped without a definition on that host
+ * @param home the machine on which the guest last ran with a definition; empty if there is none
+ * @param deleted since when the guest has been stopped without a definition on that machine
  * @param hardware the newest hardware that the guest was given
  * @param written when the first definition with that hardware was written. A definition with other
  *     hardware is outdated if it is older than this
@@ -30,6 +31,7 @@ public record Definition(
     boolean autostart,
     boolean hasAutostartThere,
     Presence presence,
+    String home,
     Optional<Instant> deleted,
     Hardware hardware,
     Instant written,
@@ -42,6 +44,7 @@ public record Definition(
           false,
           false,
           Presence.TRANSIENT,
+          "",
           Optional.empty(),
           Hardware.UNKNOWN,
           Instant.EPOCH,
@@ -90,16 +93,18 @@ public record Definition(
    * its usual host. That does not count as an edit. Only a definition that was written after the
    * recorded run began counts.
    *
+   * @param machine this host
    * @param stays whether the recorded run was on this host, too
    * @param arrived when the guest came to the host of the recorded run
    */
-  public Definition next(Optional<Local> local, boolean stays, Instant arrived) {
+  public Definition next(Optional<Local> local, String machine, boolean stays, Instant arrived) {
     if (local.isEmpty()) {
       boolean wasHere = stays && presence != Presence.TRANSIENT;
       return new Definition(
           autostart,
           false,
           wasHere ? Presence.UNDEFINED : Presence.TRANSIENT,
+          home,
           Optional.empty(),
           hardware,
           written,
@@ -114,6 +119,7 @@ public record Definition(
         here.hasAutostart() || (autostart && !(stays && hasAutostartThere)),
         here.hasAutostart(),
         Presence.DEFINED,
+        machine,
         Optional.empty(),
         next,
         isFirst || isEdit ? here.written() : written,
@@ -127,6 +133,7 @@ public record Definition(
         autostart,
         hasAutostartThere,
         presence,
+        home,
         Optional.of(time),
         hardware,
         written,
@@ -134,14 +141,15 @@ public record Definition(
         unplugged);
   }
 
-  /** Returns this definition for a guest that is not deleted, because its host defines it again. */
+  /** Returns this definition for a guest that is not deleted, because it is defined again. */
   public Definition present() {
     return deleted.isEmpty()
         ? this
         : new Definition(
             autostart,
             hasAutostartThere,
-            Presence.DEFINED,
+            presence == Presence.UNDEFINED ? Presence.DEFINED : presence,
+            home,
             Optional.empty(),
             hardware,
             written,
@@ -152,7 +160,7 @@ public record Definition(
   /** Returns this definition with other {@link #unplugged} disks. */
   public Definition withUnplugged(List<String> disks) {
     return new Definition(
-        autostart, hasAutostartThere, presence, deleted, hardware, written, edited, disks);
+        autostart, hasAutostartThere, presence, home, deleted, hardware, written, edited, disks);
   }
 
   /** Whether a definition lacks a change of the hardware that was made on another host. */
@@ -165,6 +173,7 @@ public record Definition(
         .put("autostart", autostart)
         .put("marked", hasAutostartThere)
         .put("presence", presence)
+        .put("home", home)
         .putAll("deleted", deleted.stream().toList())
         .putAll("hardware", hardware.parts())
         .put("defined", written)
@@ -182,6 +191,7 @@ public record Definition(
         fields
             .find("presence", Presence::valueOf)
             .orElse(hardware.equals(Hardware.UNKNOWN) ? Presence.TRANSIENT : Presence.DEFINED),
+        fields.find("home", it -> it).orElse(""),
         fields.find("deleted", StoredTime::parse),
         hardware,
         fields.find("defined", StoredTime::parse).orElse(edited),

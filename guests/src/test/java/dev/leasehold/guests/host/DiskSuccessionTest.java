@@ -109,6 +109,7 @@ class DiskSuccessionTest {
             false,
             false,
             Definition.Presence.DEFINED,
+            "",
             Optional.empty(),
             Hardware.of(defined),
             EARLIER,

@@ -26,6 +26,7 @@ class DefinitionTest {
   private static Definition next(Definition before, Local local, boolean marked, boolean stays) {
     return before.next(
         Optional.of(new Local(local.name(), local.xml(), local.disks(), local.written(), marked)),
+        "m1",
         stays,
         ARRIVED);
   }
@@ -45,7 +46,7 @@ class DefinitionTest {
   @Test
   void aMarkThatGoesWithItsDefinitionDisablesNothing() {
     Definition marked = next(Definition.UNKNOWN, defined(1024, "", -100), true, false);
-    assertThat(marked.next(Optional.empty(), true, ARRIVED).autostart()).isTrue();
+    assertThat(marked.next(Optional.empty(), "m1", true, ARRIVED).autostart()).isTrue();
   }
 
   @Test

@@ -68,6 +68,7 @@ class EarlierRecordsTest {
                 true,
                 true,
                 Definition.Presence.DEFINED,
+                "",
                 Optional.empty(),
                 HARDWARE,
                 EDITED,

@@ -18,6 +18,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.virtlockd.rpc.LockCall;
 import dev.leasehold.virtlockd.rpc.RpcError;
 import java.io.IOException;
@@ -121,6 +122,19 @@ class LeasesOfProcessesTest {
           .filter(lease -> lease.diskPath().equals(Optional.of(disk)) && lease.granted())
           .filter(lease -> lease.holders().stream().anyMatch(it -> it.pid() == process.pid()))
           .findFirst();
+    }
+
+    /** Returns the pid that the lease of one of this process's disks names as its last writer. */
+    long lastWriter(String disk) throws LeaseException {
+      return host.manager
+          .leases()
+          .lastWriter(lease(disk).orElseThrow().where())
+          .orElseThrow()
+          .pid();
+    }
+
+    void awaitIsLastWriter(String disk) throws Exception {
+      eventually(String.valueOf(process.pid()), () -> String.valueOf(lastWriter(disk)));
     }
 
     String holds(String disk) {
@@ -388,13 +402,49 @@ class LeasesOfProcessesTest {
 
   @Test
   void aSuspendedGuestIsHandedOverWithoutAnyCall() throws Exception {
-    String disk = "/srv/asleep";
-    Qemu source = Qemu.on(one, "asleep").boot(disk).is(SUSPENDED, disk);
-    Qemu destination = destination("asleep", disk);
+    arriveSuspended("asleep", "/srv/asleep");
+  }
+
+  /** Boots a guest on the first host, and returns its process after a move to the second one. */
+  private Qemu arriveSuspended(String name, String disk) throws Exception {
+    Qemu source = Qemu.on(one, name).boot(disk).is(SUSPENDED, disk);
+    Qemu destination = destination(name, disk);
     source.is(SENDING_SUSPENDED, disk).awaitHolds(disk, SHARED);
     source.end();
-    assertThat(start(three, "asleep", disk)).contains("is being migrated");
+    Qemu intruder = Qemu.on(three, name);
+    assertThat(intruder.is(STARTING, disk).exec()).contains("is being migrated");
+    intruder.end();
     destination.is(SUSPENDED, disk).awaitHolds(disk, EXCLUSIVE);
+    return destination;
+  }
+
+  /** The host in the middle has never had the guest's UEFI variables in its file. */
+  @Test
+  void aProcessThatArrivesAndLeavesSuspendedIsNotTheLastWriter() throws Exception {
+    String disk = "/srv/passes";
+    Qemu middle = arriveSuspended("passes", disk);
+    Qemu last = Qemu.on(three, "passes").is(RECEIVING, disk);
+    assertThat(last.exec()).isEqualTo(GRANTED);
+    middle.is(SENDING_SUSPENDED, disk).awaitHolds(disk, SHARED);
+    assertThat(middle.lastWriter(disk)).isNotEqualTo(middle.process().pid());
+
+    assertThat(last.is(RECEIVED, disk).acquire(disk)).isEqualTo(GRANTED);
+    last.is(RUNNING, disk).awaitHolds(disk, EXCLUSIVE);
+    last.awaitIsLastWriter(disk);
+    last.end();
+    assertThat(middle.is(SUSPENDED, disk).acquire(disk)).contains("is stale");
+  }
+
+  @Test
+  void aProcessThatIsSuspendedRightAfterItsArrivalIsTheLastWriter() throws Exception {
+    String disk = "/srv/brief";
+    Qemu source = Qemu.on(one, "brief").boot(disk);
+    Qemu destination = destination("brief", disk);
+    switchOver(source, disk);
+    assertThat(destination.is(RECEIVED, disk).acquire(disk)).isEqualTo(GRANTED);
+    source.end();
+    destination.is(SUSPENDED, disk).awaitHolds(disk, EXCLUSIVE);
+    destination.awaitIsLastWriter(disk);
   }
 
   @Test

@@ -4,12 +4,14 @@ package dev.leasehold.simulator.failover;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.guests.leases.Guest;
 import dev.leasehold.guests.libvirt.Halt;
+import dev.leasehold.guests.record.FirmwareKind;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestRecord.RecordedLease;
 import dev.leasehold.simulator.host.SimProcess;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /** One process of a guest on one host. */
@@ -28,6 +30,7 @@ final class Qemu {
   private boolean hasStartedUnrecorded;
   private boolean wasToldToStop;
   private End end = End.NONE;
+  private Optional<Map<FirmwareKind, HostFiles.FirmwareFile>> inMemoryOnly = Optional.empty();
 
   /** What libvirt says of a process. */
   enum Phase {
@@ -140,10 +143,24 @@ final class Qemu {
     return hasStartedUnrecorded;
   }
 
+  /** The firmware state that a migration has brought, until the CPUs start here. */
+  Optional<Map<FirmwareKind, HostFiles.FirmwareFile>> inMemoryOnly() {
+    return inMemoryOnly;
+  }
+
+  /** The guest has arrived with this state, and stays suspended. */
+  void arrivesSuspended(Map<FirmwareKind, HostFiles.FirmwareFile> state) {
+    inMemoryOnly = Optional.of(state);
+    guest().arrivesSuspended(this);
+    phase = Phase.SUSPENDED;
+  }
+
   void startCpus(Vm.Start how) {
     hasStartedUnrecorded =
         guest().stored().filter(this::isOf).isEmpty()
             && leases.stream().allMatch(it -> it.additional().isPresent());
+    inMemoryOnly = Optional.empty();
+    phase = Phase.STARTING;
     guest().beginsToRun(this, how);
     phase = Phase.RUNNING;
   }

@@ -353,7 +353,7 @@ final class Scenario implements World.Driver {
       case "create" -> await(host, () -> libvirt.startByHand(usual));
       case "shutdown", "destroy" -> running.get().end(End.ON_PURPOSE);
       case "suspend" -> running.get().enter(Qemu.Phase.SUSPENDED);
-      case "resume" -> running.get().enter(Qemu.Phase.RUNNING);
+      case "resume" -> libvirt.resume(running.get());
       case "blockcopy" -> running.get().beginBlockJob();
       case "migrate" -> {
         FailoverHost target = host(operands.get(1));

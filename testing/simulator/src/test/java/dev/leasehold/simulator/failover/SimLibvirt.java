@@ -178,7 +178,9 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     SimDaemon from = source.host().daemon().orElseThrow();
     Vm guest = source.guest();
     Map<FirmwareKind, HostFiles.FirmwareFile> state =
-        Map.copyOf(source.host().files().firmwareOf(guest.uuid()));
+        source.inMemoryOnly().orElse(Map.copyOf(source.host().files().firmwareOf(guest.uuid())));
+    boolean isSuspended = source.phase() == Qemu.Phase.SUSPENDED;
+
     source.enter(Qemu.Phase.LEAVING);
     from.spawn("hand-over", () -> from.manager().leases().releaseAll(source.holder()));
     world.driver().ambush(source.host(), guest);
@@ -189,23 +191,39 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
           () -> {
             daemon.gate(qemu, gate -> gate.arrives(qemu.named()));
             acquire(qemu, AcquireOptions.DEFAULT.waitingUpTo(HANDOVER));
-            finishStart(qemu, Vm.Start.MIGRATION);
-            // QEMU writes the migrated state into this host's files only when the CPUs start.
-            guest
-                .firmwareKinds()
-                .forEach(
-                    kind ->
-                        host.files().writeFirmware(guest.uuid(), kind, state.get(kind).value()));
+            if (!isSuspended) {
+              finishStart(qemu, Vm.Start.MIGRATION);
+            }
             if (isPersistent) {
               host.files().define(source.definition());
             }
-            qemu.startCpus(Vm.Start.MIGRATION);
-            daemon.spawn("last writer", () -> writeLastWriter(qemu));
+            if (isSuspended) {
+              qemu.arrivesSuspended(state);
+            } else {
+              startCpusAfterMigration(qemu, state);
+            }
           });
       world.count("migration");
     } finally {
       source.end(End.ON_PURPOSE);
     }
+  }
+
+  /** QEMU writes the migrated state into this host's files only when the CPUs start. */
+  private void startCpusAfterMigration(Qemu qemu, Map<FirmwareKind, HostFiles.FirmwareFile> state) {
+    Vm guest = qemu.guest();
+    guest
+        .firmwareKinds()
+        .forEach(kind -> host.files().writeFirmware(guest.uuid(), kind, state.get(kind).value()));
+    qemu.startCpus(Vm.Start.MIGRATION);
+    daemon.spawn("last writer", () -> writeLastWriter(qemu));
+  }
+
+  /** Resumes a suspended guest. */
+  void resume(Qemu qemu) {
+    qemu.inMemoryOnly()
+        .ifPresentOrElse(
+            state -> startCpusAfterMigration(qemu, state), () -> qemu.enter(Qemu.Phase.RUNNING));
   }
 
   // ---- one start ----

@@ -302,6 +302,11 @@ final class Vm {
     hasFailedRestart = false;
   }
 
+  /** A migration has brought the guest into a process whose CPUs do not start yet. */
+  void arrivesSuspended(Qemu qemu) {
+    last = Optional.of(qemu);
+  }
+
   /** A person begins to start or to migrate the guest. */
   void commandBegins() {
     commands++;
