@@ -725,6 +725,9 @@ final class GuestController {
     } catch (IOException | RuntimeException e) {
       failure = Optional.of(String.valueOf(e.getMessage()));
     }
+    if (failure.isPresent() && chosen.action() == Action.RESTART) {
+      keepEndingOf(view.record().orElseThrow(), view.note().ending());
+    }
     GuestView.Attempts before = view.progress().attempts();
     int failures = before.failures() + (failure.isPresent() ? 1 : 0);
     long pause =
@@ -744,15 +747,9 @@ final class GuestController {
     try (Ports.Claim _ = claim.get()) {
       // Another host may have held the claim since the decision.
       Optional<Examination> found = confirm(view, chosen);
-      if (found.isEmpty()) {
-        return Optional.empty();
-      }
-      Optional<GuestNote.Ending> ending = note().ending();
-      try {
-        return noteStart(starter.restart(lost, found.get().leases(), view.hosts().orElseThrow()));
-      } finally {
-        keepEndingOf(lost, ending);
-      }
+      return found.isEmpty()
+          ? Optional.empty()
+          : noteStart(starter.restart(lost, found.get().leases(), view.hosts().orElseThrow()));
     }
   }
 
