@@ -52,7 +52,7 @@ final class AutostartRules {
       GuestView view, GuestRecord record, MembershipView hosts, Examination found) {
     End end = record.run().end();
     if (!view.isOfThisMachine(record)) {
-      return hasNoHome(record) ? Verdict.STARTS : Verdict.MOVED;
+      return isLeftToThisHost(view, record) ? Verdict.STARTS : Verdict.MOVED;
     }
     if (record.run().member().equals(hosts.me())
         && end != End.CRASHED
@@ -78,10 +78,13 @@ final class AutostartRules {
 
   /**
    * Whether a guest has ended on a host that never had its definition, as after a migration without
-   * {@code --persistent}. That host cannot start it at boot, so a host with a definition does.
+   * {@code --persistent}. That host cannot start it at boot, so the host does on which it last ran
+   * with a definition. If there is no such host, any host with a definition does.
    */
-  private static boolean hasNoHome(GuestRecord record) {
+  private static boolean isLeftToThisHost(GuestView view, GuestRecord record) {
+    String home = record.guest().definition().home();
     return !record.isForgotten()
+        && (home.isEmpty() || home.equals(view.host().settings().machine()))
         && record.run().end() != End.NONE
         && !record.wantsFailover()
         && record.guest().definition().presence() == Definition.Presence.TRANSIENT;
