@@ -265,7 +265,9 @@ final class RunRecorder {
       this.stored = stored;
       this.hasNewLease = hasNewLease;
       this.before = stored.or(() -> written(guest.pid()));
-      this.own = before.filter(it -> it.isOf(ports.settings().machine(), guest.pid()));
+      // After a reboot, a new process may have the pid of the recorded one.
+      boolean isNew = wasBornHere(guest.pid()) && written(guest.pid()).isEmpty();
+      this.own = before.filter(it -> !isNew && it.isOf(ports.settings().machine(), guest.pid()));
       this.leases = process.neededForRestart(ports.leasesOf(guest.pid()));
       this.hasAllLeases =
           !leases.isEmpty()
