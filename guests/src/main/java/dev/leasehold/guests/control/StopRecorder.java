@@ -335,6 +335,12 @@ final class StopRecorder {
     Optional<Instant> definedAt = defined.map(Definition.Local::written);
     List<FirmwareFiles.Copy> own =
         FirmwareRules.ownCopies(copies, version, definedAt, ports.booted());
+    boolean isUnrecordedRun =
+        !kept.record().isOf(version.machine(), version.pid())
+            && !kept.record().firmwareVersion().isOf(version.machine(), version.pid());
+    if (isUnrecordedRun && own.size() < copies.size()) {
+      return kept; // The files of that run are gone, and the archive must not pass for their state.
+    }
     Map<FirmwareKind, Instant> changed = new EnumMap<>(FirmwareKind.class);
     for (FirmwareFiles.Copy copy : own) {
       Instant written = copy.written().orElseThrow();
