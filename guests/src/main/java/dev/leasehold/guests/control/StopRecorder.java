@@ -381,7 +381,7 @@ final class StopRecorder {
       return new Kept(
           record.with(
               guest.defined(
-                  guest.name(), defined.isEmpty() ? deleted(known, known) : known.present())),
+                  guest.name(), defined.isEmpty() ? deleted(known, known) : known.present(false))),
           kept.archive());
     }
     if (!isOwnRun(record) || record.wantsFailover() || !isOver(record)) {
@@ -410,7 +410,8 @@ final class StopRecorder {
         counts ? ports.definitions().withDefinition(kept, defined.get()) : Optional.empty();
     if (edited.isEmpty()) {
       return new Kept(
-          record.with(guest.defined(guest.name(), guest.definition().present())), kept.archive());
+          record.with(guest.defined(guest.name(), guest.definition().present(true))),
+          kept.archive());
     }
     Traits withDisks = edited.get().record().guest();
     Traits renamed =

@@ -141,14 +141,18 @@ public record Definition(
         unplugged);
   }
 
-  /** Returns this definition for a guest that is not deleted, because it is defined again. */
-  public Definition present() {
+  /**
+   * Returns this definition for a guest that is not deleted, because it is defined again.
+   *
+   * @param there whether the new definition is on the host of the recorded run
+   */
+  public Definition present(boolean there) {
     return deleted.isEmpty()
         ? this
         : new Definition(
             autostart,
             hasAutostartThere,
-            presence == Presence.UNDEFINED ? Presence.DEFINED : presence,
+            there ? Presence.DEFINED : presence,
             home,
             Optional.empty(),
             hardware,
