@@ -21,7 +21,7 @@ public enum Action {
   /** Reads the guest's record, policies and leases from the storage; see {@link Examination}. */
   EXAMINE,
 
-  /** Says that the guest's disks are needed, so that {@code fence_command} may fence its host. */
+  /** Tells the daemon that the guest's disks are needed, so that it may fence the guest's host. */
   FENCE,
 
   /** Records that a drain has stopped the guest, because its host has died before it could. */
@@ -39,10 +39,10 @@ public enum Action {
   /** Forgets that this host has stopped the guest in an outage. */
   FORGET_OUTAGE,
 
-  /** Starts a guest that libvirt's autostart has left. */
+  /** Starts a guest that has autostart enabled, and that libvirt has not started at boot. */
   AUTOSTART,
 
-  /** Gives the autostart of this boot up, and reports it if the guest has moved. */
+  /** Cancels the guest's autostart for this boot, and reports that if the guest has moved. */
   SKIP_AUTOSTART;
 
   /** Whether the action has libvirt start the guest. */

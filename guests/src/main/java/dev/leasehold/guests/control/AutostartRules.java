@@ -29,7 +29,7 @@ final class AutostartRules {
     LATER
   }
 
-  /** Judges the autostart of a guest whose note says that it is due. */
+  /** Says whether a guest starts at this boot. Its {@link GuestNote#autostart} must be present. */
   static Verdict judge(GuestView view) {
     if (!view.note().autostart().orElseThrow().needsLeases()) {
       return Verdict.STARTS;
@@ -90,7 +90,10 @@ final class AutostartRules {
         && record.guest().definition().presence() == Definition.Presence.TRANSIENT;
   }
 
-  /** Decides about a guest that libvirt's autostart has failed to start, or was not let start. */
+  /**
+   * Decides about a guest that libvirt's autostart has failed to start, or that the gate has
+   * refused.
+   */
   static Decision catchUp(GuestView view, Decision byRecord) {
     if (byRecord.action() != Action.NONE) {
       return byRecord;

@@ -167,7 +167,9 @@ final class ClusterReader {
         : ports.store().policy(guest.toString()).hasHa(ports.site().haDefault(), autostart);
   }
 
-  /** Returns a value that changes with this host's keys, and with whether a guest has HA. */
+  /**
+   * Returns a value that changes when this host's cluster keys or the guest's HA setting change.
+   */
   Object settingsOf(UUID guest) {
     return last.map(it -> List.of(it.keys(), it.hasHa(guest, false), it.hasHa(guest, true)));
   }
@@ -186,7 +188,8 @@ final class ClusterReader {
   }
 
   /**
-   * Like {@link #lastHeartbeat}, but falls back on the last offer of a host that was never seen.
+   * Like {@link #lastHeartbeat}, but if this daemon has never seen the guest's host alive, returns
+   * the time of that host's last offer.
    */
   Optional<Instant> lostAt(GuestRecord guest) {
     return lastHeartbeat(guest)

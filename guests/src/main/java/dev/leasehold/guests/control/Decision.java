@@ -7,11 +7,11 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /**
- * What {@link GuestMachine} makes of one view of a guest. Immutable.
+ * The result of {@link GuestMachine} for one view of a guest. Immutable.
  *
  * @param details the names, numbers and times in the sentence of the reason
  * @param failoverAt when the guest is going to be started on another host, if that is known
- * @param downtime present while the guest waits for a start; the next view has it again
+ * @param downtime present while the guest waits for a start. The next decision continues its timers
  */
 public record Decision(
     GuestState state,

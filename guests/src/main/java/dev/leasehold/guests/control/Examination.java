@@ -11,8 +11,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * What a controller has read about its guest from the storage, past all caches. Only an examination
- * decides a start. Immutable.
+ * What a controller has read about its guest from the storage, past all caches. No guest is started
+ * by the snapshot alone, which may be some seconds old. Immutable.
  *
  * @param at when the reading began, by the boot-time clock
  * @param record the record that was examined
@@ -32,7 +32,7 @@ public record Examination(
   /** After this time, a guest that still waits is examined again. */
   static final Duration FRESH = Duration.ofSeconds(3);
 
-  /** What has become of the read of a guest's record. */
+  /** The outcome of reading a guest's record. */
   public enum RecordFile {
     READ,
     MISSING,

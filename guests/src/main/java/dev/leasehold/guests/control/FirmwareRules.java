@@ -85,7 +85,7 @@ record FirmwareRules(
     return lastWriter.filter(writer -> version.map(it -> isLater(writer, it)).orElse(true));
   }
 
-  /** Whether a process is a later run than that of a version. */
+  /** Whether a process has run after the run that has written a version of the firmware state. */
   static boolean isLater(LastWriter writer, FirmwareVersion version) {
     boolean isSame = writer.hostName().equals(version.host()) && writer.pid() == version.pid();
     return !isSame && writer.since().isAfter(version.since());
@@ -111,10 +111,11 @@ record FirmwareRules(
   }
 
   /**
-   * Returns the files that the run of a version has left on its host, perhaps changed on purpose
-   * since, as by {@code virsh start --reset-nvram}. A file that libvirt has made in the place of a
-   * missing one is not among them. libvirt removes the files of a transient guest at its end, and
-   * those of a persistent guest with its definition.
+   * Returns those of this host's files that still have the state of the run that {@code version}
+   * names. A file that was changed on purpose since, as by {@code virsh start --reset-nvram}, is
+   * among them. A file that libvirt has created in the place of a missing one is not. Files go
+   * missing because libvirt removes the files of a transient guest at its end, and those of a
+   * persistent guest with its definition.
    *
    * @param defined when this host's persistent definition of the guest was written
    * @param booted when this host was booted
@@ -153,7 +154,10 @@ record FirmwareRules(
     return !isForeignTpm && !mayBeMadeByLibvirt(copy, version.until(), defined);
   }
 
-  /** Whether a file may have been made anew since a time, for a guest that was defined anew. */
+  /**
+   * Whether libvirt may have created a file anew after {@code since}, because the guest is
+   * transient or was defined again after that time.
+   */
   private static boolean mayBeMadeByLibvirt(
       FirmwareFiles.Copy copy, Instant since, Optional<Instant> defined) {
     Instant written = copy.written().orElseThrow();

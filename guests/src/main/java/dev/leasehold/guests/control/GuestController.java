@@ -32,7 +32,10 @@ import java.util.stream.Stream;
  * for shared storage. Any task may call the others.
  */
 final class GuestController {
-  /** How often a guest's firmware files are compared while it runs. It changes them by itself. */
+  /**
+   * How often a running guest with UEFI variables or a TPM is compared with its record. The guest
+   * changes those files without any event of libvirt.
+   */
   private static final Duration WITH_FIRMWARE = Duration.ofMillis(400);
 
   /** How often a guest of this host is compared with its record in any case. */
@@ -220,7 +223,7 @@ final class GuestController {
             });
   }
 
-  /** Has the guest decided anew in the next round. */
+  /** Makes this controller decide again in the next round. */
   void stir() {
     isStirred = true;
   }
@@ -281,7 +284,10 @@ final class GuestController {
     ports.site().tell(arrived.from().map(it -> event.with("from", it)).orElse(event));
   }
 
-  /** Notes why a process has exited, as far as this daemon is the cause, or knows it. */
+  /**
+   * Notes on this host's disk that a process has exited. The cause is noted too if this daemon
+   * knows it, and otherwise stays open until libvirt has answered.
+   */
   void hasExited(LocalProcesses.Exit exit, List<StoreLoss> losses) {
     Guest guest = exit.last().guest();
     runs.hasExited(guest.pid());
@@ -407,7 +413,8 @@ final class GuestController {
   void step(
       GuestView.Host here, Optional<ClusterSnapshot> snapshot, long definitions, StartQueue queue) {
     isStirred = false;
-    // This is read first: an action that ends after it may have changed what the view is made of.
+    // This is read before the view is made. An action that ends later may have outdated the view,
+    // so no new action may begin by that view.
     Action busy = underWay;
     askWhyEnded();
     if (!busy.isStart()) {
@@ -490,7 +497,10 @@ final class GuestController {
         && (process.isPresent() || record().filter(stops::isConcernedWith).isPresent());
   }
 
-  /** Returns what is cheap to know of all that goes into the guest's record. */
+  /**
+   * Returns those inputs of the guest's record that are known without I/O. If they differ from
+   * those of the last comparison, the guest is compared with its record at once.
+   */
   private List<Object> inputsOfRecord(Optional<ClusterSnapshot> snapshot, long definitions) {
     if (!hasRecordToKeep()) {
       return List.of();
@@ -531,7 +541,10 @@ final class GuestController {
         uuid, here, snapshot, record(), running, note(), examination, progress, turn);
   }
 
-  /** Makes a decision the present one, and tells of what has changed. */
+  /**
+   * Stores a new decision, logs a change of state, and reports a guest that is down or no longer
+   * is.
+   */
   private void enter(GuestView view, Decision next) {
     Optional<Decision> last = decision;
     Optional<Shown> listed = shown;
@@ -754,8 +767,9 @@ final class GuestController {
   }
 
   /**
-   * Undoes the note of a failed start's end, if it would count as the end of the lost run. After a
-   * reboot, the new process may well have the pid of the lost one.
+   * Puts back the noted end of the lost run, if the exit of a failed restart has overwritten it.
+   * After a reboot, the new process may have the pid of the lost one, and its exit would then count
+   * as the end of the lost run.
    */
   private void keepEndingOf(GuestRecord lost, Optional<GuestNote.Ending> before) {
     observe.run();
@@ -895,7 +909,7 @@ final class GuestController {
     }
   }
 
-  /** Notes that a process is the destination of a migration, to tell when the guest has arrived. */
+  /** Notes that a process is the destination of a migration, so that the arrival is reported. */
   void expectArrival(Guest guest) {
     arrival =
         Optional.of(

@@ -94,7 +94,7 @@ final class GuestLedger {
     return stored;
   }
 
-  /** Says what has become of a read of the record that has returned {@code stored}. */
+  /** Says whether the record was read, and if {@code stored} is empty, why it was not. */
   Examination.RecordFile fileOf(Optional<GuestRecord> stored) throws IOException {
     if (stored.isPresent()) {
       return Examination.RecordFile.READ;
@@ -211,7 +211,8 @@ final class GuestLedger {
         GuestNote next = change.apply(note);
         isNews = !next.equals(note);
         note = next;
-        // A note that could not be written is tried again at the next change, or when it must last.
+        // A note that could not be written is tried again at the next change. If it says that this
+        // host is restarting the guest, it is tried again at each call.
         if (isNews || (next.isStarter() && !storedNote.isStarter())) {
           ports.notes().write(uuid, storedNote, next);
           storedNote = next;

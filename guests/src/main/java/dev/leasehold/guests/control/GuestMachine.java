@@ -50,13 +50,16 @@ import java.util.stream.Stream;
  */
 final class GuestMachine {
   /**
-   * How long after its join a host waits for libvirt to say why a guest has ended. Afterwards that
-   * end counts as one on purpose, because the other hosts wait only for {@link
-   * RestartRules#HOME_FIRST}.
+   * How long after its join a host waits for libvirt to say why a guest has ended. Afterwards the
+   * guest is recorded as stopped on purpose, because the other hosts would restart it once {@link
+   * RestartRules#HOME_FIRST} is over.
    */
   private static final Duration CAUSE_OF_END = Duration.ofSeconds(30);
 
-  /** An end that is recorded within this time is one transition, without a state in between. */
+  /**
+   * For this long after its process has exited, a guest keeps its last state. So it is not shown as
+   * unknown if its end is recorded promptly.
+   */
   private static final Duration USUAL_DELAY = Duration.ofSeconds(5);
 
   private final GuestView view;
@@ -110,8 +113,9 @@ final class GuestMachine {
   }
 
   /**
-   * Whether the other hosts are going to restart a guest that the loss of a store does not stop.
-   * The guest has given up its last leased disk, and they have not learned of it.
+   * Whether a process must be killed, because the other hosts are going to restart its guest. This
+   * host has lost a store in which the guest's record still names a lease. The process has given up
+   * all its leases since, so the loss of that store has not stopped it.
    */
   private boolean isLeftOver(GuestView.LocalProcess process) {
     Optional<GuestRecord> restartable =
@@ -219,7 +223,10 @@ final class GuestMachine {
             .isPresent();
   }
 
-  /** Nothing is restarted before {@link Action#RECORD_STOP} has recorded why the process ended. */
+  /**
+   * Decides about a guest whose process has just exited here. It is not restarted before {@link
+   * Action#RECORD_STOP} has recorded the cause.
+   */
   private Decision justEnded(GuestRecord record, Liveness liveness) {
     GuestNote.Ending ending = view.note().endingOf(record.run().pid()).orElseThrow();
     if (ending.at().filter(it -> view.host().now().isBefore(it.plus(USUAL_DELAY))).isPresent()
@@ -285,7 +292,10 @@ final class GuestMachine {
         : Decision.of(UNKNOWN, HOST_UNRESPONSIVE);
   }
 
-  /** The guest's host has stopped it for the loss of an additional store, and is not dead there. */
+  /**
+   * The guest's host has lost an additional store and has stopped the guest, but does not count as
+   * dead in that store yet.
+   */
   private Decision storeLost(GuestRecord record, Liveness liveness) {
     if (!record.guest().wanted()) {
       return Decision.of(FAILED, STORE_LOST_WITHOUT_HA);

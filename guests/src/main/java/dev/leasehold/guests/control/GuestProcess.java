@@ -73,14 +73,14 @@ public interface GuestProcess {
   boolean isHelper();
 
   /**
-   * Returns a value that changes with what decides whether a failover is safe, such as the disks.
-   * Only an administrator can change it.
+   * Returns a value that changes with anything on which the safety of a failover depends, such as
+   * the disks. Only an administrator can change it.
    */
   Object outline();
 
   /**
-   * Returns a value that changes with the rest of the archive. The guest itself can change that at
-   * any rate, by its UEFI variables or its memory balloon.
+   * Returns a value that changes with all else that goes into the guest's archive. The guest itself
+   * can change this value as often as it likes, by its UEFI variables or its memory balloon.
    */
   Object details();
 

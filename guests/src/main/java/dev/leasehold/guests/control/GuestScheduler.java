@@ -136,7 +136,7 @@ public final class GuestScheduler {
     return woken;
   }
 
-  /** Gives each guest its turn that is due. */
+  /** Runs one round, in which each controller decides for which something has changed or is due. */
   public void round() {
     for (Runnable next = news.poll(); next != null; next = news.poll()) {
       next.run();
@@ -234,7 +234,7 @@ public final class GuestScheduler {
             controller.takeListed(Optional.ofNullable(listed.get(guest)), snapshot));
   }
 
-  /** Has all guests decided anew if anything has changed that is in the view of each of them. */
+  /** Makes all controllers decide again after a change that concerns all guests. */
   private void stirAllOnChange(
       GuestView.Host host, Optional<ClusterSnapshot> snapshot, long definitions) {
     List<Object> now =

@@ -111,7 +111,7 @@ public record GuestView(
     /** Only time has passed. Any other action goes first, or it might never get its turn. */
     ROUTINE,
 
-    /** Something has changed that may belong into the record. */
+    /** Something has changed that may have to be recorded. */
     URGENT
   }
 
@@ -134,7 +134,8 @@ public record GuestView(
    * @param isOpen whether a further start may begin
    * @param earlierGuest a guest of an earlier group of {@code restart_first} that is yet to run
    * @param takesReservedRoom whether the guest would use memory that is kept for other guests
-   * @param meetsMate whether the guest would meet another guest of its group here
+   * @param meetsMate whether this host has, or is to get, another guest of the same {@code --apart}
+   *     group
    * @param mayAskForFencing false if another guest has just asked for the fencing of its host
    */
   public record Turn(
@@ -150,7 +151,10 @@ public record GuestView(
     static final Turn NONE = new Turn(0, false, false, Optional.empty(), false, false, false);
   }
 
-  /** Returns the hosts, if this host may act on what it has read of them. */
+  /**
+   * Returns the liveness of the hosts; empty if this host's delta lease is no longer the one with
+   * which the snapshot was read.
+   */
   Optional<MembershipView> hosts() {
     return cluster
         .map(ClusterSnapshot::hosts)

@@ -8,9 +8,9 @@ import java.util.Optional;
  * Limits the time that the daemon spends on the record of one guest. A guest can change its UEFI
  * variables all the time, and each change makes the daemon compress up to 128 MiB. So each packing
  * of the guest's files is followed by a pause that is much longer than the packing took. A guest
- * may run up 30 s of pauses before it has to wait, so the few changes with which it seals a secret
- * in its TPM are recorded at once. Times are nanoseconds of the boot-time clock. One thread at a
- * time may call {@link #packed}.
+ * may accumulate 30 s of pauses before it has to wait, so the few changes with which it seals a
+ * secret in its TPM are recorded at once. Times are nanoseconds of the boot-time clock. One thread
+ * at a time may call {@link #packed}.
  */
 final class PackingPause {
   private static final int PAUSE_PER_WORK = 30;

@@ -68,12 +68,15 @@ final class RestartRules {
   static final Duration HOME_FIRST = Duration.ofSeconds(60);
 
   /**
-   * How long a host that has another guest of the same group leaves a guest to the other hosts. The
-   * hosts see the end of a lease up to two io timeouts apart.
+   * How long a host that has another guest of the same {@code --apart} group leaves a guest to the
+   * other hosts. The hosts see the end of a lease up to two io timeouts apart.
    */
   private static final Duration APART = Duration.ofSeconds(30);
 
-  /** How long other hosts get to start a guest that this host cannot start, before it is down. */
+  /**
+   * How long other hosts get to start a guest that this host cannot start, before this host reports
+   * the guest as down.
+   */
   private static final Duration UNTOLD = Duration.ofSeconds(15);
 
   /** After this long, a guest that has not started counts as blocked, even without an obstacle. */
@@ -138,7 +141,10 @@ final class RestartRules {
         : new RestartRules(view, run).afterOutage();
   }
 
-  /** Whether a run that an outage has stopped has a shared record with HA, which then counts. */
+  /**
+   * Whether a guest that an outage has stopped has HA, and so is restarted from its shared record
+   * like any lost guest.
+   */
   static boolean isRestartedByFailover(GuestView view, GuestRecord run) {
     return view.record()
         .filter(it -> it.wantsFailover() && it.isOf(run.run().machine(), run.run().pid()))
@@ -221,7 +227,10 @@ final class RestartRules {
         .filter(it -> isSettled || it.at() - downtime.since() >= 0);
   }
 
-  /** Keeps the last state for a moment, because the leases may yet show that nothing is lost. */
+  /**
+   * Asks for an examination. The guest keeps its last state for a moment, because its leases may
+   * yet show that it is not lost.
+   */
   private Decision unexamined() {
     return view.progress()
         .last()
@@ -235,7 +244,10 @@ final class RestartRules {
         .doing(Action.EXAMINE);
   }
 
-  /** Has a guest that waits examined again every few seconds, unless it has other work. */
+  /**
+   * Adds the action {@code EXAMINE} to a decision without an action, if the last examination is
+   * stale.
+   */
   private Decision again(Examination found, Decision decision) {
     return found.isStale(host) && decision.action() == Action.NONE
         ? decision.doing(Action.EXAMINE)
@@ -251,8 +263,9 @@ final class RestartRules {
   }
 
   /**
-   * Holds back a guest that was stopped for the maintenance of its host. That host waits until it
-   * has joined anew. The other hosts give it time to reboot, unless it is confirmed as fenced.
+   * Holds back a guest that was stopped for the maintenance of its host. That host starts the guest
+   * only after it has joined the store anew. The other hosts give it time to reboot, unless it is
+   * confirmed as fenced.
    */
   private Optional<Decision> forMaintenance() {
     Run run = record.run();
@@ -384,8 +397,8 @@ final class RestartRules {
       return Optional.of(blocked(HOST_DRAINED));
     }
     Optional<Instant> paused = found.policies().pausedUntil(host.now());
-    // A host rejoins only after its guests have ended. If the record was tried before, the host
-    // that tried it has checked the end.
+    // A host rejoins only after its guests have ended. If a restart was tried before, the host that
+    // tried it has made sure that the guest had ended.
     boolean hasEnded =
         record.run().end().isUnintended()
             || liveness() == Liveness.FENCED

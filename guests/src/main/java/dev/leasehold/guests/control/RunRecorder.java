@@ -69,7 +69,8 @@ final class RunRecorder {
   /**
    * The process when it was last compared with its record.
    *
-   * @param outline what decides whether a failover is safe, so a change of it is recorded at once
+   * @param outline all on which the safety of a failover depends. A change of it is recorded at
+   *     once
    * @param details all else that goes into the record
    * @param record the record after that comparison
    * @param isStale whether the storage may have a record with another outline that is not withdrawn

@@ -40,7 +40,7 @@ public final class StartGate {
   private final ClusterReader cluster;
   private final AutostartWindow autostarts;
 
-  /** The process that libvirt's own autostart was let start. */
+  /** The last process of libvirt's own autostart that this gate has admitted. */
   private volatile Optional<Guest> admitted = Optional.empty();
 
   StartGate(
@@ -269,8 +269,8 @@ public final class StartGate {
               .formatted(guest.name()));
       return;
     }
-    // The archive is out of reach then, but it may well be better than a file that libvirt has
-    // made.
+    // Without the primary store the recorded state cannot be read. The guest then starts only if
+    // all files here are known to be the newest, and not ones that libvirt has just created.
     if (isWithoutPrimary()
         && rules(guest, ledger.record(), true, writer, process.firmware(Optional.empty()), choice)
             .areAllNewest()) {

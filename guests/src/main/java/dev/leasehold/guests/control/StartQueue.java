@@ -34,7 +34,10 @@ final class StartQueue {
   /** How long a guest holds up the later groups of {@code restart_first} if it does not start. */
   private static final Duration GROUP_TIME = Duration.ofSeconds(60);
 
-  /** How often the free memory is read while no start is under way, and fencing is asked for. */
+  /**
+   * How often the free memory is read while no start is under way, and how often the fencing of a
+   * host is asked for.
+   */
   private static final Duration ROUTINE = Duration.ofSeconds(3);
 
   private final Ports ports;

@@ -85,7 +85,10 @@ final class Starter {
     }
   }
 
-  /** Has libvirt start the guest, and returns what it has left out. */
+  /**
+   * Has libvirt start the guest, and returns what the guest had before and has not got, such as a
+   * CD.
+   */
   private List<String> start(GuestRecord begun, Member me) throws IOException {
     Kept kept =
         ledger
@@ -125,7 +128,8 @@ final class Starter {
   private Set<FirmwareKind> firmwareFromRecord(GuestRecord lost, FirmwareFiles firmware)
       throws IOException {
     String name = lost.guest().name();
-    // The leases show that no other run has followed, and the machine has waited for a live host.
+    // No later run can have newer state: the leases show that there was none, and RestartRules has
+    // waited until no live host has unrecorded state.
     FirmwareRules rules =
         new FirmwareRules(
             name,
@@ -145,7 +149,8 @@ final class Starter {
   }
 
   /**
-   * libvirt calls the end of a process that is killed in its start a failed start, and no crash.
+   * Notes a process that this daemon kills in a hanging start as crashed. libvirt would report a
+   * failed start, which counts as a stop on purpose.
    */
   private void noteAbandoned(Guest process) {
     ledger.change(
@@ -264,7 +269,9 @@ final class Starter {
     ledger.change(it -> it.withOutage(Optional.of(new GuestNote.Outage(run, outage.images()))));
   }
 
-  /** Starts a guest that libvirt's autostart has left, unless its autostart was disabled since. */
+  /**
+   * Starts a guest that libvirt has not started at boot, unless its autostart was disabled since.
+   */
   Optional<String> autostart(GuestNote.Autostart due) {
     Optional<Definition.Local> defined =
         ports

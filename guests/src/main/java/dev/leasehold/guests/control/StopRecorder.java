@@ -135,7 +135,8 @@ final class StopRecorder {
   }
 
   /**
-   * A process that is not listed may be there all the same: QEMU's user can remove its status file.
+   * Whether the guest still has a process here. The kernel is asked too, because QEMU's user can
+   * remove the status file of a process.
    */
   private boolean isStillThere(GuestRecord record) {
     UUID guest = ledger.uuid();
@@ -317,7 +318,10 @@ final class StopRecorder {
         .map(it -> untilExit(it, ending));
   }
 
-  /** Returns a version of this host whose files count up to the exit of its process. */
+  /**
+   * Extends {@link FirmwareVersion#until} of a version of this host to the exit of its process,
+   * because that process could write the files until then.
+   */
   static FirmwareVersion untilExit(FirmwareVersion version, Optional<GuestNote.Ending> ending) {
     return ending
         .filter(it -> it.pid() == version.pid() && !version.isFinal())
@@ -344,7 +348,8 @@ final class StopRecorder {
     Map<FirmwareKind, Instant> changed = new EnumMap<>(FirmwareKind.class);
     for (FirmwareFiles.Copy copy : own) {
       Instant written = copy.written().orElseThrow();
-      // A file can change twice within one tick of its clock, so the first save trusts no time.
+      // A file can change twice within one tick of its clock, so the first save after the end of a
+      // run copies it whatever its time is.
       if (!version.isFinal() || !written.equals(version.written().get(copy.kind()))) {
         changed.put(copy.kind(), written);
       }
@@ -420,7 +425,7 @@ final class StopRecorder {
     return new Kept(edited.get().record().with(renamed), edited.get().archive());
   }
 
-  /** Marks a definition as deleted, from now on unless the recorded one has been so for longer. */
+  /** Marks a definition as deleted. The time of an earlier deletion in the record is kept. */
   private Definition deleted(Definition next, Definition recorded) {
     return next.deletedSince(recorded.deleted().orElseGet(ports.clock()::wallTime));
   }
