@@ -102,8 +102,8 @@ public final class StoreWatch {
   }
 
   /**
-   * Reads a host's delta lease now, and returns the host's liveness. This host's next renewal would
-   * show it up to two io timeouts later.
+   * Reads a host's delta lease now, and returns the host's liveness. Without this read, a change
+   * would be seen only at this host's next renewal, up to two io timeouts later.
    */
   private Liveness confirmed(HostView host, Liveness ifUnchanged) {
     Liveness unconfirmed = ifUnchanged == Liveness.DEAD ? Liveness.UNRESPONSIVE : ifUnchanged;

@@ -71,7 +71,7 @@ public final class ClusterService implements Service {
     return cluster;
   }
 
-  /** Returns this host's side of the cluster's ports. */
+  /** Returns the port through which the cluster reaches this host's files, storage and clock. */
   public HostSystem host() {
     return host;
   }

@@ -70,7 +70,7 @@ public final class LibvirtService implements Service {
 
   private final DaemonContext context;
   private final LeaseholdConfig config;
-  private final ClusterService joiner;
+  private final ClusterService clusterService;
   private final Cluster cluster;
   private final OutageReporter outages;
   private final DiskLeases leases;
@@ -86,16 +86,22 @@ public final class LibvirtService implements Service {
   public LibvirtService(
       DaemonContext context,
       LeaseholdConfig config,
-      ClusterService joiner,
+      ClusterService clusterService,
       DiskLeases.Witness witness) {
     this.context = context;
     this.config = config;
-    this.joiner = joiner;
-    this.cluster = joiner.cluster();
-    this.unprotected = joiner.unprotected();
-    this.outages = joiner.outages();
+    this.clusterService = clusterService;
+    this.cluster = clusterService.cluster();
+    this.unprotected = clusterService.unprotected();
+    this.outages = clusterService.outages();
     this.leases =
-        new DiskLeases(context.manager(), cluster, joiner.world(), config, witness, joiner.log());
+        new DiskLeases(
+            context.manager(),
+            cluster,
+            clusterService.world(),
+            config,
+            witness,
+            clusterService.log());
   }
 
   /** Collects the ports and the directory that {@link DiskLeases} needs. */
@@ -154,7 +160,7 @@ public final class LibvirtService implements Service {
     // Open the socket before any join, because another daemon may be in charge of it.
     LastingListener listener = listener(uid);
     socket = Optional.of(listener);
-    joiner.join();
+    clusterService.join();
     leases.start();
     VirtlockdServer started =
         new VirtlockdServer(listener, leases, uid, MAX_CONNECTIONS, context.log()::say);

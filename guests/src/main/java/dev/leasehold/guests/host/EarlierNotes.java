@@ -87,8 +87,9 @@ public final class EarlierNotes {
   }
 
   /**
-   * The mark without a suffix sorts first, and names the last disks of the process. A later mark of
-   * that process adds the cause.
+   * Converts one mark, which is a file {@code UUID.PID} that says that a process has ended, and
+   * lists its last disks. A second mark with a suffix, such as {@code UUID.PID.crashed}, gives the
+   * cause. It sorts after the first one, and so is converted later.
    */
   private void addEnding(Path file) throws IOException {
     Matcher mark = MARK.matcher(String.valueOf(file.getFileName()));
@@ -129,8 +130,8 @@ public final class EarlierNotes {
     try {
       Fields fields = STOPPED.decode(Files.readAllBytes(file));
       UUID guest = UUID.fromString(String.valueOf(file.getFileName()));
-      // The file does not name the member that held the leases, which no rule needs for such a run.
-      // No host has generation 0.
+      // The file does not name the host id and generation that held the leases, and a start after
+      // an outage does not need them. Generation 0 matches no host.
       Member nobody = new Member(1, 0);
       List<String> disks = fields.all("disk");
       List<RecordedLease> leases = new ArrayList<>();

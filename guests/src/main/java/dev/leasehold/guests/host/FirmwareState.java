@@ -100,7 +100,7 @@ public final class FirmwareState implements FirmwareFiles {
   }
 
   /** Whether a guest has UEFI variables or an emulated TPM. */
-  static boolean isUsedBy(Domain domain) {
+  public static boolean isUsedBy(Domain domain) {
     return domain.nvram().isPresent() || domain.tpmState().isPresent();
   }
 

@@ -15,9 +15,10 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Publishes this host's {@link Offer}: its free memory, and which guests it could start. It also
- * keeps what was found wrong with the records of the cluster at that time. One task calls {@link
- * #update}, which blocks on storage. Any task may call {@link #survey}.
+ * Publishes this host's {@link Offer}: its free memory, and which guests it could start. Once a
+ * minute it also surveys the cluster's records, to find those that are damaged or sealed with
+ * another key. One task calls {@link #update}, which blocks on storage. Any task may call {@link
+ * #survey}.
  */
 public final class HostOffers {
   private static final Duration RENEWAL = Duration.ofMinutes(1);

@@ -55,7 +55,8 @@ public final class LocalGuests implements LocalProcesses {
   private final Map<Integer, Processes.Handle> handles = new HashMap<>();
 
   /**
-   * When guests have exited, by pid. A guest for which the kernel gives no handle is listed too.
+   * The times at which guests have exited, by pid. If the kernel gives no handle for a process,
+   * that process counts as exited.
    */
   private final Map<Integer, Instant> exited = new ConcurrentHashMap<>();
 
@@ -65,6 +66,9 @@ public final class LocalGuests implements LocalProcesses {
   private volatile Runnable onExit = () -> {};
 
   /**
+   * A guest as its status file was read last.
+   *
+   * @param noted when libvirt had written that file
    * @param hasRun false for a process that has only tried to start. Its exit is not reported,
    *     because after a boot it may have the pid of the process in the guest's record
    */
@@ -151,9 +155,8 @@ public final class LocalGuests implements LocalProcesses {
                 .isPresent();
     guests.put(guest.name(), new Seen(guest, noted, hasRun));
     if (guest.status().isSuspended()) {
-      boolean _ =
-          isSuspendedByPerson(
-              processOf(guest)); // The answer depends on the moment of the suspension.
+      // The answer is remembered now, because a shutdown of the host may begin later.
+      boolean _ = isSuspendedByPerson(processOf(guest));
     } else {
       isSuspendedByPerson.remove(guest.pid());
     }

@@ -103,7 +103,10 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
     return Hardware.of(status().domainXml());
   }
 
-  /** A backup changes no disk, and the lease of a data file follows that of its image. */
+  /**
+   * Leaves out the files of a backup, which are no disks of the guest, and the external data files
+   * of qcow2 images, for which the leases of those images stand.
+   */
   @Override
   public List<RecordedLease> neededForRestart(List<RecordedLease> held) {
     return held.stream()
@@ -136,8 +139,7 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
     files.requireOrdinarySize();
     Optional<GuestRecord> before = history.before();
     // The known identity of a CD is kept: a CD has no lease, and libvirt must not wait for a CD
-    // whose
-    // storage hangs.
+    // whose storage hangs.
     List<DiskIdentity> known =
         before
             .filter(_ -> history.isSameProcess())

@@ -51,7 +51,10 @@ final class DiskHistory {
   /** The images whose records have named this very process. */
   private final Set<String> written = ConcurrentHashMap.newKeySet();
 
-  /** What the records said when this process, which had never run, offered its leases. */
+  /**
+   * The last writer of each lease at the moment when this process offered its leases to the
+   * destination of a migration. Filled only if the guest has never run in this process.
+   */
   private final Map<ResourceId, LastWriter> beforeOffer = new ConcurrentHashMap<>();
 
   DiskHistory(GuestServices services, Guest guest, HolderId holder, ProcessId process) {

@@ -85,7 +85,10 @@ final class GuestHolder {
   /** Whether the guest's CPUs have run in this process, or a revert has changed its disks. */
   private boolean hasWritten;
 
-  /** Whether libvirt was allowed to start the CPUs, which it may have stopped again unseen. */
+  /**
+   * Whether libvirt was allowed to start the guest's CPUs. They may then have run, even if no
+   * status file that this daemon has read says so.
+   */
   private boolean wasLetRun;
 
   /**

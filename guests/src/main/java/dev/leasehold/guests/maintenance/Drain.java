@@ -47,7 +47,7 @@ public final class Drain {
    */
   public record Tenant(UUID uuid, String name, int pid, long memory, boolean isBusy) {}
 
-  /** Is asked right before a guest is shut down. */
+  /** The check that a cold move makes right before it shuts its guest down. */
   @FunctionalInterface
   public interface LastCheck {
     /** Says why the guest must keep running after all; empty if it may be shut down. */
@@ -98,7 +98,7 @@ public final class Drain {
     void tell(Tenant guest, String outcome);
   }
 
-  /** What is known in a cluster without HA. */
+  /** The facts of a cluster without HA, which has no records, offers or policies. */
   private static final FailoverFacts NO_FACTS =
       new FailoverFacts(List.of(), List.of(), Map.of(), _ -> false, _ -> 0, Instant.EPOCH);
 
@@ -259,7 +259,7 @@ public final class Drain {
     return "moved cold " + details(move, host);
   }
 
-  /** Plans a cold move to the same host again, and says why that has another result now. */
+  /** Plans a cold move once more, and says why it must not happen after all; empty if it may. */
   private Optional<String> objection(Tenant guest, MoveCold move) throws IOException {
     Request request = new Request(machine, Optional.of(move.host()), Set.of(), true);
     Step step = plan(guest, request, Optional.of(move.cause()));

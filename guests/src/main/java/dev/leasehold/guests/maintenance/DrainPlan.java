@@ -31,7 +31,7 @@ final class DrainPlan {
   /**
    * The guest migrates while it runs.
    *
-   * @param uncheckedMedium a CD without which libvirt refuses that, and that the host may lack
+   * @param uncheckedMedium a CD that the host may lack, in which case libvirt refuses the migration
    */
   record Migrate(String host, Optional<String> uncheckedMedium) implements Step {}
 
@@ -48,7 +48,8 @@ final class DrainPlan {
   /**
    * The guest keeps running here.
    *
-   * @param noMigration why it does not migrate, if the obstacle is one to a cold move
+   * @param noMigration why the guest does not migrate; present if {@code obstacle} only says why it
+   *     is not moved cold either
    * @param isPending whether the obstacle may vanish within seconds
    */
   record Stay(Optional<String> noMigration, String obstacle, boolean isPending) implements Step {
@@ -135,7 +136,7 @@ final class DrainPlan {
   }
 
   /**
-   * Decides about the next guest. The memory of a guest that leaves is not given to later guests.
+   * Decides about the next guest. If the guest is to leave, its memory is reserved on its new host.
    *
    * @param failure why the guest does not migrate, if that is known already
    */
@@ -190,7 +191,8 @@ final class DrainPlan {
   }
 
   private Step coldByRecord(MoveCold move, GuestRecord record, Mobility mobility) {
-    // No job is under way, so a record that differs from the guest is about to be written again.
+    // No job is under way, so if the record names other disks than the guest has, the daemon is
+    // about to update it.
     if (!record.isWhole()
         || !Set.copyOf(record.guest().disks()).equals(Set.copyOf(mobility.disks()))) {
       return noColdMove(move, "its record does not name its present disks yet", true);

@@ -8,6 +8,7 @@ import dev.leasehold.guests.domain.Domain.Feature;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.guests.domain.SnapshotList;
+import dev.leasehold.guests.host.FirmwareState;
 import dev.leasehold.guests.host.GuestFiles;
 import java.util.Collections;
 import java.util.EnumSet;
@@ -17,8 +18,8 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * What a running guest has or does that limits how a drain can move it, as libvirt's files on its
- * host show. docs/spec/libvirt-lockd.md lists the migrations that libvirt refuses. Immutable.
+ * The limits on how a drain can move a running guest, as libvirt's files on its host show them.
+ * docs/spec/libvirt-lockd.md lists the migrations that libvirt refuses. Immutable.
  *
  * @param disks the disks that the guest alone writes to
  * @param localMedium a CD or floppy disk of the guest that is not on shared storage
@@ -78,7 +79,7 @@ public record Mobility(
       case PEER_MEMORY -> domain.has(Feature.PEER_MEMORY);
       case REQUIRED_MEDIUM -> domain.has(Feature.REQUIRED_MEDIUM);
       case PAUSED -> !status.isRunning();
-      case FIRMWARE_STATE -> domain.nvram().isPresent() || domain.tpmState().isPresent();
+      case FIRMWARE_STATE -> FirmwareState.isUsedBy(domain);
     };
   }
 

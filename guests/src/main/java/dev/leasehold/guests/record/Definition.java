@@ -89,9 +89,9 @@ public record Definition(
    * Returns the definition for the guest's next record, given its persistent definition on this
    * host.
    *
-   * <p>A standby host may give the guest less memory in a definition that was written after that of
-   * its usual host. That does not count as an edit. Only a definition that was written after the
-   * recorded run began counts.
+   * <p>Other hardware counts as an administrator's edit only if the definition was written after
+   * the recorded run began. A standby host may have had a definition with less memory for a long
+   * time, and that is no edit, even if it is newer than the definition on the guest's usual host.
    *
    * @param machine this host
    * @param stays whether the recorded run was on this host, too

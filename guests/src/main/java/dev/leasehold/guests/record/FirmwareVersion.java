@@ -13,9 +13,10 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The run that has written the firmware state in a guest's archive, which is its UEFI variables and
- * its TPM state. That is usually the run of the record. It is an earlier run while the guest is
- * arriving by a migration, and after {@code leasehold guests --forget}.
+ * Says which run of a guest has written the UEFI variables and the TPM state in the guest's
+ * archive. A run is one QEMU process on one host. That is usually the run that the record
+ * describes. It is an earlier run while the guest is arriving by a migration, and after {@code
+ * leasehold guests --forget}.
  *
  * @param machine the id of the run's host, which has its own copy of the state
  * @param host the name of that host
@@ -23,8 +24,8 @@ import java.util.TreeMap;
  * @param since when the run was first recorded
  * @param until up to this time, the files on that host are known to have been the guest's own
  * @param written when each file that is in the archive had been written last on that host
- * @param isFinal whether the run has ended, and the archive has what it has left. Until then, its
- *     host may have newer state than the archive
+ * @param isFinal whether the run has ended, and the archive has the last state of that run. Until
+ *     then, the run's host may have newer state than the archive
  */
 public record FirmwareVersion(
     String machine,

@@ -456,7 +456,7 @@ public record GuestRecord(
     return run.end() == End.ON_PURPOSE && guest.definition().deleted().isPresent();
   }
 
-  /** Whether the guest belongs into lists of the cluster's guests. */
+  /** Whether lists of the cluster's guests show this guest: it is neither forgotten nor deleted. */
   public boolean isListed() {
     return !isForgotten() && !isDeleted();
   }
@@ -498,9 +498,9 @@ public record GuestRecord(
   }
 
   /**
-   * Returns the records that a name or a UUID means. A new guest may have got the name of a deleted
-   * one, so deleted and forgotten guests count only if no {@linkplain #isListed listed} guest has
-   * the name.
+   * Returns the records of the guests with a name or a UUID. A new guest may have got the name of a
+   * deleted one, so deleted and forgotten guests count only if no {@linkplain #isListed listed}
+   * guest has the name.
    */
   public static List<GuestRecord> called(String name, List<GuestRecord> records) {
     List<GuestRecord> all = records.stream().filter(it -> it.isCalled(name)).toList();

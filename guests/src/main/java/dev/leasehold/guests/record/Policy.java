@@ -37,7 +37,7 @@ public record Policy(
    * @param pid the process of the run
    * @param noted see {@link GuestRecord.Run#noted}; it tells the run from a later one with that pid
    * @param target the name of the host that is to start the guest
-   * @param until a shutdown after this time is not the drain's
+   * @param until a shutdown after this time counts as an ordinary one, and the guest stays off
    */
   public record HandOver(String machine, int pid, Instant noted, String target, Instant until) {
 

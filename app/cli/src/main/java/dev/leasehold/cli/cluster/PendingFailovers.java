@@ -23,7 +23,8 @@ record PendingFailovers(List<String> guests) {
   private static final Set<Guest.State> UP = Set.of(Guest.State.RUNNING, Guest.State.PAUSED);
 
   /**
-   * Finds the guests that have a lease in a store, and that are to run but are not known to.
+   * Finds the guests that have a lease in a store, and that should run, but that the daemon does
+   * not report as running or paused.
    *
    * @param lockspace the lockspace of the store
    * @param reported the guests in the report of this host's daemon

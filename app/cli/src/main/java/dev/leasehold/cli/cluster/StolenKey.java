@@ -17,9 +17,9 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * What outlasts {@code leasehold key new --stolen}. The thief may have forged any policy, so only
- * the {@linkplain Policy#restrictionsAt restrictions} are kept. Dropping those too would give HA to
- * a guest that must not have it, or would end a pause in the middle of maintenance.
+ * The policies that {@code leasehold key new --stolen} keeps. The thief may have forged any policy,
+ * so only the {@linkplain Policy#restrictionsAt restrictions} are kept. Dropping those too would
+ * give HA to a guest that must not have it, or would end a pause in the middle of maintenance.
  *
  * @param kept the policies to seal with the new key, by the machine id or the UUID of the guest
  * @param consequences tells the administrator what is discarded, and what is kept

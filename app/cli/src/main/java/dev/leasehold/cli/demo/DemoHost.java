@@ -93,7 +93,7 @@ final class DemoHost implements AutoCloseable {
   private final LeaseManager manager;
   private final WitnessSocket socket;
   private final DemoNetwork network;
-  private final ClusterWatch lives;
+  private final ClusterWatch clusterWatch;
   private final GuestStore records;
   private volatile Optional<Process> guest = Optional.empty();
   private Optional<DemoFailover> failover = Optional.empty();
@@ -114,7 +114,7 @@ final class DemoHost implements AutoCloseable {
         new WitnessSocket(
             Optional.of("127.0.0.1:0"), directory.resolve(KEY), (_, _) -> {}, terminal::say);
     this.network = new DemoNetwork(socket);
-    this.lives = new ClusterWatch(manager, HostPorts.clock(), store, List::of, IO_TIMEOUT);
+    this.clusterWatch = new ClusterWatch(manager, HostPorts.clock(), store, List::of, IO_TIMEOUT);
     Path state = directory.resolve(name);
     this.records =
         new GuestStore(
@@ -154,7 +154,7 @@ final class DemoHost implements AutoCloseable {
             LockspaceSpec.of(store.lockspace(), hostId, store.lockspacePath()),
             JoinOptions.DEFAULT);
     DemoFailover started =
-        new DemoFailover(name, directory.resolve(name), records, lives, this::restart);
+        new DemoFailover(name, directory.resolve(name), records, clusterWatch, this::restart);
     failover = Optional.of(started);
     Threads.start("demo-failover", () -> keepPolling(started));
     await("its UDP socket", () -> !socket.addresses().isEmpty());
@@ -240,7 +240,7 @@ final class DemoHost implements AutoCloseable {
         new GuestRecord.Run(
             name,
             name,
-            lives.primary().member().orElseThrow(),
+            clusterWatch.primary().member().orElseThrow(),
             true,
             WATCHDOG,
             pid,
@@ -248,7 +248,7 @@ final class DemoHost implements AutoCloseable {
             now,
             false,
             GuestRecord.End.NONE),
-        RecordedLeases.heldBy(pid, lives.ownLeases()));
+        RecordedLeases.heldBy(pid, clusterWatch.ownLeases()));
   }
 
   private String guestState() {

@@ -53,10 +53,16 @@ final class GuestMover {
   /** How long the other hosts have to start a guest that was handed over to them. */
   private static final Duration HAND_OVER = Duration.ofMinutes(3);
 
-  /** How long a hand-over counts. It outlasts {@link #SHUTDOWN} and {@link #HAND_OVER} together. */
+  /**
+   * For this long after a cold move has begun, the daemons take a shutdown of the guest as part of
+   * that move. It is longer than {@link #SHUTDOWN} and {@link #HAND_OVER} together.
+   */
   private static final Duration HAND_OVER_COUNTS = Duration.ofMinutes(10);
 
-  /** How long the record of a new run must last if the libvirt of its host cannot be asked. */
+  /**
+   * If the new host's libvirt cannot be asked, a start there counts as successful once the guest's
+   * record has named that run for this long.
+   */
   private static final Duration SETTLED = Duration.ofSeconds(10);
 
   /** How long the daemon has to release the leases of a guest. */
@@ -274,7 +280,8 @@ final class GuestMover {
   }
 
   /**
-   * Waits until another host runs the guest or has failed to start it, and says why none runs it.
+   * Waits until another host runs the guest or has failed to start it. Returns why no other host
+   * runs the guest; empty if one does.
    */
   private Optional<String> awaitStart(GuestRecord left, Duration limit) {
     try {
@@ -295,8 +302,9 @@ final class GuestMover {
   }
 
   /**
-   * Whether another host runs the guest. Its record is written before the start is complete, and is
-   * put back if the start fails. So libvirt there must confirm it, or it must last for a while.
+   * Whether another host runs the guest. That host writes the new record before the start is
+   * complete, and puts the old one back if the start fails. So its libvirt must confirm that the
+   * guest runs, or else the new record must last for {@link #SETTLED}.
    */
   private boolean hasLeft(GuestRecord left) throws IOException {
     Optional<GuestRecord> next =

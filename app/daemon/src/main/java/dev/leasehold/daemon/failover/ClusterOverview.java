@@ -138,7 +138,7 @@ final class ClusterOverview {
         .anyMatch(host -> HostNames.mayBeOf(host.ownerName().toString(), offer.host()));
   }
 
-  /** Takes what a survey of all records has found. */
+  /** Turns the faults that a survey of all records has found into problems for the next reports. */
   void take(Optional<GuestStore.Survey> survey, GuestStore store) throws IOException {
     if (survey.isEmpty() || survey.equals(surveyed)) {
       return;

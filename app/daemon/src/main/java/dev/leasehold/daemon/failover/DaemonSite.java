@@ -66,8 +66,9 @@ final class DaemonSite implements Ports.Site {
   }
 
   /**
-   * If the cluster has no default any more, the last one stays, because the default with which the
-   * daemon was started may give HA to more guests.
+   * {@inheritDoc} If the setting was removed or set to {@code none}, the default that was read last
+   * stays in force. Going back to the default with which the daemon was started could give HA to
+   * more guests.
    */
   @Override
   public RestartPolicy haDefault() {

@@ -72,7 +72,7 @@ public final class FailoverService implements Service, LeaseListener {
   /** The pause between two polls on a host without HA, while no guest waits for a start. */
   private static final Duration IDLE_INTERVAL = Duration.ofSeconds(2);
 
-  /** The least pause between two rounds, because a hostile QEMU can ask for one at any rate. */
+  /** The least pause between two rounds, because a hostile QEMU can trigger rounds at any rate. */
   private static final Duration REST = Duration.ofMillis(10);
 
   /**
@@ -268,8 +268,8 @@ public final class FailoverService implements Service, LeaseListener {
   private GuestStore openStore(Path state) {
     Records records =
         primary().guestRecords(() -> new DaemonsClaim(context.manager(), cluster.host()));
-    // The remembered cluster id lets a guest that is started before the join be compared with its
-    // record, too.
+    // Records cannot be read without the cluster's id. Until this host has joined, the remembered
+    // id is used, so that a guest which is started that early is still compared with its record.
     KnownStore known = new KnownStore(cluster.host(), primary());
     GuestStore store =
         new GuestStore(records, ClusterKey.FILE, state, () -> clusterId().or(known::clusterId));

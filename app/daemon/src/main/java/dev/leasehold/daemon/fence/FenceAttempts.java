@@ -37,7 +37,12 @@ final class FenceAttempts {
     return isUnderWay;
   }
 
-  /** Ends the attempt, which counts as this number of failures. */
+  /**
+   * Ends the attempt.
+   *
+   * @param failures 1 if it has failed, 0 if it is not to count, or {@link #MOST_FAILURES} to give
+   *     up until the host renews again
+   */
   synchronized void end(int failures, long now) {
     isUnderWay = false;
     failed += failures;

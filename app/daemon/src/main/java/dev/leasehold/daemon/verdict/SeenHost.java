@@ -55,7 +55,7 @@ public record SeenHost(
     HostAge age,
     Optional<String> fault) {
 
-  /** Each value of {@link #stateText}, in the order in which a summary names them. */
+  /** All values of {@link #stateText}, in the order in which a summary names them. */
   public static final List<String> STATE_TEXTS =
       List.of("alive", "unknown", "silent", "dead", "damaged", "left");
 
