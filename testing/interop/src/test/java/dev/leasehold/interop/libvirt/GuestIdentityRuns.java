@@ -157,8 +157,29 @@ class GuestIdentityRuns {
   }
 
   /** The two guests share one power cut, because a failover takes a minute. */
+  /** QEMU writes the migrated variables into its host's file only when the CPUs start. */
   @Test
   @Order(4)
+  void aGuestThatPassesThroughAHostWhileItIsSuspendedKeepsItsState() throws Exception {
+    lab.explained(
+        () -> {
+          FirmwareGuest guest = new FirmwareGuest(cluster, "asleep");
+          guest.defineOn("a");
+          guest.startOn("a");
+          guest.writeOn("a");
+          virsh("a", "suspend asleep");
+          lab.run("migrate", "a", "asleep", "--persistent").succeeded();
+          lab.run("migrate", "b", "asleep").succeeded();
+          virsh("a", "destroy asleep");
+
+          guest.startOn("b");
+          guest.assertNewestOn("b");
+          guest.stopOn("b");
+        });
+  }
+
+  @Test
+  @Order(5)
   void aRenamedGuestAndTheOriginalOfACopyFailOver() throws Exception {
     lab.explained(
         () -> {
@@ -217,7 +238,7 @@ class GuestIdentityRuns {
   }
 
   @Test
-  @Order(5)
+  @Order(6)
   void anAutostartGuestThatHasEndedAsATransientOneStartsOnceAfterAReboot() throws Exception {
     lab.explained(
         () -> {

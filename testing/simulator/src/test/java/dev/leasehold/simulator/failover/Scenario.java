@@ -16,6 +16,9 @@ import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.simulator.disk.DiskFaults;
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -37,7 +40,7 @@ import java.util.stream.Stream;
  * goes wrong, and below each line, indented, what the hosts then log. {@code scenarios/README.md}
  * describes the commands.
  */
-final class Scenario implements World.Driver {
+public final class Scenario implements World.Driver {
   private static final String INDENT = "    ";
 
   /** The time that passes after each line, unless that line is a {@code wait}. */
@@ -85,6 +88,15 @@ final class Scenario implements World.Driver {
         .filter(it -> it.size() > 1 && it.subList(0, 2).equals(List.of("set", name)))
         .map(it -> it.subList(2, it.size()))
         .findFirst();
+  }
+
+  /** Plays a scenario file, and returns the invariant of {@link Vm} that did not hold. */
+  public static Optional<String> violationIn(Path file) {
+    try {
+      return play(Files.readString(file)).violation();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
   }
 
   /** Plays the text of a scenario file. */

@@ -95,6 +95,11 @@ record Mutant(String name, List<Patch> patches, Search search, String expected) 
     return in(new Search("", 0, search.from, search.seeds, order));
   }
 
+  /** It shows in a file of {@code scenarios}, although few seeds come to that situation. */
+  Mutant inScenario(String file) {
+    return in(new Search("", 0, 1, 1, MutantEntry.SCENARIO + "," + file));
+  }
+
   Mutant causing(String violation) {
     return new Mutant(name, patches, search, violation);
   }

@@ -5,7 +5,9 @@ import dev.leasehold.simulator.cluster.ClusterRun;
 import dev.leasehold.simulator.cluster.Fault;
 import dev.leasehold.simulator.cluster.Scenes;
 import dev.leasehold.simulator.cluster.WorstCase;
+import dev.leasehold.simulator.failover.Scenario;
 import dev.leasehold.simulator.kernel.Violation;
+import java.nio.file.Path;
 import java.util.EnumSet;
 import java.util.Optional;
 import java.util.Set;
@@ -14,18 +16,24 @@ import java.util.function.UnaryOperator;
 /**
  * Runs one seed inside a mutant's class loader. Takes {@code seed,hosts,seconds,ioTimeout,FAULTS}
  * with the faults separated by a bar, or {@code seed,worst case,WAY,ioTimeout,fire,driftPpm}, or
- * {@code seed,scene,NAME}; gives the violation in words, or nothing.
+ * {@code seed,scene,NAME}, or {@code seed,scenario,FILE}; gives the violation in words, or nothing.
  */
 public final class MutantEntry implements UnaryOperator<String> {
 
   static final String WORST_CASE = "worst case";
   static final String SCENE = "scene";
+  static final String SCENARIO = "scenario";
 
   @Override
   public String apply(String order) {
     String[] parts = order.split(",", -1);
     if (parts[1].equals(SCENE)) {
       return Scenes.violation(parts[2], Long.parseLong(parts[0]));
+    }
+    if (parts[1].equals(SCENARIO)) {
+      Path root = Path.of(System.getProperty("leasehold.root"));
+      return Scenario.violationIn(root.resolve("testing/simulator/scenarios/" + parts[2]))
+          .orElse("");
     }
     Optional<Violation> violation =
         parts[1].equals(WORST_CASE)

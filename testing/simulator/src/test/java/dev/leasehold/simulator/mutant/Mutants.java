@@ -37,9 +37,32 @@ final class Mutants {
   private Mutants() {}
 
   static List<Mutant> all() {
-    return Stream.concat(
-            ofLeases().stream(), ofGuests().stream().map(it -> it.inScene(Scenes.FAILOVER)))
+    return Stream.of(
+            ofLeases().stream(),
+            ofGuests().stream().map(it -> it.inScene(Scenes.FAILOVER)),
+            ofRareFailovers().stream())
+        .flatMap(mutants -> mutants)
         .toList();
+  }
+
+  private static List<Mutant> ofRareFailovers() {
+    return List.of(
+        Mutant.of("guests: a lease that was released counts as lost")
+            .patch(
+                "guests",
+                "control.LeaseEvidence",
+                "(mayBeFree && newest.lver() == lease.lver())",
+                "newest.lver() == lease.lver()")
+            .inScenario("failover/a-guest-is-stopped-just-before-the-power-fails.txt")
+            .causing("was-stopped"),
+        Mutant.of("guests: a host without a watchdog counts as fenced")
+            .patch(
+                "guests",
+                "placement.Veto",
+                "!record.run().watchdog() && !loss.isHostOff()",
+                "false")
+            .inScenario("fencing/a-host-without-a-watchdog-freezes.txt")
+            .causing("runs-twice"));
   }
 
   private static List<Mutant> ofGuests() {
@@ -74,6 +97,15 @@ final class Mutants {
                 "control.RestartRules",
                 "&& !host.isOver(downtime.since(), rebootWait)",
                 "")
+            .causing("stays-down"),
+        Mutant.of("guests: a lease that the starter has acquired counts as used")
+            .from(4)
+            .patch("guests", "control.LeaseEvidence", "|| isStarters", "")
+            .within(500)
+            .causing("stays-down"),
+        Mutant.of("guests: an unfinished ballot is not counted")
+            .patch("guests", "control.LeaseEvidence", "if (record.tried()) {", "if (false) {")
+            .within(3000)
             .causing("stays-down"),
         Mutant.of("guests: restarts are not counted")
             .patch("guests", "placement.Veto", "< GuestRecord.MOST_RESTARTS", "< Integer.MAX_VALUE")
@@ -517,12 +549,6 @@ final class Mutants {
                 "return 0;")
             .inScene(Scenes.SITE)
             .causing("two-holders"),
-        Mutant.of("failover: a lease that the starter has acquired counts as used")
-            .from(4)
-            .patch("guests", "control.LeaseEvidence", "|| isStarters", "")
-            .inScene(Scenes.FAILOVER)
-            .within(500)
-            .causing("stays-down"),
         Mutant.of("outage: a lease is prolonged without promises")
             .from(28)
             .patch(
