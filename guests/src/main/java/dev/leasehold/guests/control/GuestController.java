@@ -790,7 +790,10 @@ final class GuestController {
   }
 
   private Optional<String> noteStart(Optional<String> failure) {
-    hasStarted = failure.isEmpty() && record().filter(GuestRecord::tried).isEmpty();
+    String machine = ports.settings().machine();
+    hasStarted =
+        failure.isEmpty()
+            && record().filter(it -> it.tried() || !it.run().machine().equals(machine)).isEmpty();
     return failure;
   }
 

@@ -107,6 +107,12 @@ public record GuestFiles(String name, DomainStatus status) {
     return definitionOf(name).map(Domain::uuid);
   }
 
+  /** Whether this host defines a guest, under whichever name. Parses all definitions. */
+  public static boolean isDefined(UUID guest) {
+    return LibvirtFiles.names(DEFINITIONS).stream()
+        .anyMatch(name -> uuidOf(name).equals(Optional.of(guest)));
+  }
+
   /** Returns the definition of the named guest, if there is one that this user may read. */
   public static Optional<Domain> definitionOf(String name) {
     return Domain.read(DEFINITIONS, name);

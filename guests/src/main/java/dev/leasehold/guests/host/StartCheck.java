@@ -119,6 +119,8 @@ public final class StartCheck {
         .filter(it -> !it.equals(guest.name()))
         .map(GuestFiles::definedDisks)
         .filter(
+            here -> !here.isEmpty()) // Without a disk of its own, nothing shows that it is a copy.
+        .filter(
             here ->
                 Stream.of(guest.disks(), guest.below(), guest.former())
                     .allMatch(it -> Collections.disjoint(it, here)))

@@ -178,7 +178,7 @@ public final class CleanupCommand implements Command {
   }
 
   private static boolean isDefinedHere(GuestRecord guest) {
-    return GuestFiles.uuidOf(guest.guest().name()).equals(Optional.of(guest.uuid()));
+    return GuestFiles.isDefined(guest.uuid());
   }
 
   private static String line(DeletedGuests.Result result, boolean dryRun) {

@@ -225,7 +225,18 @@ public final class KeyCommand implements Command {
     StolenKey before = StolenKey.read(store, HostPorts.clock().wallTime());
     ClusterKey key = ClusterKey.generate();
     write(key);
-    store.removeAllBut(before.kept());
+    try {
+      store.removeAllBut(before.kept());
+    } catch (IOException e) {
+      // Without the old key, a second run cannot read the settings that were to be kept.
+      throw new Failure(
+          ExitCode.IO_ERROR,
+          ("this host has the new key, but the records in %s were not all replaced: %s%nCheck the"
+                  + " storage, run this command again, and then repeat by hand the settings that"
+                  + " it was to keep. This was its plan:%n%s")
+              .formatted(store.directory(), Reason.of(e), before.consequences().strip()),
+          e);
+    }
     terminal.print(before.consequences());
     terminal.print(
         "This host has %s.\nBring it to each other host now, because they still accept the old key: %s\n"
