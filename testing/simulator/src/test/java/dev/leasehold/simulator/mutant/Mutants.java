@@ -105,7 +105,8 @@ final class Mutants {
             .causing("stays-down"),
         Mutant.of("guests: an unfinished ballot is not counted")
             .patch("guests", "control.LeaseEvidence", "if (record.tried()) {", "if (false) {")
-            .within(3000)
+            .from(208)
+            .within(1000)
             .causing("stays-down"),
         Mutant.of("guests: restarts are not counted")
             .patch("guests", "placement.Veto", "< GuestRecord.MOST_RESTARTS", "< Integer.MAX_VALUE")
