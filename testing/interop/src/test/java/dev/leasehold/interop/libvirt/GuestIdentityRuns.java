@@ -156,7 +156,6 @@ class GuestIdentityRuns {
     return guest.readOn("b");
   }
 
-  /** The two guests share one power cut, because a failover takes a minute. */
   /** QEMU writes the migrated variables into its host's file only when the CPUs start. */
   @Test
   @Order(4)
@@ -178,6 +177,7 @@ class GuestIdentityRuns {
         });
   }
 
+  /** The two guests share one power cut, because a failover takes a minute. */
   @Test
   @Order(5)
   void aRenamedGuestAndTheOriginalOfACopyFailOver() throws Exception {
