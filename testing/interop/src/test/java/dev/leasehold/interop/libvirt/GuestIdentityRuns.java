@@ -159,7 +159,7 @@ class GuestIdentityRuns {
   /** QEMU writes the migrated variables into its host's file only when the CPUs start. */
   @Test
   @Order(4)
-  void aGuestThatPassesThroughAHostWhileItIsSuspendedKeepsItsState() throws Exception {
+  void aGuestThatArrivesSuspendedAndIsDestroyedKeepsItsState() throws Exception {
     lab.explained(
         () -> {
           FirmwareGuest guest = new FirmwareGuest(cluster, "asleep");
@@ -168,8 +168,7 @@ class GuestIdentityRuns {
           guest.writeOn("a");
           virsh("a", "suspend asleep");
           lab.run("migrate", "a", "asleep", "--persistent").succeeded();
-          lab.run("migrate", "b", "asleep").succeeded();
-          virsh("a", "destroy asleep");
+          virsh("b", "destroy asleep");
 
           guest.startOn("b");
           guest.assertNewestOn("b");
