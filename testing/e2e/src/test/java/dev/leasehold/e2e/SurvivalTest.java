@@ -204,6 +204,9 @@ class SurvivalTest {
       // Not before its last renewal is eight io timeouts old, and long before W has passed as well.
       assertThat(Duration.ofNanos(System.nanoTime() - frozen))
           .isBetween(Duration.ofSeconds(4), Duration.ofSeconds(60));
+      // If the run froze before it told its guard of the last renewal, the guard has killed early.
+      Thread.sleep(
+          Duration.ofSeconds(8L * Sandbox.IO_TIMEOUT).minusNanos(System.nanoTime() - frozen));
       run.signal("CONT");
       assertThat(run.expect(79).err())
           .contains("the leases are lost: this run was paused from ")
