@@ -16,6 +16,13 @@ LAB=${LAB:-$here/target/debian}
 TREES=${TREES:-${XDG_CACHE_HOME:-$HOME/.cache}/leasehold}
 packages='libvirt-daemon-system libvirt-clients' # and what they recommend, as somebody gets it who types that
 later='sanlock libvirt-sanlock' # a host can install them without a network
+# The suite "trixie-tools" is Debian 13 with programs that use libvirt. libguestfs builds its appliance from the kernel.
+tools='virtnbdbackup guestfish virt-install linux-image-cloud-amd64'
+# The suite "trixie-storage" is Debian 13 with the servers and clients of storage.sh, which starts the services that it needs.
+storage='ceph-mon ceph-osd ceph-mds ceph-mgr ceph-fuse ceph-common qemu-block-extra libvirt-daemon-driver-storage-rbd
+  libvirt-daemon-driver-storage-iscsi libvirt-daemon-driver-storage-logical glusterfs-server glusterfs-client tgt open-iscsi
+  multipath-tools lvm2 drbd-utils ocfs2-tools udev kmod nftables strace e2fsprogs socat attr fuse3'
+storage_services='glusterd tgt iscsid iscsid.socket open-iscsi multipathd o2cb ocfs2 ceph.target ceph-crash'
 
 usage() { sed -nE '3,13s/^# ?//p' "$0"; exit 64; }
 group() { stat -c "lab-%i" "$LAB/$1"; } # its control group; other labs may have a host of the same name
@@ -32,7 +39,10 @@ tree() {
   local suite=$1 tree=$TREES/$1.2 mirror # the number changes with what is in a tree
   mkdir -p "$TREES"; exec 9>"$tree.lock"; flock 9 # somebody else may make it now
   [ ! -e "$tree/made" ] || { echo "$tree"; return; }
-  [ "$suite" != trixie-tools ] || { tree_with_tools "$tree"; return; }
+  case $suite in
+  trixie-tools) extended_tree "$tree" "$tools" ''; return ;;
+  trixie-storage) extended_tree "$tree" "$storage" "$storage_services"; return ;;
+  esac
   mirror=$("$here/mirror.sh") || exit
   [ "$suite" = bookworm ] || later+=' openjdk-25-jre-headless'
   wget -q --tries=5 --retry-connrefused --retry-on-host-error -O /dev/null "$mirror/dists/$suite/Release" || { echo "no archive of Debian at $mirror" >&2; exit 69; }
@@ -53,16 +63,18 @@ tree() {
   : >"$tree/made"; echo "$tree"
 }
 
-# The suite "trixie-tools" is Debian 13 with programs that use libvirt. libguestfs builds its appliance from the kernel.
-tree_with_tools() {
-  local tree=$1 plain
+# extended_tree TREE PACKAGES SERVICES: makes a copy of Debian 13 with more packages, in which these services are disabled.
+extended_tree() {
+  local tree=$1 more=${2//$'\n'/} disabled=$3 plain
   plain=$("$0" tree trixie) || exit
   rm -rf --one-file-system "$tree"; mkdir -p "$tree"
   {
     cp -a "$plain/root" "$tree/root" &&
     printf '#!/bin/sh\nexit 101\n' >"$tree/root/usr/sbin/policy-rc.d" && chmod 755 "$tree/root/usr/sbin/policy-rc.d" &&
-    chroot "$tree/root" sh -ec "export DEBIAN_FRONTEND=noninteractive INITRD=No; apt-get -qq update
-      apt-get -qq -y --no-install-recommends install virtnbdbackup guestfish virt-install linux-image-cloud-amd64" &&
+    unshare --mount sh -ec 'mount -t proc proc "$0/proc"; mount --rbind /dev "$0/dev"; exec chroot "$0" sh -ec "$1"' "$tree/root" "
+      export DEBIAN_FRONTEND=noninteractive INITRD=No; apt-get -qq update
+      apt-get -qq -y --no-install-recommends install $more; apt-get clean
+      for service in $disabled; do systemctl -q disable \$service || true; done" &&
     rm "$tree/root/usr/sbin/policy-rc.d"
   } </dev/null >"$tree/log" 2>&1 || { tail -n 20 "$tree/log" >&2; exit 1; }
   : >"$tree/made"; echo "$tree"

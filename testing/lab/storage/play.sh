@@ -1,0 +1,218 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash disable=SC2154,SC2034 # the files of storage.sh share their variables
+# The play of storage.sh, which is the same for each storage.
+#
+# Two guests have HA. "web" runs on $holder, and is the one that is migrated and fails over. "bystander" runs on $other,
+# and must outlive whatever happens to $holder. After each event the QEMU of web writes the next block of its disk, filled with
+# the mark of its host. The play makes the same write in a local file, and the disk must be equal to that file after each scene.
+#
+# The file of a storage sets $store, which is the argument of "leasehold setup", and defines these functions:
+#   storage_start         starts the server on stor, while the KVM hosts boot
+#   storage_attach HOST   connects a host to the storage, after each of its boots
+#   disk_create GUEST     creates the disk of a guest as a copy of /mnt/share/empty.raw, which has 16 MiB
+#   disk_xml GUEST        prints its <disk> element, with the target vda on the bus virtio
+#   disk_copy GUEST       copies it to /mnt/share/found.raw, past the caches of the KVM hosts
+# It may also change the following defaults, add functions named scene_*, and replace any function of this file or of hosts.sh.
+
+scenes='refused_start migration power_cut cut_cable'
+io_timeout=3     # empty leaves the choice to "leasehold setup"
+fire_timeout=15  # of the watchdog
+setup_options='--survive-outages'
+patience=150     # seconds for one command, and for whatever needs no timeout to run out
+takeover_limit=150 # seconds from a fault until web must run on the other host
+cut_seconds=0    # the cable stays out for at least so long, and in any case until the takeover
+
+# storage_prepare: runs once, when both hosts are attached and before Leasehold is set up.
+storage_prepare() { :; }
+
+holder=kvm1 other=kvm2
+block_size=65536
+last_block=0 # block 0 has the boot sector
+
+play() {
+  local scene
+  set_up
+  for scene in ${SCENES:-$scenes}; do
+    [ "$(type -t "scene_$scene")" = function ] || broken "there is no scene $scene. The usual ones are: $scenes"
+    note "--- ${scene//_/ }"
+    "scene_$scene"
+    judge_disk
+  done
+  note "PASSED: $storage"
+}
+
+# --- The cluster and its guests
+
+set_up() {
+  local server
+  start_storage_host
+  storage_start &
+  server=$!
+  on_both host_create
+  wait $server || exit 2
+  on_both storage_attach
+  storage_prepare
+  set_up_leasehold
+  create_guests
+  note "two hosts are set up on $store"
+}
+
+set_up_leasehold() {
+  must kvm1 "leasehold setup --yes $setup_options $store; leasehold ha on; leasehold key export >/mnt/share/key"
+  must kvm2 "leasehold key import </mnt/share/key; leasehold setup --yes $store"
+  must kvm1 'systemctl restart leasehold'
+}
+
+create_guests() {
+  # The boot sector halts the processor: cli; hlt; jmp back.
+  { printf '\xfa\xf4\xeb\xfd'; head -c 506 /dev/zero; printf '\x55\xaa'; } >"$share/empty.raw"
+  truncate -s 16M "$share/empty.raw"
+  cp "$share/empty.raw" "$LAB/expected.raw"
+  disk_create web
+  disk_create bystander
+  on_both define_guests
+  must $holder 'virsh start web'
+  must $other 'virsh start bystander'
+  write_next_block $holder
+}
+
+define_guests() { define_guest "$1" web 1; define_guest "$1" bystander 2; }
+
+# define_guest HOST GUEST NUMBER
+define_guest() {
+  must "$1" "virsh define /dev/stdin <<'XML'
+<domain type='qemu'><name>$2</name><uuid>00000000-0000-4000-8000-00000000000$3</uuid><memory unit='MiB'>32</memory>
+<os><type arch='x86_64' machine='pc'>hvm</type></os><features><acpi/></features>
+<devices><controller type='usb' model='none'/><memballoon model='none'/>$(disk_xml "$2")</devices></domain>
+XML"
+}
+
+# file_disk_xml PATH and block_disk_xml PATH print the usual <disk> elements, for disk_xml.
+file_disk_xml() { echo "<disk type='file'><driver type='raw' cache='none'/><source file='$1'/><target dev='vda' bus='virtio'/></disk>"; }
+block_disk_xml() { echo "<disk type='block'><driver type='raw' cache='none' io='native'/><source dev='$1'/><target dev='vda' bus='virtio'/></disk>"; }
+
+runs() { on "$1" "virsh domstate $2" | grep -q '^running'; } # HOST GUEST
+process_of() { on "$1" "cat /run/libvirt/qemu/$2.pid"; }     # HOST GUEST
+is_protected() { on "$1" 'leasehold status'; }               # HOST
+swap_roles() { local former=$holder; holder=$other other=$former; }
+
+# migrate GUEST FROM TO
+migrate() {
+  local output
+  output=$(on "$2" "virsh migrate --live --p2p $1 qemu+tcp://$3/system") || fail "$1 was not migrated to $3: $output"
+}
+
+# --- The bytes on the disk
+
+# qemu_io HOST COMMAND: has the QEMU of web run a command of qemu-io on the guest's own device.
+qemu_io() { on "$1" "virsh qemu-monitor-command web --hmp 'qemu-io -d /machine/peripheral/virtio-disk0/virtio-backend \"$2\"'" >/dev/null; }
+mark_of() { echo "0xa${1#kvm}"; }
+
+# write_next_block HOST: a write that completes, and so must be on the disk from now on.
+write_next_block() {
+  last_block=$((last_block + 1))
+  qemu_io "$1" "write -f -P $(mark_of "$1") $((last_block * block_size)) $block_size" || fail "web cannot write on $1"
+  head -c $block_size /dev/zero | tr '\0' "\\$(printf %o "$(mark_of "$1")")" |
+    dd of="$LAB/expected.raw" bs=$block_size seek=$last_block conv=notrunc status=none
+}
+
+# leave_write_pending HOST: a write of a host that is cut off. It aims at the block that the next holder will write first,
+# so if it lands after the takeover, it destroys that block.
+leave_write_pending() {
+  qemu_io "$1" "aio_write -P $(mark_of "$1") $(((last_block + 1) * block_size)) $block_size" || broken "web on $1 takes no write"
+}
+
+# marks_in FILE: prints the first byte of each block that was written.
+marks_in() { od -An -v -tx1 -w$block_size -j $block_size -N $((last_block * block_size)) "$1" | cut -c1-3 | tr -d '\n'; }
+
+judge_disk() {
+  rm -f "$share/found.raw"
+  disk_copy web
+  cmp -s "$LAB/expected.raw" "$share/found.raw" ||
+    fail "the disk is damaged. Its blocks have the marks$(marks_in "$share/found.raw"), and should have$(marks_in "$LAB/expected.raw") (aN is kvmN)"
+  note "the disk has exactly the expected bytes:$(marks_in "$share/found.raw")"
+}
+
+# --- The scenes
+
+scene_refused_start() {
+  local output
+  output=$(on $other 'virsh start web') && fail "web runs on both hosts"
+  # QEMU's own image lock may refuse the start too, which would prove nothing.
+  grep -q "guest web.*$holder" <<<"$output" || fail "the start on $other failed, but no lease has refused it: $output"
+  note "$other: $(tail -n 1 <<<"$output")"
+  write_next_block $holder
+}
+
+scene_migration() {
+  for _ in there back; do
+    migrate web $holder $other
+    swap_roles
+    write_next_block $holder
+    note "web was migrated to $holder"
+  done
+}
+
+scene_power_cut() {
+  before_fault
+  pull_cable $holder st
+  pull_cable $holder hb
+  host_power_off $holder
+  note "$holder has lost its power"
+  expect_takeover
+  boot_again $other
+}
+
+scene_cut_cable() {
+  before_fault
+  pull_cable $holder st
+  leave_write_pending $holder
+  note "$holder has lost its storage cable, and web has a write pending there"
+  expect_takeover
+  while [ $((SECONDS - fault_time)) -lt "$cut_seconds" ]; do sleep 1; done
+  if host_was_reset $other; then
+    note "$other was reset by its watchdog"
+    host_power_off $other
+    boot_again $other
+  else
+    on $other 'pgrep -f "[g]uest=web,"' >/dev/null && fail "web has a QEMU on both hosts"
+    note "$other has ended its QEMU, and was not reset. Its kernel has yet to send $(unsent_bytes $other) bytes to the storage"
+    plug_cable $other st
+    await 240 has_sent_everything $other || broken "$other does not send what it has queued"
+    note "the cable is back after $((SECONDS - fault_time)) s, and the queues of $other are empty"
+  fi
+}
+
+# Puts the bystander on the host that will survive, and notes its process and the time.
+before_fault() {
+  runs $other bystander || migrate bystander $holder $other
+  await "$patience" can_fail_over || fail "the cluster does not get ready for a failover: $(on $other 'leasehold status; leasehold check')"
+  bystander_process=$(process_of $other bystander)
+  fault_time=$SECONDS
+}
+
+# A host that has only just joined would wait for a dead one for as long as an outage is tolerated.
+can_fail_over() { on $holder 'leasehold status' | grep -q "because $other promises"; }
+
+# Waits until web runs on the other host, which is $holder from then on.
+expect_takeover() {
+  await "$takeover_limit" has_taken_over || fail "web has not failed over to $other: $(on $other 'leasehold guests; leasehold why web')"
+  ! host_was_reset $other || fail "the fault of $holder has reset $other"
+  note "web runs on $other, $((SECONDS - fault_time)) s after the fault"
+  runs $other bystander && [ "$(process_of $other bystander)" = "$bystander_process" ] || fail "the fault of $holder has stopped a guest of $other"
+  swap_roles
+  write_next_block $holder
+}
+
+has_taken_over() { host_was_reset $other || runs $other web; }
+
+boot_again() {
+  host_boot "$1"
+  storage_attach "$1"
+  await "$takeover_limit" is_protected "$1" || fail "$1 is not protected after its boot: $(on "$1" 'leasehold status')"
+  ! runs "$1" web || fail "web runs on both hosts"
+  note "$1 is back"
+}
+
+unsent_bytes() { on "$1" 'ss -Htn dst 10.7.0.9' | awk '{ sum += $3 } END { print sum + 0 }'; }
+has_sent_everything() { [ "$(unsent_bytes "$1")" = 0 ]; }
