@@ -4,6 +4,8 @@
 #   storage.sh rbd|cephfs|gluster|iscsi|drbd [PACKAGES]
 # PACKAGES is a directory with the Debian packages to test; the default is packaging/target/quick.
 #   SCENES='migration power_cut'   plays only these scenes
+#   ROUNDS=10                      repeats the scenes
+#   IO_TIMEOUT=2 FIRE_TIMEOUT=10   replaces the timeouts that the lab has for this storage
 #   LAB=DIRECTORY                  keeps the hosts and the logs there; labs with different directories can run side by side
 #   KEEP=1                         leaves the hosts running; "storage.sh STORAGE end" ends them
 # Exit code 0: all scenes went as they must; 1: one did not; 2: the lab could not be set up. Needs root, and what debian.sh needs.
@@ -12,7 +14,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 storage=${1-}
 case $storage in
 rbd | cephfs | gluster | iscsi | drbd) ;;
-*) sed -nE '3,9s/^# ?//p' "$0"; exit 64 ;;
+*) sed -nE '3,11s/^# ?//p' "$0"; exit 64 ;;
 esac
 packages=${2:-$here/../../packaging/target/quick}
 LAB=$(realpath -m "${LAB:-$here/target/storage-$storage}")
@@ -25,6 +27,7 @@ export LAB
 # The file of the storage comes last, so that it can replace the defaults and the functions of the other two.
 # shellcheck source=/dev/null
 . "$here/storage/$storage.sh"
+io_timeout=${IO_TIMEOUT:-$io_timeout} fire_timeout=${FIRE_TIMEOUT:-$fire_timeout}
 
 main() {
   [ "$(id -u)" = 0 ] || broken 'it needs root'

@@ -1,12 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash disable=SC2154,SC2034 # the files of storage.sh share their variables
-# The leases and the disks are files on GlusterFS: one brick, with the options that Gluster's manual gives for virtual machines.
+# The leases and the disks are files on GlusterFS. The volume has three replicas, and the options that Gluster's manual gives
+# for virtual machines. With VOLUME=plain it has one brick and Gluster's defaults, with which clients cache much more.
 
 store=/srv/shared/leases
 
 storage_start() {
-  must stor 'systemctl start glusterd; until gluster pool list; do sleep 1; done
-    gluster volume create shared 10.7.0.9:/mnt/share/brick force; gluster volume set shared group virt; gluster volume start shared'
+  must stor 'systemctl start glusterd; until gluster pool list; do sleep 1; done'
+  if [ "${VOLUME-}" = plain ]; then
+    must stor 'gluster volume create shared 10.7.0.9:/mnt/share/brick1 force'
+  else
+    must stor 'gluster volume create shared replica 3 10.7.0.9:/mnt/share/brick{1,2,3} force; gluster volume set shared group virt'
+  fi
+  must stor 'gluster volume start shared'
 }
 
 storage_attach() {
@@ -16,4 +22,4 @@ storage_attach() {
 
 disk_create() { must kvm1 "cp /mnt/share/empty.raw /srv/shared/$1.raw; sync /srv/shared/$1.raw"; }
 disk_xml() { file_disk_xml "/srv/shared/$1.raw"; }
-disk_copy() { must stor "cp /mnt/share/brick/$1.raw /mnt/share/found.raw"; }
+disk_copy() { must stor "cp /mnt/share/brick1/$1.raw /mnt/share/found.raw"; }

@@ -32,11 +32,13 @@ last_block=0 # block 0 has the boot sector
 play() {
   local scene
   set_up
-  for scene in ${SCENES:-$scenes}; do
-    [ "$(type -t "scene_$scene")" = function ] || broken "there is no scene $scene. The usual ones are: $scenes"
-    note "--- ${scene//_/ }"
-    "scene_$scene"
-    judge_disk
+  for _ in $(seq "${ROUNDS:-1}"); do
+    for scene in ${SCENES:-$scenes}; do
+      [ "$(type -t "scene_$scene")" = function ] || broken "there is no scene $scene. The usual ones are: $scenes"
+      note "--- ${scene//_/ }"
+      "scene_$scene"
+      judge_disk
+    done
   done
   note "PASSED: $storage"
 }
@@ -155,6 +157,19 @@ scene_migration() {
 
 scene_power_cut() {
   before_fault
+  cut_power
+}
+
+# Not among the usual scenes: the other host must not act on a record of web that is older than the last migration.
+scene_power_cut_after_migration() {
+  before_fault
+  scene_migration
+  sleep 8
+  cut_power
+}
+
+cut_power() {
+  fault_time=$SECONDS
   pull_cable $holder st
   pull_cable $holder hb
   host_power_off $holder
