@@ -99,14 +99,16 @@ host_was_reset() { [ -e "$share/reset.$1" ]; }
 
 # host_power_off HOST: ends the host at once. Its cables are pulled already, so the storage learns nothing of it.
 host_power_off() {
-  local connections connection
+  local init connections connection
   if "$debian" up "$1" 2>/dev/null; then
+    init=$(container_init "$1")
     # A process that waits for a FUSE server which was killed with it would wait for ever, so those mounts are aborted.
-    connections=$(awk '/ - fuse/ { sub(/.*:/, "", $3); print $3 }' "/proc/$(container_init "$1")/mountinfo")
+    connections=$(awk '/ - fuse/ { sub(/.*:/, "", $3); print $3 }' "/proc/$init/mountinfo")
     kill -9 "$(cat "$LAB/$1/pid")"
     for connection in $connections; do
       unshare --mount sh -c "mount -t fusectl none /sys/fs/fuse/connections; echo 1 >/sys/fs/fuse/connections/$connection/abort" 2>/dev/null
     done
+    timeout 30 tail --pid "$init" --sleep-interval 0.1 -f /dev/null
   fi
   "$debian" cut "$1"
 }

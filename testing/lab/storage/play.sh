@@ -95,7 +95,7 @@ block_disk_xml() { echo "<disk type='block'><driver type='raw' cache='none' io='
 
 runs() { on "$1" "virsh domstate $2" | grep -q '^running'; } # HOST GUEST
 process_of() { on "$1" "cat /run/libvirt/qemu/$2.pid"; }     # HOST GUEST
-is_protected() { on "$1" 'leasehold status'; }               # HOST
+is_protected() { on "$1" 'leasehold status' | grep -q '^protected'; } # HOST
 swap_roles() { local former=$holder; holder=$other other=$former; }
 
 # migrate GUEST FROM TO
@@ -224,6 +224,7 @@ has_taken_over() { host_was_reset $other || runs $other web; }
 boot_again() {
   host_boot "$1"
   storage_attach "$1"
+  must "$1" 'systemctl restart leasehold' # it would find the storage by itself, but only at its next attempt
   await "$takeover_limit" is_protected "$1" || fail "$1 is not protected after its boot: $(on "$1" 'leasehold status')"
   ! runs "$1" web || fail "web runs on both hosts"
   note "$1 is back"
