@@ -3,12 +3,14 @@ package dev.leasehold.guests;
 
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.naming.GuestLease;
+import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainDisk;
 import dev.leasehold.guests.domain.LibvirtFiles;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /** The disks of this host's guests, by libvirt's definitions and status files. */
@@ -57,19 +59,55 @@ public final class GuestDisks {
    * GuestLease} counts as a disk.
    */
   public static List<DomainDisk> leased(Domain domain) {
-    GuestLease own = new GuestLease(domain.uuid());
-    Stream<DomainDisk> network =
-        domain.leases().stream()
-            .filter(lease -> lease.key().equals(own.key()))
-            .limit(1)
-            .map(
-                _ -> new DomainDisk(own.disk(), DomainDisk.Access.EXCLUSIVE, List.of(), List.of()));
-    return Stream.concat(domain.writableDisks().stream(), network).toList();
+    return Stream.concat(domain.writableDisks().stream(), guestLease(domain).stream()).toList();
   }
 
-  /** Returns the disks that a guest alone writes to, without the targets of block jobs. */
+  private static Optional<DomainDisk> guestLease(Domain domain) {
+    GuestLease own = new GuestLease(domain.uuid());
+    return domain.leases().stream()
+        .filter(lease -> lease.key().equals(own.key()))
+        .findFirst()
+        .map(_ -> new DomainDisk(own.disk(), DomainDisk.Access.EXCLUSIVE, List.of(), List.of()));
+  }
+
+  /**
+   * Whether the guest's {@link GuestLease} takes the place of a disk in the guest's record. Such a
+   * record is the same as one of version 0.2.0, so that a host of that version can restart the
+   * guest.
+   */
+  public static boolean isRecordedAsGuestLease(Domain domain, String disk) {
+    return NetworkDisks.is(disk) && !GuestLease.is(disk) && guestLease(domain).isPresent();
+  }
+
+  /**
+   * Returns the disks that a guest alone writes to, as its record lists them: without the targets
+   * of block jobs.
+   */
   public static List<String> exclusive(Domain domain) {
-    return leased(domain).stream().filter(disk -> !disk.shared()).map(DomainDisk::path).toList();
+    return leased(domain).stream()
+        .filter(disk -> !disk.shared())
+        .map(DomainDisk::path)
+        .filter(disk -> !isRecordedAsGuestLease(domain, disk))
+        .toList();
+  }
+
+  /**
+   * Returns the writable disks of a guest that no lease protects. A {@code <lease>} element counts
+   * for all disks that can have no lease of their own.
+   *
+   * @param isDeclaredLocal whether the administrator has declared that no other host reaches a disk
+   */
+  public static List<String> unprotected(Domain domain, Predicate<String> isDeclaredLocal) {
+    return domain.leases().isEmpty()
+        ? domain.unidentifiedDisks().stream().filter(isDeclaredLocal.negate()).toList()
+        : List.of();
+  }
+
+  /** Returns the writable disks for which the guest's record has no lease of their own. */
+  public static List<String> unleased(Domain domain, Predicate<String> isDeclaredLocal) {
+    return guestLease(domain).isPresent()
+        ? domain.olderNetworkNames()
+        : unprotected(domain, isDeclaredLocal);
   }
 
   /** Returns the backing files of the {@link #exclusive} disks. */

@@ -25,11 +25,13 @@ import java.util.stream.Stream;
  *
  * @param pid the pid of its QEMU
  * @param disks the disks that it writes to
+ * @param unidentified the disks that it writes to, and that can have no lease
  */
-public record RunningGuest(String name, int pid, List<String> disks) {
-  /** Copies the list. */
+public record RunningGuest(String name, int pid, List<String> disks, List<String> unidentified) {
+  /** Copies the lists. */
   public RunningGuest {
     disks = List.copyOf(disks);
+    unidentified = List.copyOf(unidentified);
   }
 
   /**
@@ -49,9 +51,10 @@ public record RunningGuest(String name, int pid, List<String> disks) {
         }
       }
     }
-    return !held.isEmpty()
-        && (held.stream().noneMatch(RunningGuest::isOfDisk)
-            || disks.stream().allMatch(disk -> held.stream().anyMatch(it -> isOf(it, disk))));
+    return disks.isEmpty()
+        || (!held.isEmpty()
+            && (held.stream().noneMatch(RunningGuest::isOfDisk)
+                || disks.stream().allMatch(disk -> held.stream().anyMatch(it -> isOf(it, disk)))));
   }
 
   /**
@@ -111,8 +114,14 @@ public record RunningGuest(String name, int pid, List<String> disks) {
           .filter(state)
           // A status file may be left over from a guest that has ended while libvirt was down.
           .filter(status -> Files.exists(Path.of("/proc", Integer.toString(status.pid()))))
-          .map(status -> new RunningGuest(name, status.pid(), disks(status.domain())))
-          .filter(guest -> !guest.disks().isEmpty())
+          .map(
+              status ->
+                  new RunningGuest(
+                      name,
+                      status.pid(),
+                      disks(status.domain()),
+                      GuestDisks.unprotected(status.domain(), _ -> false)))
+          .filter(guest -> !guest.disks().isEmpty() || !guest.unidentified().isEmpty())
           .ifPresent(found::add);
     }
     return found;

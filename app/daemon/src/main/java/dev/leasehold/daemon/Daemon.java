@@ -2,6 +2,7 @@
 package dev.leasehold.daemon;
 
 import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.config.LastStart;
 import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.Problem.Field;
 import dev.leasehold.console.report.ProblemKind;
@@ -255,7 +256,11 @@ final class Daemon {
         Signals.handle(end::signalled, log::error);
         UnprotectedGuests guests =
             new UnprotectedGuests(
-                DiskLeases.World.GUESTS, () -> manager.leases().snapshot(), known, events);
+                DiskLeases.World.GUESTS,
+                () -> manager.leases().snapshot(),
+                LastStart.localDisks()::declares,
+                known,
+                events);
         ports.tasks().start("looks", () -> watch(restart, known, guests, ports.tasks()));
         ready(manager);
         if (environment.isSubstitute()) {

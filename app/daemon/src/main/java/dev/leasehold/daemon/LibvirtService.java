@@ -20,6 +20,8 @@ import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.guests.check.LockSocket;
 import dev.leasehold.guests.leases.DiskLeases;
 import dev.leasehold.guests.leases.Guest;
@@ -79,7 +81,10 @@ public final class LibvirtService implements Service {
   private volatile Optional<Path> made = Optional.empty();
   private volatile Optional<LastingListener> socket = Optional.empty();
   private volatile List<Finding> storage = List.of();
-  private volatile boolean hidesLeases;
+
+  /** A guest with a disk that other hosts reach, while they cannot see its lease. */
+  private volatile Optional<String> exposedGuest = Optional.empty();
+
   private volatile boolean closed;
 
   /** Serves the socket of this configuration. */
@@ -202,21 +207,33 @@ public final class LibvirtService implements Service {
   private void watch() {
     while (!closed) {
       storage = cluster.stores().getFirst().storageFindings();
-      hidesLeases = hidesLeases();
+      exposedGuest = exposedGuest();
       context.tasks().sleep(POLL_INTERVAL);
     }
   }
 
-  /**
-   * Whether a guest has an exclusive disk on shared storage, while its lease is on local storage.
-   */
-  private boolean hidesLeases() {
+  /** Names a guest that has an exclusive disk on shared storage, if leases are on local storage. */
+  private Optional<String> exposedGuest() {
     Mounts mounts = Mounts.own();
-    return Sharing.ofFile(config.diskLeaseDir(), mounts) == Sharing.LOCAL
-        && context.manager().leases().snapshot().leases().stream()
+    if (Sharing.ofFile(config.diskLeaseDir(), mounts) != Sharing.LOCAL) {
+      return Optional.empty();
+    }
+    ResourceSnapshot held = context.manager().leases().snapshot();
+    Set<HolderId> exposed =
+        held.leases().stream()
             .filter(lease -> lease.mode() == HoldMode.EXCLUSIVE) // backing files are only read
-            .flatMap(lease -> lease.diskPath().stream())
-            .anyMatch(disk -> Sharing.ofFile(disk, mounts) == Sharing.SHARED);
+            .filter(
+                lease ->
+                    lease
+                        .diskPath()
+                        .filter(disk -> Sharing.ofDisk(disk, mounts) == Sharing.SHARED)
+                        .isPresent())
+            .flatMap(lease -> lease.holders().stream().map(share -> share.holder()))
+            .collect(Collectors.toSet());
+    return held.holders().stream()
+        .filter(holder -> exposed.contains(holder.id()))
+        .map(holder -> holder.label().name())
+        .min(String::compareTo);
   }
 
   /**
@@ -302,7 +319,7 @@ public final class LibvirtService implements Service {
    * guests have disks on shared storage.
    */
   private boolean isLocalStoreIntended() {
-    return !hidesLeases
+    return exposedGuest.isEmpty()
         && (!config.diskLeaseDir().equals(LeaseholdConfig.USUAL_DIRECTORY) || !isAlone());
   }
 
@@ -324,8 +341,10 @@ public final class LibvirtService implements Service {
           .because(found.words())
           .with(Field.REMEDY, found.remedy());
     }
-    ProblemKind kind = hidesLeases ? ProblemKind.LEASES_HIDDEN : ProblemKind.STORE_NOT_SHARED;
-    return kind.problem().because(found.words());
+    return exposedGuest
+        .map(guest -> ProblemKind.LEASES_HIDDEN.problem().with(Field.GUEST, guest))
+        .orElse(ProblemKind.STORE_NOT_SHARED.problem())
+        .because(found.words());
   }
 
   private static Problem problemOf(DiskLeases.Trouble trouble) {

@@ -15,36 +15,46 @@ import dev.leasehold.guests.domain.StatusFile;
 import dev.leasehold.linux.ProcFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
  * Guests of libvirt that run on this host and write to disks without a lease, because they were
  * started before libvirt asked for leases, or while it did not. Every other host can start them,
  * too. With {@code lock_manager = "lockd"} such a guest gets its leases by itself, so this class
- * finds the guests for which that setting is missing, or for which the acquisition has failed. Not
- * thread-safe.
+ * finds the guests for which that setting is missing, those for which the acquisition has failed,
+ * and those with a disk that can have no lease. Not thread-safe.
  */
 final class UnprotectedGuests {
   private static final String ABOUT = "guests";
 
   private final DirectoryScan<List<RunningGuest>> writers;
   private final Supplier<ResourceSnapshot> leases;
+  private final Predicate<String> isDeclaredLocal;
   private final Troubles troubles;
   private final EventLog events;
   private Set<Integer> before = Set.of();
-  private Map<Integer, String> told = Map.of();
+  private Map<Integer, Problem> told = Map.of();
 
   /**
    * @param directory where libvirt keeps the status files of running guests
+   * @param isDeclaredLocal whether {@code local_directories} covers a disk that can have no lease
    */
   UnprotectedGuests(
-      Path directory, Supplier<ResourceSnapshot> leases, Troubles troubles, EventLog events) {
+      Path directory,
+      Supplier<ResourceSnapshot> leases,
+      Predicate<String> isDeclaredLocal,
+      Troubles troubles,
+      EventLog events) {
+    this.isDeclaredLocal = isDeclaredLocal;
     this.events = events;
     Map<String, StatusFile> statusFiles = new HashMap<>();
     this.writers =
@@ -58,46 +68,62 @@ final class UnprotectedGuests {
    * without leases, because it may just be stopping or starting.
    */
   void poll() {
-    Map<Integer, String> now = withoutLeases();
-    SortedMap<Integer, String> sure = new TreeMap<>(now);
+    Map<Integer, Problem> now = withoutLeases();
+    SortedMap<Integer, Problem> sure = new TreeMap<>(now);
     sure.keySet().retainAll(before);
     before = now.keySet();
     if (sure.equals(told)) {
       return;
     }
     told.forEach(
-        (pid, name) -> {
+        (pid, problem) -> {
           if (!sure.containsKey(pid)) {
+            String name = problem.get(Field.GUEST);
             String words = "guest " + name + " no longer runs without leases";
             events.guestLeases(EventName.GUEST_PROTECTED, name, words);
           }
         });
     sure.forEach(
-        (pid, name) -> {
+        (pid, problem) -> {
           if (!told.containsKey(pid)) {
             events.guestLeases(
-                EventName.GUEST_UNPROTECTED, name, ProblemText.sentence(problem(name)));
+                EventName.GUEST_UNPROTECTED,
+                problem.get(Field.GUEST),
+                ProblemText.sentence(problem));
           }
         });
     told = sure;
-    troubles.note(ABOUT, sure.values().stream().map(UnprotectedGuests::problem).toList());
+    troubles.note(ABOUT, new ArrayList<>(sure.values()));
   }
 
-  private static Problem problem(String guest) {
-    return ProblemKind.GUEST_WITHOUT_LEASES.problem().with(Field.GUEST, guest);
+  private Optional<Problem> problemOf(RunningGuest guest, List<LeaseSnapshot> held) {
+    if (!guest.hasLeases(held)) {
+      return Optional.of(
+          ProblemKind.GUEST_WITHOUT_LEASES.problem().with(Field.GUEST, guest.name()));
+    }
+    return guest.unidentified().stream()
+        .filter(isDeclaredLocal.negate())
+        .findFirst()
+        .map(
+            disk ->
+                ProblemKind.DISK_WITHOUT_LEASE
+                    .problem()
+                    .with(Field.GUEST, guest.name())
+                    .because(disk));
   }
 
-  /** The names of the guests without leases, by pid. */
-  private Map<Integer, String> withoutLeases() {
-    Map<Integer, String> found = new TreeMap<>();
+  /** The problem of each guest that is not protected, by pid. */
+  private Map<Integer, Problem> withoutLeases() {
+    Map<Integer, Problem> found = new TreeMap<>();
     List<RunningGuest> guests = writers.current();
     if (!guests.isEmpty()) {
       List<LeaseSnapshot> held = leases.get().leases();
-      guests.stream()
-          .filter(guest -> !guest.hasLeases(held))
-          // A guest that ends while libvirt is down leaves the directory unchanged.
-          .filter(guest -> Files.exists(ProcFile.of(guest.pid())))
-          .forEach(guest -> found.put(guest.pid(), guest.name()));
+      for (RunningGuest guest : guests) {
+        problemOf(guest, held)
+            // A guest that ends while libvirt is down leaves the directory unchanged.
+            .filter(_ -> Files.exists(ProcFile.of(guest.pid())))
+            .ifPresent(problem -> found.put(guest.pid(), problem));
+      }
     }
     return found;
   }

@@ -71,7 +71,11 @@ class UnprotectedGuestsTest {
   private String poll(LeaseSnapshot... leases) {
     UnprotectedGuests guests =
         new UnprotectedGuests(
-            libvirt, () -> new ResourceSnapshot(List.of(), List.of(leases)), troubles, events);
+            libvirt,
+            () -> new ResourceSnapshot(List.of(), List.of(leases)),
+            "/run/local.sock"::equals,
+            troubles,
+            events);
     guests.poll();
     assertThat(troubles.problems()).isEmpty(); // it may just be starting
     guests.poll();
@@ -108,13 +112,12 @@ class UnprotectedGuestsTest {
     assertThat(poll(lease("/images/more.raw", pid), lease("/images/a.raw", pid))).isEmpty();
   }
 
-  /** As a disk on the network, it has none. */
   @Test
-  void aDiskForWhichLibvirtDoesNotAskNeedsNoLease() throws Exception {
+  void aLeaseForOneDiskDoesNotCoverADiskThatCanHaveNone() throws Exception {
     long pid = ProcessHandle.current().pid();
     String vdpa = "<disk type='vhostvdpa'><source dev='/dev/vhost-vdpa-0'/></disk>";
     guest("new", "running", pid, DISK + vdpa);
-    assertThat(poll(lease("/images/a.raw", pid))).isEmpty();
+    assertThat(poll(lease("/images/a.raw", pid))).contains("the disk behind /dev/vhost-vdpa-0");
   }
 
   /** With {@code auto_disk_leases = 0}; a UUID without dashes looks like the name for a disk. */
@@ -124,6 +127,28 @@ class UnprotectedGuestsTest {
     guest("own", "running", pid, DISK);
     ResourceId key = ResourceId.of("vms", "0f5c3e6a8b1d4c27a9e05b7d3f1c8e42");
     assertThat(poll(lease(key, Optional.empty(), pid))).isEmpty();
+  }
+
+  @Test
+  void aNetworkDiskWithoutItsLeaseIsNotProtected() throws Exception {
+    long pid = ProcessHandle.current().pid();
+    guest(
+        "ceph",
+        "running",
+        pid,
+        "<disk type='network'><source protocol='rbd' name='vms/a'/></disk>");
+    assertThat(poll()).startsWith("NOT PROTECTED").contains("guest ceph runs here without leases");
+  }
+
+  @Test
+  void aDiskThatCanHaveNoLeaseIsNotProtectedUnlessItIsDeclaredLocal() throws Exception {
+    long pid = ProcessHandle.current().pid();
+    String disk = "<disk type='vhostuser'><source type='unix' path='%s'/></disk>";
+    guest("spdk", "running", pid, disk.formatted("/run/local.sock"));
+    assertThat(poll()).isEmpty();
+    guest("spdk", "running", pid, disk.formatted("/run/spdk.sock"));
+    assertThat(poll())
+        .startsWith("NOT PROTECTED: guest spdk writes to the disk behind /run/spdk.sock");
   }
 
   /** As the note of a guest that ends in this moment. */
@@ -166,7 +191,11 @@ class UnprotectedGuestsTest {
   void aGuestThatEndsWithoutAChangeOfTheDirectoryIsNoLongerNamed() throws Exception {
     UnprotectedGuests guests =
         new UnprotectedGuests(
-            libvirt, () -> new ResourceSnapshot(List.of(), List.of()), troubles, events);
+            libvirt,
+            () -> new ResourceSnapshot(List.of(), List.of()),
+            _ -> false,
+            troubles,
+            events);
     Process qemu = new ProcessBuilder("cat").start();
     try {
       guest("old", "running", qemu.pid(), DISK);

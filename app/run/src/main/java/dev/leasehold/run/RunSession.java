@@ -2,6 +2,7 @@
 package dev.leasehold.run;
 
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.cluster.store.NewLockspace;
 import dev.leasehold.console.Briefly;
@@ -204,7 +205,7 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
               + " from other hosts, only with a --lease-dir that all of them use");
     }
     for (Disk disk : options.disks()) {
-      if (disk.file().isEmpty()) {
+      if (disk.file().isEmpty() && !NetworkDisks.is(disk.path())) {
         remark(
             "disk " + disk.shown() + " does not exist yet: the command is expected to create it");
       }

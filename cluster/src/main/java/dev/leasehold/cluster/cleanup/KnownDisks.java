@@ -4,6 +4,7 @@ package dev.leasehold.cluster.cleanup;
 import dev.leasehold.cluster.config.LastStart;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.naming.LocalDisks;
+import dev.leasehold.cluster.naming.NetworkDisks;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -69,7 +70,7 @@ public final class KnownDisks {
   }
 
   static Item.DiskState state(Optional<String> disk) {
-    if (disk.isEmpty()) {
+    if (disk.isEmpty() || NetworkDisks.is(disk.get())) {
       return Item.DiskState.UNKNOWN;
     }
     try {

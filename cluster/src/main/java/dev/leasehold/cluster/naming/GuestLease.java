@@ -4,10 +4,10 @@ package dev.leasehold.cluster.naming;
 import java.util.UUID;
 
 /**
- * The single lease that protects all network disks of a guest. libvirt does not report network
- * disks to a lock manager, so the guest has a {@code <lease>} element instead. Leasehold treats
- * this lease as the lease of an imaginary disk named {@code network:UUID}, so that it is created,
- * shown, cleaned up and taken over like that of any other disk.
+ * The lease with which version 0.2.0 protected all network disks of a guest: the guest had a {@code
+ * <lease>} element for it. A guest that still has the element gets this lease beside those of its
+ * {@link NetworkDisks}, because hosts of 0.2.0 know no other. It is treated as the lease of an
+ * imaginary disk named {@code network:UUID}.
  */
 public record GuestLease(UUID guest) {
   private static final String PREFIX = "network:";

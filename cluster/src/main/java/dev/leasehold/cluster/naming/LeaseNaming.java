@@ -20,20 +20,24 @@ import java.util.Optional;
  */
 public record LeaseNaming(LeaseIdentity identity, LocalDisks localDisks) {
   /**
-   * Returns the one or two keys of a disk, its path first. The names of its leases are derived from
-   * them. This accesses the disk if it is below a local directory, or if the identity is not {@link
+   * Returns the keys of a disk, its path first. The names of its leases are derived from them. This
+   * accesses the disk if it is below a local directory, or if the identity is not {@link
    * LeaseIdentity#PATH}, and can then block for as long as its storage does not answer.
    *
-   * @param path as libvirt gives it: absolute, not normalised
+   * @param path as libvirt gives it: absolute, not normalised; or the name of one of the {@link
+   *     NetworkDisks}
    * @throws UnsafeIdentityException if hosts could come to different answers
    */
   public List<String> keys(String path) throws UnsafeIdentityException {
+    if (NetworkDisks.is(path)) {
+      return NetworkDisks.keys(path);
+    }
     String reason;
     String remedy;
     try {
       String first = localDisks.key(path);
       String second =
-          switch (GuestLease.is(path) ? LeaseIdentity.PATH : identity) {
+          switch (identity) {
             case PATH -> first;
             case CANONICAL -> localDisks.secondKey(path, canonical(path));
             case DEVICE ->

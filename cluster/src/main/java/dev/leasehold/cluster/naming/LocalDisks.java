@@ -56,6 +56,17 @@ public record LocalDisks(String host, List<String> directories, DiskFacts facts)
     return local ? scoped(host, identity) : identity;
   }
 
+  /**
+   * Whether {@code local_directories} covers the socket or the character device of a disk. Such a
+   * file is always on this host, so only the administrator knows whether the storage behind it is,
+   * too.
+   */
+  public boolean declares(String file) {
+    return directories.stream()
+        .map(directory -> directory.endsWith("/") ? directory : directory + "/")
+        .anyMatch((file + "/")::startsWith);
+  }
+
   private static String scoped(String host, String key) {
     return host + ":" + key;
   }

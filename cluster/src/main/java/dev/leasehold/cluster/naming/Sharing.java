@@ -61,6 +61,14 @@ public enum Sharing {
     }
   }
 
+  /** Like {@link #ofFile(String, Mounts)}, for a disk that may be a network disk. */
+  public static Sharing ofDisk(String disk, Mounts mounts) {
+    if (NetworkDisks.is(disk)) {
+      return NetworkDisks.isShared(disk) ? SHARED : UNKNOWN;
+    }
+    return ofFile(disk, mounts);
+  }
+
   /** A clause for messages, which follows the type and a comma. */
   public String words() {
     return words;

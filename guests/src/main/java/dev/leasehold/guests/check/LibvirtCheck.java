@@ -3,13 +3,9 @@ package dev.leasehold.guests.check;
 
 import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfFile;
-import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Finding.Topic;
 import dev.leasehold.cluster.fault.Findings;
-import dev.leasehold.guests.domain.Domain;
-import dev.leasehold.guests.domain.LibvirtFiles;
-import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -64,23 +60,6 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
     found.ok(Topic.LIBVIRT, "libvirt asks through its lockd driver");
     lockdDriver();
     lockdAnswers();
-    networkDisks();
-  }
-
-  private void networkDisks() {
-    Path running = host.file(ConfigFiles.RUNNING_GUESTS.toString());
-    for (String name : LibvirtFiles.names(running)) {
-      Optional<Domain> guest = Domain.read(running, name).filter(it -> it.leases().isEmpty());
-      List<String> disks = guest.map(Domain::networkDisks).orElse(List.of());
-      if (!disks.isEmpty()) {
-        found.warning(
-            Topic.LEASES,
-            "guest %s writes to %s, and libvirt asks for no lease of a network disk"
-                .formatted(name, String.join(", ", disks)),
-            "leasehold guests %s --lease | virsh attach-device %1$s /dev/stdin --persistent"
-                .formatted(ShellWord.of(name)));
-      }
-    }
   }
 
   /** Checks the lockd driver and its configuration, whether libvirt uses it or not. */

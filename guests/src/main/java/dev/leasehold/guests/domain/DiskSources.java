@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.domain;
 
+import dev.leasehold.cluster.naming.NetworkDisks;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,7 +13,8 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Turns the {@code <source>} elements of disks into the paths that libvirt gives to QEMU.
+ * Turns the {@code <source>} elements of disks into the paths that libvirt gives to QEMU, or into
+ * the names of {@link NetworkDisks}.
  *
  * @param pools the directory with libvirt's files of storage pools
  */
@@ -21,11 +23,9 @@ record DiskSources(Path pools) {
   private static final Set<String> IN_DIRECTORY =
       Set.of("dir", "fs", "netfs", "logical", "disk", "zfs", "vstorage");
 
-  /** Pools whose volumes QEMU reaches over the network, without a path. */
-  private static final Set<String> ON_NETWORK = Set.of("rbd", "gluster", "iscsi-direct");
-
   /**
-   * The disk that an element describes; empty if its top image has no path.
+   * The disk that an element describes; empty if its top image has neither a path nor a name on the
+   * network.
    *
    * @param top a {@code <disk>}, a {@code <mirror>}, or any other element with a {@code <source>}
    */
@@ -34,14 +34,91 @@ record DiskSources(Path pools) {
     for (Optional<XmlElement> below = top.first("backingStore");
         below.isPresent();
         below = below.get().first("backingStore")) {
-      path(below.get()).ifPresent(backing::add);
+      name(below.get()).ifPresent(backing::add);
       backing.addAll(dataFiles(below.get()));
     }
-    return path(top).map(path -> new DomainDisk(path, access, dataFiles(top), backing));
+    return name(top).map(name -> new DomainDisk(name, access, dataFiles(top), backing));
   }
 
   private List<String> dataFiles(XmlElement image) {
-    return image.all("source", "dataStore").flatMap(data -> path(data).stream()).toList();
+    return image.all("source", "dataStore").flatMap(data -> name(data).stream()).toList();
+  }
+
+  /** The path of an image, or its name on the network. */
+  Optional<String> name(XmlElement image) {
+    return path(image).or(() -> image.first("source").flatMap(this::onNetwork));
+  }
+
+  private Optional<String> onNetwork(XmlElement source) {
+    String protocol = source.attribute("protocol");
+    if (protocol.isEmpty()) {
+      return pool(source).flatMap(pool -> networkVolume(source, pool));
+    }
+    String name = source.attribute("name");
+    List<XmlElement> hosts = source.all("host").toList();
+    return switch (protocol) {
+      case "rbd" ->
+          Optional.of(
+              NetworkDisks.rbd(
+                  name, source.first("snapshot").map(it -> it.attribute("name")).orElse("")));
+      case "iscsi" -> Optional.of(NetworkDisks.iscsi(name));
+      default -> Optional.of(onServers(protocol, hosts, name)).filter(NetworkDisks::is);
+    };
+  }
+
+  private static String onServers(String protocol, List<XmlElement> hosts, String name) {
+    Optional<XmlElement> first = hosts.stream().findFirst();
+    String socket = first.map(it -> it.attribute("socket")).orElse("");
+    if (!socket.isEmpty()) {
+      return NetworkDisks.onSocket(protocol, socket, name);
+    }
+    if (protocol.equals("nbd") && first.isPresent()) {
+      return NetworkDisks.nbd(first.get().attribute("name"), first.get().attribute("port"), name);
+    }
+    return NetworkDisks.onServers(
+        protocol, hosts.stream().map(it -> it.attribute("name")).toList(), name);
+  }
+
+  /** Gives a volume of a pool on the network the name that it would have as a network disk. */
+  private static Optional<String> networkVolume(XmlElement source, XmlElement pool) {
+    String type = pool.attribute("type");
+    String volume = source.attribute("volume");
+    String name = pool.textOf("source", "name").strip();
+    if (type.equals("rbd")) {
+      return Optional.of(NetworkDisks.rbd(name + "/" + volume, ""));
+    }
+    if (type.equals("gluster")) {
+      String directory = pool.first("source", "dir").map(it -> it.attribute("path")).orElse("");
+      List<XmlElement> hosts = pool.all("source", "host").toList();
+      return Optional.of(onServers(type, hosts, String.join("/", name, directory, volume)));
+    }
+    // The volumes of an iSCSI pool are called unit:0:0:LUN.
+    String lun = volume.substring(volume.lastIndexOf(':') + 1);
+    return pool.first("source", "device")
+        .filter(_ -> type.equals("iscsi-direct") || isDirect(source))
+        .map(target -> NetworkDisks.iscsi(target.attribute("path") + "/" + lun));
+  }
+
+  /** Whether QEMU itself logs in to the iSCSI target of a volume. */
+  private static boolean isDirect(XmlElement source) {
+    return source.attribute("mode").equals("direct");
+  }
+
+  /**
+   * Describes a disk that libvirt asks no lease for, and whose source does not say which storage it
+   * is: the socket of a vhost-user disk, the device of a vDPA disk, or a volume of an iSCSI pool
+   * whose definition cannot be read.
+   */
+  Optional<String> unidentified(XmlElement disk) {
+    return disk.first("source")
+        .flatMap(
+            source ->
+                switch (disk.attribute("type")) {
+                  case "vhostuser" -> Optional.of(source.attribute("path"));
+                  case "vhostvdpa" -> Optional.of(source.attribute("dev"));
+                  default ->
+                      DomainXml.volume(disk).filter(_ -> isDirect(source) && name(disk).isEmpty());
+                });
   }
 
   /** The path of the {@code <source>} directly inside an element, if it has a path. */
@@ -88,11 +165,8 @@ record DiskSources(Path pools) {
   /** The name {@code POOL/VOLUME} of a disk that has a path which only libvirt knows. */
   Optional<String> unresolved(XmlElement disk) {
     return disk.first("source")
-        .filter(source -> !source.attribute("volume").isEmpty() && path(disk).isEmpty())
-        .filter(source -> !source.attribute("mode").equals("direct"))
-        .filter(
-            source ->
-                pool(source).filter(pool -> ON_NETWORK.contains(pool.attribute("type"))).isEmpty())
+        .filter(source -> !source.attribute("volume").isEmpty() && !isDirect(source))
+        .filter(_ -> name(disk).isEmpty())
         .map(source -> source.attribute("pool") + "/" + source.attribute("volume"));
   }
 

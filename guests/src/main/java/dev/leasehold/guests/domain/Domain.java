@@ -13,9 +13,13 @@ import java.util.stream.Stream;
 /**
  * The definition of a guest: what Leasehold needs of libvirt's {@code <domain>}. Immutable.
  *
- * @param disks the disks that have a path, in the order of the XML
+ * @param disks the disks that have a path or a name on the network, in the order of the XML,
+ *     followed by the iSCSI LUNs that are passed through as a {@code <hostdev>}
  * @param mirrors the targets of block copies and active commits that are under way
- * @param networkDisks writable disks that QEMU reaches by itself, such as {@code rbd:pool/web}
+ * @param olderNetworkNames the writable network disks under the names that the records of version
+ *     0.2.0 have for them
+ * @param unidentifiedDisks writable disks that can have no lease, because nothing says which
+ *     storage is behind them
  * @param unresolvedVolumes writable volumes of pools whose paths only libvirt knows, as {@code
  *     POOL/VOLUME}
  * @param leases the {@code <lease>} elements
@@ -33,7 +37,8 @@ public record Domain(
     String name,
     List<DomainDisk> disks,
     List<DomainDisk> mirrors,
-    List<String> networkDisks,
+    List<String> olderNetworkNames,
+    List<String> unidentifiedDisks,
     List<String> unresolvedVolumes,
     List<LeaseElement> leases,
     long memoryKiB,
@@ -114,14 +119,19 @@ public record Domain(
   static Optional<Domain> of(XmlElement domain, DiskSources sources) {
     List<XmlElement> disks = domain.all("devices", "disk").toList();
     List<XmlElement> writable = disks.stream().filter(disk -> !disk.has("readonly")).toList();
+    Stream<XmlElement> luns =
+        domain.all("devices", "hostdev").filter(it -> it.attribute("type").equals("scsi"));
     try {
       return Optional.of(
           new Domain(
               UUID.fromString(domain.textOf("uuid").strip()),
               domain.textOf("name"),
-              disks.stream().flatMap(it -> sources.disk(it, access(it, sources)).stream()).toList(),
+              Stream.concat(disks.stream(), luns)
+                  .flatMap(it -> sources.disk(it, access(it, sources)).stream())
+                  .toList(),
               disks.stream().flatMap(disk -> mirror(disk, sources).stream()).toList(),
-              writable.stream().flatMap(disk -> networkName(disk).stream()).toList(),
+              writable.stream().flatMap(disk -> olderNetworkName(disk).stream()).toList(),
+              writable.stream().flatMap(disk -> sources.unidentified(disk).stream()).toList(),
               writable.stream().flatMap(disk -> sources.unresolved(disk).stream()).toList(),
               domain.all("devices", "lease").map(Domain::lease).toList(),
               domain.first("memory").map(it -> Long.parseLong(it.text().strip())).orElse(0L),
@@ -157,7 +167,7 @@ public record Domain(
     return disk.first("mirror").flatMap(mirror -> sources.disk(mirror, access));
   }
 
-  private static Optional<String> networkName(XmlElement disk) {
+  private static Optional<String> olderNetworkName(XmlElement disk) {
     return disk.first("source")
         .filter(source -> !source.attribute("protocol").isEmpty())
         .map(source -> source.attribute("protocol") + ":" + source.attribute("name"));

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.domain;
 
+import dev.leasehold.cluster.naming.NetworkDisks;
 import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * A file, device or directory that a guest uses as a disk.
+ * A file, device, directory or image on the network that a guest uses as a disk.
  *
- * @param path the path of the top image, as it is written in the XML
+ * @param path the path of the top image, as it is written in the XML, or its name among the {@link
+ *     NetworkDisks}
  * @param dataFiles the external data file of the top image, if it has one
  * @param backing the images that the top image is based on, from the top down, with their external
  *     data files. A status file lists them all; a definition often lists none
@@ -35,6 +37,11 @@ public record DomainDisk(String path, Access access, List<String> dataFiles, Lis
   /** The files on which the top image depends: its data file and its backing files. */
   public List<String> below() {
     return Stream.concat(dataFiles.stream(), backing.stream()).toList();
+  }
+
+  /** Whether QEMU reaches the top image by itself. libvirt never asks for the lease of one. */
+  public boolean isOnNetwork() {
+    return NetworkDisks.is(path);
   }
 
   /** Whether other guests may use the top image while this guest runs. */

@@ -276,6 +276,11 @@ public record DomainStatus(
     return is(Operation.START) && reason.equals("migration");
   }
 
+  /** Whether an outgoing migration has not yet sent all of the guest's state to the destination. */
+  public boolean isBeingSent() {
+    return is(Operation.MIGRATION_OUT) && !job.phase().matches("perform\\d_done|confirm.*");
+  }
+
   /** Whether an outgoing migration has stopped the guest's CPUs for the switch-over. */
   public boolean isPausedForSwitchOver() {
     return is(Operation.MIGRATION_OUT)

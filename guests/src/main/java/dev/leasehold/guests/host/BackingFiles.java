@@ -2,6 +2,7 @@
 package dev.leasehold.guests.host;
 
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.guests.domain.DomainDisk;
 import dev.leasehold.guests.domain.DomainStatus;
@@ -178,6 +179,7 @@ public final class BackingFiles {
             .flatMap(
                 disk ->
                     disk.below().stream()
+                        .filter(it -> !NetworkDisks.is(it))
                         .filter(it -> !known.contains(it) && !isWithinReach(it, disk.path())));
     return Stream.concat(ofHost, indirect.stream())
         .findFirst()

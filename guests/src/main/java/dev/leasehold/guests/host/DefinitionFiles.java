@@ -162,7 +162,7 @@ public final class DefinitionFiles implements LocalDefinitions {
   }
 
   private static List<List<String>> disksOf(Domain domain) {
-    return List.of(GuestDisks.exclusive(domain), domain.networkDisks());
+    return List.of(GuestDisks.exclusive(domain), domain.olderNetworkNames());
   }
 
   @Override

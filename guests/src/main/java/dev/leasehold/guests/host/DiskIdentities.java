@@ -2,6 +2,7 @@
 package dev.leasehold.guests.host;
 
 import dev.leasehold.cluster.naming.DiskFacts;
+import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.domain.Domain;
@@ -55,13 +56,17 @@ public final class DiskIdentities {
     this.leases = leases;
   }
 
-  /** The paths with the data of a guest: its disks with all their images, and its directories. */
+  /**
+   * The paths with the data of a guest: its disks with all their images, and its directories. An
+   * image on the network has no path.
+   */
   static List<String> dataOf(Domain domain) {
     Stream<String> images =
         domain.disks().stream()
             .filter(disk -> !domain.media().contains(disk.path()))
             .flatMap(disk -> Stream.of(List.of(disk.path()), disk.dataFiles(), disk.backing()))
-            .flatMap(List::stream);
+            .flatMap(List::stream)
+            .filter(image -> !NetworkDisks.is(image));
     // UEFI variables in libvirt's own directory are copied, so they need not be the same file.
     Stream<String> variables =
         domain

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.host;
 
+import dev.leasehold.cluster.naming.GuestLease;
+import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.domain.Domain;
+import dev.leasehold.guests.domain.DomainDisk;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestRecord.RecordedLease;
@@ -75,13 +78,11 @@ public record DiskSuccession(GuestRecord record) {
     }
     List<String> newer =
         newerThan(
-                Stream.concat(disks.stream(), domain.networkDisks().stream())
-                    .filter(disk -> !coming.contains(disk))
-                    .toList(),
+                namesInRecord(domain).filter(disk -> !coming.contains(disk)).toList(),
                 GuestDisks.belowExclusive(domain),
                 written)
             .stream()
-            .filter(disk -> record.guest().network().contains(disk) || mayExist(disk))
+            .filter(disk -> record.guest().unleased().contains(disk) || mayExist(disk))
             .toList();
     return newer.isEmpty()
         ? Optional.empty()
@@ -95,6 +96,16 @@ public record DiskSuccession(GuestRecord record) {
                     record.run().host(),
                     String.join(", ", newer),
                     ShellWord.of(record.guest().name())));
+  }
+
+  /** The disks that a definition alone writes to, under the names that the record has for them. */
+  private Stream<String> namesInRecord(Domain domain) {
+    if (record.guest().unleased().isEmpty()) {
+      return GuestDisks.leased(domain).stream().filter(it -> !it.shared()).map(DomainDisk::path);
+    }
+    return Stream.of(
+            GuestDisks.exclusive(domain), domain.olderNetworkNames(), domain.unidentifiedDisks())
+        .flatMap(List::stream);
   }
 
   private String changeOfDisks(String name, List<String> coming) {
@@ -124,7 +135,7 @@ public record DiskSuccession(GuestRecord record) {
    */
   List<String> newerThan(List<String> disks, List<String> below, Optional<Instant> edited) {
     List<String> had =
-        Stream.concat(record.guest().disks().stream(), record.guest().network().stream()).toList();
+        Stream.concat(record.guest().disks().stream(), record.guest().unleased().stream()).toList();
     List<String> unplugged = record.guest().definition().unplugged();
     List<String> others =
         disks.stream()
@@ -162,6 +173,9 @@ public record DiskSuccession(GuestRecord record) {
   }
 
   private static boolean mayExist(String disk) {
+    if (NetworkDisks.is(disk)) {
+      return !GuestLease.is(disk); // A guest's lease element has no data.
+    }
     try {
       return !Files.notExists(Path.of(disk));
     } catch (InvalidPathException e) {

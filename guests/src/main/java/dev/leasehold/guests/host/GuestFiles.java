@@ -120,7 +120,10 @@ public record GuestFiles(String name, DomainStatus status) {
 
   /** Returns the exclusive disks of the named guest, according to its definition on this host. */
   public static List<String> definedDisks(String name) {
-    return own(GuestDisks.ofGuest(name).orElse(List.of())).map(DomainDisk::path).toList();
+    return definitionOf(name)
+        .or(() -> Domain.read(ConfigFiles.RUNNING_GUESTS, name))
+        .map(GuestDisks::exclusive)
+        .orElse(List.of());
   }
 
   /** Returns when libvirt last wrote the status file of the named guest. */
@@ -147,10 +150,6 @@ public record GuestFiles(String name, DomainStatus status) {
   /** Whether the named guest, which need not be running, has autostart enabled. */
   public static boolean hasAutostart(String name) {
     return Files.exists(AUTOSTART.resolve(name + XML), LinkOption.NOFOLLOW_LINKS);
-  }
-
-  private static Stream<DomainDisk> own(List<DomainDisk> disks) {
-    return disks.stream().filter(disk -> !disk.shared());
   }
 
   /** The disks that the guest alone writes to, without the targets of block jobs. */
@@ -256,7 +255,7 @@ public record GuestFiles(String name, DomainStatus status) {
     return List.of(
         pid(),
         domain().disks(),
-        domain().networkDisks(),
+        domain().unidentifiedDisks(),
         domain().directories(),
         status.backupFiles(),
         domain().features(),
@@ -452,7 +451,11 @@ public record GuestFiles(String name, DomainStatus status) {
             .flatMap(it -> it.interpret(ConfigFiles.RUNNING_GUESTS).stream())
             .toList();
     List<String> images =
-        trusted.stream().flatMap(it -> own(it.disks())).map(DomainDisk::path).toList();
+        trusted.stream()
+            .flatMap(it -> it.disks().stream())
+            .filter(disk -> !disk.shared() && !disk.isOnNetwork())
+            .map(DomainDisk::path)
+            .toList();
     return !trusted.isEmpty()
         && (images.isEmpty() || images.stream().anyMatch(user.get().of(pid())::hasWritable));
   }

@@ -4,6 +4,7 @@ package dev.leasehold.guests.host;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.control.FirmwareFiles;
 import dev.leasehold.guests.control.GuestProcess;
 import dev.leasehold.guests.domain.DomainStatus;
@@ -105,12 +106,14 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
 
   /**
    * Leaves out the files of a backup, which are no disks of the guest, and the external data files
-   * of qcow2 images, for which the leases of those images stand.
+   * of qcow2 images, for which the leases of those images stand. A lease element of version 0.2.0
+   * stands for the network disks in the same way.
    */
   @Override
   public List<RecordedLease> neededForRestart(List<RecordedLease> held) {
     return held.stream()
         .filter(it -> !status().backupFiles().contains(it.disk()) && !files.isDataFile(it.disk()))
+        .filter(it -> !GuestDisks.isRecordedAsGuestLease(files.domain(), it.disk()))
         .toList();
   }
 
@@ -161,7 +164,7 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
         definition,
         files.memory(),
         disks(),
-        files.domain().networkDisks(),
+        GuestDisks.unleased(files.domain(), config.localDisks()::declares),
         below(),
         before.map(record -> record.leftFor(disks())).orElse(List.of()),
         new DiskIdentities(leaseDirectory()).of(files.domain(), known),

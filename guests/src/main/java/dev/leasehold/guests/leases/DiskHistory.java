@@ -2,6 +2,7 @@
 package dev.leasehold.guests.leases;
 
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.holder.HolderId;
@@ -88,14 +89,21 @@ final class DiskHistory {
           ("the definition of guest %1$s on this host is older than its disks: it names %2$s, but"
                   + " the guest has switched to %3$s, which is based on that image and would be"
                   + " destroyed. Put %3$s into the definition (virsh edit %4$s). If its data is not"
-                  + " needed any more, remove or rename that file instead")
-              .formatted(guest.name(), disk, overlay, ShellWord.of(guest.name())));
+                  + " needed any more, %5$s")
+              .formatted(
+                  guest.name(),
+                  disk,
+                  overlay,
+                  ShellWord.of(guest.name()),
+                  NetworkDisks.is(overlay)
+                      ? "remove the leases that nobody holds: leasehold cleanup --older-than 0"
+                      : "remove or rename that file instead"));
     }
   }
 
   private static boolean exists(String image) {
     try {
-      return !Files.notExists(Path.of(image));
+      return NetworkDisks.is(image) || !Files.notExists(Path.of(image));
     } catch (InvalidPathException e) {
       return true; // this locale cannot encode the path
     }

@@ -239,6 +239,31 @@ public final class DiskLeases implements AutoCloseable {
   }
 
   /**
+   * Notes that libvirt has opened a connection for a guest. That is all it does for a network disk
+   * before it starts the guest's CPUs, so the guest gets the leases of such disks now.
+   *
+   * @throws LeaseFailure if the CPUs must not run, with a message for the user of libvirt
+   */
+  public void connected(Guest guest) throws LeaseFailure {
+    Optional<GuestHolder> holder = holders.find(guest);
+    if (holder.isEmpty() && files.get("the status of " + guest, () -> hasNetworkDisk(guest))) {
+      holder = Optional.of(holders.of(guest));
+    }
+    for (Wanted disk : holder.isPresent() ? holder.get().unannouncedDisks() : List.<Wanted>of()) {
+      acquire(guest, disk);
+    }
+  }
+
+  /** False for a new process, which gets its leases in {@link #beforeExec} and is not QEMU yet. */
+  private boolean hasNetworkDisk(Guest guest) {
+    return DomainStatus.isQemuOf(guest.uuid(), guest.pid())
+        && DomainStatus.read(world.guests(), guest.name())
+            .filter(it -> it.pid() == guest.pid())
+            .filter(it -> planner.wanted(it).values().stream().anyMatch(Planner::isUnannounced))
+            .isPresent();
+  }
+
+  /**
    * Answers libvirt's request for one disk or lease element. Afterwards the guest has its leases.
    *
    * @throws LeaseFailure if it is refused, with a message for the user of libvirt

@@ -257,7 +257,9 @@ final class GuestFollower implements AutoCloseable {
     }
 
     private DiskLeases.Trouble limited(String why) {
-      return new DiskLeases.Trouble(DiskLeases.Trouble.Kind.LIMITED, holder.guest(), why, false);
+      // Without a status file, nothing shows whether the guest has network disks.
+      boolean isUrgent = why.equals(GuestNeeds.NO_STATUS);
+      return new DiskLeases.Trouble(DiskLeases.Trouble.Kind.LIMITED, holder.guest(), why, isUrgent);
     }
   }
 }

@@ -337,6 +337,43 @@ final class GuestHolder {
   // ---- libvirt's calls ----
 
   /**
+   * Returns the network disks that libvirt would ask for on the connection that it has just opened,
+   * if it treated them like files.
+   *
+   * <p>libvirt opens a connection before it starts the guest's CPUs, even if it has no disk to ask
+   * for. It also opens one when it has stopped them, and when it plugs a device in or out, and the
+   * call does not say why (docs/spec/libvirt-lockd.md 8.1). So each connection counts as a start of
+   * the CPUs, except where that cannot be or would change nothing. Does not block on storage.
+   */
+  List<Wanted> unannouncedDisks() throws LeaseFailure {
+    Optional<DomainStatus> status = status();
+    if (status.isEmpty()) {
+      noteLimitation(new GuestNeeds(status, Map.of(), Map.of()));
+    }
+    // On the source of a migration the connection means that the CPUs have stopped.
+    if (status.filter(it -> !it.isRunning() && !it.isBeingSent()).isEmpty()) {
+      return List.of();
+    }
+    return services.planner().wanted(status.get()).values().stream()
+        .filter(disk -> !disk.shared() && Planner.isUnannounced(disk))
+        .filter(disk -> !status.get().isPaused() || !holdsExclusively(disk))
+        .toList();
+  }
+
+  private boolean holdsExclusively(Wanted disk) {
+    List<ResourceLocation> its = held.forThing(disk.key());
+    return !its.isEmpty() && its.stream().allMatch(it -> held.holds(it.id(), HoldMode.EXCLUSIVE));
+  }
+
+  /**
+   * Only a QEMU of libvirt is reported as limited. Other clients never have a status file, and know
+   * by themselves when they use their disks.
+   */
+  private void noteLimitation(GuestNeeds needs) throws LeaseFailure {
+    limitation = needs.limitation().isPresent() && isQemu() ? needs.limitation() : Optional.empty();
+  }
+
+  /**
    * Answers libvirt's request for one disk or lease element: libvirt is about to let QEMU open it,
    * or to start the guest's CPUs.
    *
@@ -347,10 +384,7 @@ final class GuestHolder {
     turn.lock();
     try {
       GuestNeeds needs = needs(status());
-      // Only a QEMU of libvirt is reported as limited. Other clients never have a status file, and
-      // know by themselves when they use their disks.
-      limitation =
-          needs.limitation().isPresent() && isQemu() ? needs.limitation() : Optional.empty();
+      noteLimitation(needs);
       Optional<Wanted> listed =
           Optional.ofNullable(needs.listed().get(asked.key()))
               .filter(it -> asked.shared() || !it.shared() || isTransient(it, needs));
@@ -510,7 +544,11 @@ final class GuestHolder {
       if (status.isEmpty() || (status.get().isStarting() && held.all().isEmpty())) {
         return Outcome.NOTHING_TO_DO;
       }
-      return reconcile(needs(status));
+      GuestNeeds needs = needs(status);
+      if (needs.isComplete()) {
+        limitation = Optional.empty();
+      }
+      return reconcile(needs);
     } catch (LeaseFailure e) {
       return new Outcome(false, List.of(), List.of(e), false);
     } finally {
@@ -557,7 +595,8 @@ final class GuestHolder {
     if (!migration.isHeld()) {
       boolean lacked = leases.heldFor(wanted).isEmpty();
       leases.take(List.of(wanted), terms);
-      return lacked && needs.isDevice(wanted);
+      // A network disk that is plugged in always gets its lease this way, so that is no news.
+      return lacked && needs.isDevice(wanted) && !Planner.isUnannounced(wanted);
     }
     leases.take(List.of(wanted), terms.withShareEnough(true));
     for (Need need : plan) {

@@ -19,6 +19,10 @@ import java.util.stream.Stream;
 record GuestNeeds(
     Optional<DomainStatus> status, Map<Wanted.Key, Wanted> listed, Map<Wanted.Key, Wanted> wanted) {
 
+  /** The {@link #limitation} of a guest without a status file. */
+  static final String NO_STATUS =
+      "libvirt's status file of it, which alone names network disks, is missing or cannot be read";
+
   /** Whether libvirt is busy with this operation. */
   boolean is(Operation operation) {
     return status.filter(it -> it.is(operation)).isPresent();
@@ -42,7 +46,7 @@ record GuestNeeds(
   /** The reason why not everything that QEMU has open is known, as a message. */
   Optional<String> limitation() {
     return status.isEmpty()
-        ? Optional.of("libvirt's status file of it is missing or cannot be read")
+        ? Optional.of(NO_STATUS)
         : status.get().domain().unresolvedVolumes().stream()
             .findFirst()
             .map(volume -> "only libvirt knows the path of its volume " + volume);

@@ -7,6 +7,7 @@ import dev.leasehold.cluster.host.TimedCalls;
 import dev.leasehold.cluster.naming.GuestLease;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.naming.LeaseNaming;
+import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.cluster.naming.UnsafeIdentityException;
 import dev.leasehold.engine.resource.DiskLocation;
 import dev.leasehold.engine.resource.ResourceId;
@@ -78,11 +79,17 @@ final class Planner {
         thing.key(), thing, (known, next) -> known.shared() && !next.shared() ? next : known);
   }
 
-  /**
-   * Whether this is a disk that is a file or a device, and not a backing file or a lease element.
-   */
+  /** Whether this is a real disk, and not a backing file or a lease element. */
   static boolean isImage(Wanted wanted) {
     return wanted instanceof Wanted.Disk disk && !GuestLease.is(disk.path());
+  }
+
+  /**
+   * Whether this is a disk that libvirt neither asks for nor gives up, because it is on the
+   * network.
+   */
+  static boolean isUnannounced(Wanted wanted) {
+    return isImage(wanted) && wanted instanceof Wanted.Disk disk && NetworkDisks.is(disk.path());
   }
 
   /**
@@ -153,7 +160,7 @@ final class Planner {
   }
 
   private static void checkPath(String path) throws LeaseFailure {
-    if (!(path.startsWith("/") || GuestLease.is(path)) || path.indexOf('\0') >= 0) {
+    if (!(path.startsWith("/") || NetworkDisks.is(path)) || path.indexOf('\0') >= 0) {
       throw LeaseFailure.unavailable("a disk has an absolute path, not \"" + path + "\"");
     }
   }

@@ -123,7 +123,8 @@ public final class PluginGuests {
    * knows the disk under another path.
    */
   private List<LeaseRequest> requests(DomainStatus status) {
-    List<DomainDisk> disks = status.domain().writableDisks();
+    List<DomainDisk> disks =
+        status.domain().writableDisks().stream().filter(disk -> !disk.isOnNetwork()).toList();
     if (disks.stream().map(DomainDisk::path).distinct().count() < disks.size()) {
       return List.of(); // the plugin holds such a lease twice, so its request cannot be repeated
     }

@@ -67,7 +67,7 @@ public sealed interface Wanted {
   /**
    * An image that the guest has as a disk, or that one of its block jobs writes to.
    *
-   * @param path the absolute path, as the XML has it
+   * @param path the absolute path, as the XML has it, or the name of a network disk
    */
   record Disk(String path, boolean shared) implements Wanted {
     @Override

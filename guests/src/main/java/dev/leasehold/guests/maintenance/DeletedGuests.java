@@ -89,7 +89,7 @@ public record DeletedGuests(
       return Optional.of("a disk that only its last host can see");
     }
     return Stream.concat(
-            guest.network().stream(),
+            guest.unleased().stream(),
             Stream.concat(guest.disks().stream(), guest.former().stream())
                 .filter(isDiskGone.negate()))
         .findFirst()

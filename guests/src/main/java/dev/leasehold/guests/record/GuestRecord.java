@@ -58,7 +58,9 @@ public record GuestRecord(
    *     suspended it
    * @param memory the MiB that the guest takes of a host's free memory
    * @param disks the disks that only this guest writes to
-   * @param network the writable network disks, which have no leases
+   * @param unleased the writable disks that have no lease of their own: those that can have none,
+   *     and the network disks of a guest that has a {@link GuestLease} or runs on a host of version
+   *     0.2.0
    * @param below the images that its disks are based on
    * @param former the disks that it had earlier, the latest first
    * @param identities what its disks, directories and media were on its host
@@ -75,7 +77,7 @@ public record GuestRecord(
       Definition definition,
       long memory,
       List<String> disks,
-      List<String> network,
+      List<String> unleased,
       List<String> below,
       List<String> former,
       List<DiskIdentity> identities,
@@ -97,7 +99,7 @@ public record GuestRecord(
           next,
           memory,
           disks,
-          network,
+          unleased,
           below,
           former,
           identities,
@@ -116,7 +118,7 @@ public record GuestRecord(
           definition,
           memory,
           disks,
-          network,
+          unleased,
           below,
           former,
           identities,
@@ -140,7 +142,7 @@ public record GuestRecord(
           definition,
           memory,
           disks,
-          network,
+          unleased,
           below,
           former,
           identities,
@@ -323,9 +325,9 @@ public record GuestRecord(
         .equals(Set.copyOf(guest.disks()));
   }
 
-  /** Whether leases protect all that the guest writes to. Network disks need a lease element. */
+  /** Whether leases protect all that the guest writes to. */
   public boolean isProtected() {
-    return guest.network().isEmpty() || leases.stream().anyMatch(it -> GuestLease.is(it.disk()));
+    return guest.unleased().isEmpty() || leases.stream().anyMatch(it -> GuestLease.is(it.disk()));
   }
 
   /** The guest's restarts in the hour before {@code now}, the oldest first. */
@@ -422,7 +424,7 @@ public record GuestRecord(
             guest.definition().withUnplugged(List.of()),
             guest.memory(),
             disks,
-            defined.networkDisks(),
+            GuestDisks.unleased(defined, disk -> !guest.unleased().contains(disk)),
             GuestDisks.belowExclusive(defined),
             leftFor(disks),
             guest.identities(),

@@ -409,7 +409,7 @@ public final class GuestStore implements GuestRecords {
             .put("wanted", guest.wanted())
             .put("memory", guest.memory())
             .putAll("disks", guest.disks())
-            .putAll("network", guest.network())
+            .putAll("network", guest.unleased())
             .putAll("below", guest.below())
             .putAll("former", guest.former())
             .putItems("identity", guest.identities().stream().map(DiskIdentity::fields).toList())

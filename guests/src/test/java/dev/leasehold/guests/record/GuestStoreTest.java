@@ -510,7 +510,7 @@ class GuestStoreTest {
   void aGuestThatHasMovedToANetworkDiskDoesNotStartOnItsOldFile() throws IOException {
     String rbd = "protocol='rbd' name='pool/web'";
     List<String> none = List.of();
-    List<String> network = domain(rbd).networkDisks();
+    List<String> network = domain(rbd).olderNetworkNames();
     store.keep(
         new GuestRecord(
             new GuestRecord.Traits(
@@ -540,6 +540,19 @@ class GuestStoreTest {
     assertThat(new DiskSuccession(moved).refusal("web", domain(rbd, "file='/web'"))).isEmpty();
     assertThat(new DiskSuccession(moved).refusal("web", domain("file='/web'")).orElseThrow())
         .contains("OLDER", "last used rbd:pool/web,");
+  }
+
+  @Test
+  void aDefinitionWithAnEarlierNetworkDiskIsOlder() {
+    GuestRecord first = WEB.withDisksOf(domain("protocol='rbd' name='old/web'"));
+    GuestRecord moved = first.withDisksOf(domain("protocol='rbd' name='new/web'"));
+    assertThat(new DiskSuccession(moved).refusal("web", domain("protocol='rbd' name='new/web'")))
+        .isEmpty();
+    assertThat(
+            new DiskSuccession(moved)
+                .refusal("web", domain("protocol='rbd' name='old/web'"))
+                .orElseThrow())
+        .contains("OLDER", "last used rbd:new/web,");
   }
 
   private static Domain domain(String... sources) {

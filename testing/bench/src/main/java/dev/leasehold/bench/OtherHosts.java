@@ -163,7 +163,7 @@ public final class OtherHosts {
             guest.definition(),
             guest.memory(),
             guest.disks(),
-            guest.network(),
+            guest.unleased(),
             guest.below(),
             guest.former(),
             guest.identities(),

@@ -6,7 +6,6 @@ import dev.leasehold.cli.cluster.WritableGuests;
 import dev.leasehold.cli.view.GuestTable;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.key.ClusterKeyException;
-import dev.leasehold.cluster.naming.GuestLease;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
@@ -90,10 +89,6 @@ public final class GuestsCommand implements Command {
                     + " TPM state that may not be the newest: \"recorded\" for those in its record,"
                     + " \"local\" for this host's own. That start discards any newer state."),
             Option.flag("xml", "Print the newest definition of GUEST, for virsh define."),
-            Option.flag(
-                "lease",
-                "Print a <lease> element for GUEST, which protects its network disks (RBD, iSCSI,"
-                    + " NBD): libvirt asks for no leases of those. This works without HA."),
             Option.JSON)
         .taking("[GUEST]")
         .example("leasehold guests", "Shows the state and the host of each guest.")
@@ -102,26 +97,19 @@ public final class GuestsCommand implements Command {
             "Pauses failover for two hours, before work on this host.")
         .example(
             "leasehold guests web1 --xml | virsh define /dev/stdin",
-            "Gives this host the newest definition of web1.")
-        .example(
-            "leasehold guests web1 --lease | virsh attach-device web1 /dev/stdin --persistent",
-            "Gives web1 a lease for its network disks, also while it runs.");
+            "Gives this host the newest definition of web1.");
   }
 
   @Override
   public int run(Arguments arguments, Terminal terminal) throws Failure {
     List<String> asked =
-        List.of("pause", "forget", "firmware", "xml", "lease", "json").stream()
+        List.of("pause", "forget", "firmware", "xml", "json").stream()
             .filter(arguments::flag)
             .toList();
     if (asked.size() > 1) {
       throw new UsageException("give only one of --" + String.join(", --", asked));
     }
     LeaseholdConfig config = Configuration.read(Optional.empty()).config();
-    if (arguments.flag("lease")) {
-      terminal.print(lease(arguments.operands().stream().findFirst(), config));
-      return ExitCode.OK.number();
-    }
     if (arguments.flag("firmware")) {
       terminal.print(chooseFirmware(arguments, config));
       return ExitCode.OK.number();
@@ -162,26 +150,6 @@ public final class GuestsCommand implements Command {
     return name.contains("/")
         ? Optional.empty()
         : GuestFiles.of(name).map(GuestFiles::uuid).or(() -> GuestFiles.uuidOf(name));
-  }
-
-  /**
-   * A guest's {@code <lease>} element. Our daemon uses only the element's key; the path is for
-   * libvirt's sanlock plugin.
-   */
-  private static String lease(Optional<String> name, LeaseholdConfig config) throws Failure {
-    String guest = name.orElseThrow(() -> new UsageException(MISSING));
-    Optional<UUID> uuid = uuidInLibvirt(guest);
-    if (uuid.isEmpty()) {
-      throw new Failure(
-          ExitCode.NO_INPUT,
-          "libvirt has no guest %s on this host%nRun this as root, where \"virsh list --all\" shows it."
-              .formatted(Printable.line(guest)));
-    }
-    String key = new GuestLease(uuid.get()).key();
-    String path = config.primary().leasePath(key);
-    String escaped = path.replace("&", "&amp;").replace("<", "&lt;").replace("'", "&apos;");
-    return "<lease><lockspace>%s</lockspace><key>%s</key><target path='%s'/></lease>\n"
-        .formatted(LeaseholdConfig.LOCKSPACE, key, escaped);
   }
 
   private static void carryOut(Arguments arguments, LeaseholdConfig config, Terminal terminal)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
-import dev.leasehold.cluster.naming.GuestLease;
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.console.Briefly;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Failure;
@@ -71,7 +71,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
   private static List<Subject> all(Arguments arguments) throws Failure {
     String operand = arguments.operands().getFirst();
     LeaseDirectory named = LeaseDirectories.toInspect(arguments, DaemonInquiry::uses);
-    if (GuestLease.is(operand)) {
+    if (NetworkDisks.is(operand)) {
       return List.of(ofDisk(named, operand, operand));
     }
     List<String> names = DiskArguments.allNames(OPERAND, operand);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.disk;
 
+import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.console.Briefly;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Printable;
@@ -12,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
@@ -118,6 +120,9 @@ public record DiskArguments(Path directory, DiskNames names) {
 
   private Disk disk(String option, String path, DiskMode mode) throws Failure {
     String absolute = absolute(option, path);
+    if (NetworkDisks.is(absolute)) {
+      return new Disk(absolute, mode, Optional.empty());
+    }
     return path.startsWith("/")
         ? names.disk(absolute, mode)
         : names.diskBelow(directory, absolute, mode);
@@ -138,7 +143,7 @@ public record DiskArguments(Path directory, DiskNames names) {
                   + " it a symbolic link without one")
               .formatted(option, Printable.line(path)));
     }
-    String absolute = path.startsWith("/") ? path : under(path);
+    String absolute = path.startsWith("/") || NetworkDisks.is(path) ? path : under(path);
     if (bytes(absolute) > LONGEST_PATH
         || Stream.of(absolute.split("/", -1)).anyMatch(name -> bytes(name) > LONGEST_NAME)) {
       throw new UsageException(

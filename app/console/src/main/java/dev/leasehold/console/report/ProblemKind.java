@@ -25,6 +25,9 @@ public enum ProblemKind {
   /** A guest runs on this host, and has never asked for its leases. */
   GUEST_WITHOUT_LEASES(Severity.CRITICAL),
 
+  /** A guest on this host writes to a disk that can have no lease, and is not declared local. */
+  DISK_WITHOUT_LEASE(Severity.CRITICAL),
+
   /** libvirt on this host starts guests without leases, or will after its next restart. */
   LIBVIRT_UNPROTECTED(Severity.CRITICAL),
 

@@ -72,6 +72,12 @@ public final class ProblemText {
     String cause = problem.get(Field.CAUSE);
     return switch (problem.kind()) {
       case GUEST_WITHOUT_LEASES -> withoutLeases(List.of(problem));
+      case DISK_WITHOUT_LEASE ->
+          ("guest %s writes to the disk behind %s, which can have no lease, because nothing says"
+                  + " which storage it is; if no other host reaches that storage, add that path to"
+                  + " local_directories in leasehold.conf, and otherwise give the guest a <lease>"
+                  + " element")
+              .formatted(guest, cause);
       case HOST_UNPROTECTED ->
           ("libvirt on host %s starts guests without leases, even guests that run on other hosts;"
                   + " start no guest there, and fix what \"leasehold check\" finds there")
@@ -142,7 +148,9 @@ public final class ProblemText {
               + " another one if this host is alone";
       case LEASES_HIDDEN ->
           cause
-              + ", but disks of its guests are on storage that hosts share; set disk_lease_dir in"
+              + ", but guest "
+              + guest
+              + " has a disk on storage that hosts share; set disk_lease_dir in"
               + " leasehold.conf to a directory there, the same on all hosts";
       case LIBVIRT_UNPROTECTED, STORAGE_UNSUITABLE -> cause + "; " + problem.get(Field.REMEDY);
       case SETTINGS_PENDING ->
@@ -213,7 +221,8 @@ public final class ProblemText {
     problems.forEach(problem -> guests.addGuest(problem.get(Field.GUEST)));
     return ("%s %s here without leases, and can be started on other hosts at the same time; fix"
             + " what \"leasehold check\" finds. With lock_manager = \"lockd\" a guest then gets"
-            + " its leases by itself; with libvirt's sanlock plugin it has to be restarted")
+            + " its leases by itself; with libvirt's sanlock plugin it has to be restarted, and"
+            + " its network disks get none")
         .formatted(guests.words(), guests.isOne() ? "runs" : "run");
   }
 

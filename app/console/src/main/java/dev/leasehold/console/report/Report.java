@@ -192,6 +192,7 @@ public record Report(
     private static final Set<ProblemKind> UNPROTECTED =
         EnumSet.of(
             ProblemKind.GUEST_WITHOUT_LEASES,
+            ProblemKind.DISK_WITHOUT_LEASE,
             ProblemKind.SPLIT_BRAIN,
             ProblemKind.GUEST_LACKS_LEASE);
 
@@ -268,7 +269,10 @@ public record Report(
           problems.stream()
               .filter(problem -> UNPROTECTED.contains(problem.kind()))
               .map(problem -> problem.get(Field.GUEST))
-              .collect(Collectors.toSet());
+              .collect(Collectors.toCollection(HashSet::new));
+      if (problems.stream().anyMatch(problem -> problem.kind() == ProblemKind.LEASES_HIDDEN)) {
+        unprotected.addAll(active);
+      }
       Set<String> unrecorded = new HashSet<>(active);
       unrecorded.addAll(unprotected);
       // A stopped guest may have left its name to a new one.

@@ -70,8 +70,9 @@ final class Session implements RpcConversation.Calls {
     }
   }
 
-  private Optional<RpcError> register(LockCall.Register owner) {
+  private Optional<RpcError> register(LockCall.Register owner) throws LeaseFailure {
     guest = Optional.of(new Guest(owner.uuid(), owner.name(), owner.pid()));
+    leases.connected(guest.get());
     return SUCCESS;
   }
 

@@ -13,6 +13,8 @@ enum GuestState {
   SENDING_SUSPENDED("paused", "user", "async='migration out' phase='perform3' asyncStarted='4'"),
   SWITCHING_OVER("paused", "migration", "async='migration out' phase='perform3' asyncStarted='4'"),
   POST_COPY("paused", "post-copy", "async='migration out' phase='perform3_done' asyncStarted='4'"),
+  SENDING_FAILED(
+      "paused", "migration", "async='migration out' phase='confirm3_cancelled' asyncStarted='4'"),
   RECEIVING("paused", "starting up", "async='migration in' phase='prepare' flags='0x203'"),
   RECEIVING_COPY("paused", "starting up", "async='migration in' phase='prepare' flags='0x243'"),
   RECEIVED("paused", "migration", "async='migration in' phase='finish3' flags='0x203'");

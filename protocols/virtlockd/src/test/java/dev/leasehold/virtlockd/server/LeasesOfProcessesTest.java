@@ -9,6 +9,7 @@ import static dev.leasehold.virtlockd.server.GuestState.REVERT_ENDS_QEMU;
 import static dev.leasehold.virtlockd.server.GuestState.REVERT_STARTS_QEMU;
 import static dev.leasehold.virtlockd.server.GuestState.RUNNING;
 import static dev.leasehold.virtlockd.server.GuestState.SENDING;
+import static dev.leasehold.virtlockd.server.GuestState.SENDING_FAILED;
 import static dev.leasehold.virtlockd.server.GuestState.SENDING_SUSPENDED;
 import static dev.leasehold.virtlockd.server.GuestState.SNAPSHOT_OF_PAUSED;
 import static dev.leasehold.virtlockd.server.GuestState.STARTING;
@@ -94,6 +95,13 @@ class LeasesOfProcessesTest {
       return this;
     }
 
+    Qemu withPidInStatus() throws IOException {
+      Path status = host.notes.resolve(name + ".xml");
+      String pid = "pid='" + process.pid() + "'";
+      Files.writeString(status, Files.readString(status).replace("pid='1'", pid));
+      return this;
+    }
+
     /** The answer that the process gets before it becomes QEMU; it ends if that is a refusal. */
     String exec() throws Exception {
       String answer = call(new LockCall.Restrict(0));
@@ -107,6 +115,22 @@ class LeasesOfProcessesTest {
       assertThat(is(STARTING, disk).exec()).isEqualTo(GRANTED);
       assertThat(acquire(disk.split(" ", -1)[0])).isEqualTo(GRANTED);
       return is(RUNNING, disk);
+    }
+
+    /** Boots a guest whose top image is on the network, so that libvirt asks for no lease. */
+    Qemu bootFromNetwork(String disk) throws Exception {
+      assertThat(is(STARTING, disk).exec()).isEqualTo(GRANTED);
+      assertThat(connect()).isEqualTo(GRANTED);
+      return is(RUNNING, disk);
+    }
+
+    /** The only call of libvirt when it starts or stops the CPUs of a guest with network disks. */
+    String connect() throws IOException {
+      try (LibvirtClient client = host.connect()) {
+        LockCall call =
+            new LockCall.Register(LibvirtClient.uuid(name), name, 1, (int) process.pid(), 0);
+        return client.call(call).map(RpcError::message).orElse(GRANTED);
+      }
     }
 
     String acquire(String disk) throws IOException {
@@ -261,10 +285,7 @@ class LeasesOfProcessesTest {
   @Test
   void aGuestFromBeforeTheSetUpGetsItsLeasesWithoutAnyCall() throws Exception {
     Qemu.on(one, "joined").boot("/srv/joined");
-    Qemu old = Qemu.on(one, "old").is(RUNNING, "/srv/old");
-    Path status = directory.resolve("kvm1/guests/old.xml");
-    String pid = "pid='" + old.process().pid() + "'";
-    Files.writeString(status, Files.readString(status).replace("pid='1'", pid));
+    Qemu old = Qemu.on(one, "old").is(RUNNING, "/srv/old").withPidInStatus();
     one.leases.adoptUnknownGuests();
     old.awaitHolds("/srv/old", EXCLUSIVE);
   }
@@ -482,5 +503,68 @@ class LeasesOfProcessesTest {
     Qemu destination = Qemu.on(two, "copied").is(RECEIVING_COPY, "/srv/duplicate");
     assertThat(destination.exec()).isEqualTo(GRANTED);
     assertThat(destination.holds("/srv/duplicate")).isEqualTo(EXCLUSIVE);
+  }
+
+  // ---- network disks (docs/spec/libvirt-lockd.md 8.1) ----
+
+  @Test
+  void aSecondStartOnANetworkDiskIsRefusedBeforeQemuIsExecuted() throws Exception {
+    Qemu first = Qemu.on(one, "ceph").bootFromNetwork("rbd:vms/ceph rbd:vms/template");
+    assertThat(first.lastWriter("rbd:vms/ceph")).isEqualTo(first.process().pid());
+    assertThat(start(two, "ceph", "rbd:vms/ceph"))
+        .contains("disk rbd:vms/ceph is in use by guest ceph");
+    assertThat(start(two, "other", "rbd:vms/template")).contains("has a disk that is based on it");
+    assertThat(first.is(SUSPENDED, "rbd:vms/ceph").connect()).isEqualTo(GRANTED);
+    assertThat(start(two, "ceph", "rbd:vms/ceph")).startsWith("resource busy");
+  }
+
+  @Test
+  void aNetworkDiskIsLeasedWhileItIsPluggedIn() throws Exception {
+    Qemu guest = Qemu.on(one, "grows").boot("/srv/grows");
+    guest.is(RUNNING, "/srv/grows", "rbd:vms/plugged").awaitHolds("rbd:vms/plugged", EXCLUSIVE);
+    guest.is(RUNNING, "/srv/grows").awaitHolds("rbd:vms/plugged", NONE);
+  }
+
+  @Test
+  void theDestinationOfANetworkDiskRunsOnlyWithItsShare() throws Exception {
+    String disk = "rbd:vms/moves";
+    Qemu source = Qemu.on(one, "rbd-moves").bootFromNetwork(disk);
+    Qemu destination = destination("rbd-moves", disk).is(RECEIVED, disk);
+    assertThat(source.is(SENDING, disk).connect()).isEqualTo(GRANTED);
+    FutureTask<String> cpusStart = new FutureTask<>(destination::connect);
+    Thread.ofVirtual().start(cpusStart);
+    assertThatThrownBy(() -> cpusStart.get(300, TimeUnit.MILLISECONDS))
+        .isInstanceOf(TimeoutException.class);
+
+    // A migration that is not live connects once more when the CPUs have stopped.
+    assertThat(source.is(SWITCHING_OVER, disk).connect()).isEqualTo(GRANTED);
+    assertThat(cpusStart.get()).isEqualTo(GRANTED);
+    assertThat(destination.holds(disk)).isNotEqualTo(NONE);
+    assertThat(start(three, "rbd-moves", disk)).startsWith("resource busy");
+    destination.is(RUNNING, disk);
+    source.end();
+    destination.awaitHolds(disk, EXCLUSIVE);
+  }
+
+  @Test
+  void theSourceOfANetworkDiskResumesOnlyWithItsLease() throws Exception {
+    String disk = "rbd:vms/returns";
+    Qemu source = Qemu.on(one, "rbd-returns").bootFromNetwork(disk);
+    Qemu destination = destination("rbd-returns", disk).is(RECEIVED, disk);
+    source.is(SWITCHING_OVER, disk);
+    assertThat(destination.connect()).isEqualTo(GRANTED);
+    assertThat(source.is(SUSPENDED, disk).connect()).startsWith("resource busy");
+
+    destination.end();
+    assertThat(source.is(SENDING_FAILED, disk).connect()).isEqualTo(GRANTED);
+    assertThat(source.holds(disk)).isEqualTo(EXCLUSIVE);
+  }
+
+  @Test
+  void aPausedGuestFromBeforeTheSetUpIsNotResumedOnANetworkDiskThatIsInUse() throws Exception {
+    Qemu.on(two, "rbd-new").bootFromNetwork("rbd:vms/old");
+    Qemu old = Qemu.on(one, "rbd-old").is(SUSPENDED, "rbd:vms/old").withPidInStatus();
+    assertThat(old.connect()).contains("rbd:vms/old", "guest rbd-new");
+    old.end();
   }
 }

@@ -51,7 +51,7 @@ final class TestHost implements AutoCloseable {
   final List<String> failures = new CopyOnWriteArrayList<>();
   final UnixSockets sockets = new UnixSockets();
   final Path socket;
-  private final Path notes;
+  final Path notes;
   final LeaseManager manager;
   final DiskLeases.World world;
   final HostSystem system;
@@ -219,12 +219,19 @@ final class TestHost implements AutoCloseable {
 
   private static String images(String paths) {
     String[] images = paths.split(" ");
-    StringBuilder text = new StringBuilder("<source file='" + images[0] + "' index='1'/>");
+    StringBuilder text = new StringBuilder("<source " + location(images[0]) + " index='1'/>");
     for (int i = 1; i < images.length; i++) {
       text.append("<backingStore type='file'><format type='raw'/>");
-      text.append("<source file='" + images[i] + "'><privateData/></source>");
+      text.append("<source " + location(images[i]) + "><privateData/></source>");
     }
     return text + "<backingStore/>" + "</backingStore>".repeat(images.length - 1);
+  }
+
+  /** The attributes of the {@code <source>} of a file, or of an image such as {@code rbd:vms/a}. */
+  private static String location(String image) {
+    return image.startsWith("rbd:")
+        ? "protocol='rbd' name='" + image.substring(4) + "'"
+        : "file='" + image + "'";
   }
 
   LibvirtClient connect() throws IOException {

@@ -5,6 +5,7 @@ import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.naming.GuestLease;
 import dev.leasehold.interop.Programs;
 import dev.leasehold.testkit.NeedsRoot;
 import java.nio.charset.StandardCharsets;
@@ -112,21 +113,23 @@ class GuestFailoverTest {
     }
   }
 
-  /** Guest net gets its lease while it runs, is refused on the other host, and migrates to a. */
+  /**
+   * Guest net has the lease element of version 0.2.0. It is refused on the other host, also by a
+   * definition without that element, and migrates to a.
+   */
   private static void networkDisk(LibvirtLab lab, Path socket) {
     String disk =
         "<disk type='network'><source protocol='nbd' name=''><host transport='unix' socket='%s'/></source><target dev='vda'/></disk>"
             .formatted(socket);
-    String uuid = new UUID(1, 1).toString();
-    lab.define(Map.of("DOMUUID", uuid, "LEASE_XML", disk), "b", "net");
+    UUID uuid = new UUID(1, 1);
+    String element =
+        "<lease><lockspace>__LIBVIRT__DISKS__</lockspace><key>%1$s</key><target path='/var/lib/libvirt/sanlock/%1$s'/></lease>"
+            .formatted(new GuestLease(uuid).key());
+    lab.define(Map.of("DOMUUID", uuid.toString(), "LEASE_XML", disk + element), "b", "net");
     virsh(lab, "b", "start net");
-    String remedy = "guests net --lease | virsh attach-device net /dev/stdin --persistent";
-    assertThat(lab.leasehold("b", "check").output()).contains("guest net writes to nbd:", remedy);
-    lab.on("b", "sh", "-c", lab.leasehold() + " " + remedy).succeeded();
-    String lease = lab.leasehold("b", "guests", "net", "--lease").succeeded().output();
-    lab.define(Map.of("DOMUUID", uuid, "LEASE_XML", disk + lease), "a", "net");
+    lab.define(Map.of("DOMUUID", uuid.toString(), "LEASE_XML", disk), "a", "net");
     assertThat(lab.start("a", "net").failed().output())
-        .contains("disk network:" + uuid + " is in use by guest net", "on host labb");
+        .contains("disk nbd+unix:" + socket + " is in use by guest net", "on host labb");
     lab.run("migrate", "b", "net").succeeded();
     assertThat(lab.leasehold("b", "why", "net").output()).contains("guest net runs on host laba");
   }
@@ -150,7 +153,6 @@ class GuestFailoverTest {
     lab.leasehold("a", "guests", "held", "--pause", "1h").succeeded();
     assertThat(lab.leasehold("a", "check").output())
         .contains("4 of 5 HA guests would fail over")
-        .doesNotContain("network disk")
         .contains("guest held on laba would not fail over: its failover is paused");
     virsh(
         lab, "a", "snapshot-create-as snap --disk-only --no-metadata --diskspec vda,file=" + newer);
