@@ -10,6 +10,7 @@ import dev.leasehold.cluster.fault.Finding.Topic;
 import dev.leasehold.cluster.fault.Findings;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.store.DeadHostStall;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.cluster.store.LockspaceSnapshot;
 import dev.leasehold.cluster.store.NewLockspace;
@@ -183,6 +184,7 @@ public record ClusterCheck(
         "the lockspace is sound; " + lockspace.members().size() + " host ids are taken");
     store.lockspaceFinding().ifPresent(found::add);
     examineSettings(store, lockspace, found);
+    store.deadHostStall().ifPresent(stall -> examineStall(stall, lockspace, found));
     examineFencing(lockspace, found);
   }
 
@@ -220,6 +222,21 @@ public record ClusterCheck(
                 "the hosts differ in " + key.text() + "; \"leasehold settings\" shows how",
                 "set it once for all hosts (leasehold settings %s VALUE), and restart their daemons"
                     .formatted(key.text())));
+  }
+
+  /** Judges the shortest io timeout that a host has in effect, or that this host is to get. */
+  private void examineStall(DeadHostStall stall, LockspaceSnapshot lockspace, Findings found) {
+    int shortest =
+        lockspace.members().stream()
+            .mapToInt(LeaderRecord::ioTimeout)
+            .reduce(config.ioTimeout(), Math::min);
+    found.add(stall.judge(shortest));
+    if (config.outages().failsOverFast()) {
+      found.warning(
+          Topic.OUTAGE,
+          "fast_failover has no effect in this store, because " + stall.againstFastFailover(),
+          "keep the leases on other storage, or run: leasehold settings fast_failover 0");
+    }
   }
 
   private static ClusterSettings published(LeaseStore store, LeaderRecord member) {

@@ -49,8 +49,13 @@ final class StoreOutagePort implements OutagePort {
   /** The addresses of a witness that answers are read again after this time. */
   private static final Duration ADDRESS_AGE = Duration.ofMinutes(1);
 
-  /** The format and the outage that the administrator has recorded in the store. */
-  private record Wishes(Optional<StoreFormat> format, Optional<AnnouncedOutage> outage) {}
+  /**
+   * The format and the outage that the administrator has recorded in the store.
+   *
+   * @param failsOverFast whether fast failover is on, and the storage allows it
+   */
+  private record Wishes(
+      Optional<StoreFormat> format, Optional<AnnouncedOutage> outage, boolean failsOverFast) {}
 
   private record Contact(String name, List<String> addresses) {}
 
@@ -104,7 +109,7 @@ final class StoreOutagePort implements OutagePort {
                 known.format().map(StoreFormat.LEASEHOLD::equals),
                 Collections.max(List.of(settings.tolerance(), announced.orElse(Duration.ZERO))),
                 announced.isPresent(),
-                settings.failsOverFast()));
+                known.failsOverFast()));
   }
 
   private Optional<AnnouncedOutage> announced() {
@@ -248,7 +253,14 @@ final class StoreOutagePort implements OutagePort {
   }
 
   private void readWishes() throws IOException {
-    wishes = Optional.of(new Wishes(sound(StoreFormat::wanted), sound(AnnouncedOutage::read)));
+    wishes =
+        Optional.of(
+            new Wishes(sound(StoreFormat::wanted), sound(AnnouncedOutage::read), failsOverFast()));
+  }
+
+  /** A fast failover would stop the survivors' guests on storage that a dead host stalls. */
+  private boolean failsOverFast() {
+    return services.config().outages().failsOverFast() && store.deadHostStall().isEmpty();
   }
 
   /**

@@ -206,8 +206,15 @@ public record ClusterSettings(Map<Key, String> values) {
 
   /** The cluster's {@code watchdog_fire_timeout} in seconds, if it sets one. */
   public OptionalInt fireTimeout() {
-    return Stream.ofNullable(values.get(Key.WATCHDOG_FIRE_TIMEOUT))
-        .mapToInt(Integer::parseInt)
-        .findFirst();
+    return number(Key.WATCHDOG_FIRE_TIMEOUT);
+  }
+
+  /** The cluster's {@code io_timeout} in seconds; empty if it is unset, or 0 for the usual one. */
+  public OptionalInt ioTimeout() {
+    return number(Key.IO_TIMEOUT).stream().filter(seconds -> seconds > 0).findFirst();
+  }
+
+  private OptionalInt number(Key key) {
+    return Stream.ofNullable(values.get(key)).mapToInt(Integer::parseInt).findFirst();
   }
 }

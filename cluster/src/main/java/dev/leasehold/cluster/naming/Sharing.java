@@ -17,7 +17,17 @@ public enum Sharing {
   UNKNOWN("which does not tell whether other hosts see it");
 
   private static final Set<String> SHARED_TYPES =
-      Set.of("nfs", "nfs4", "gfs2", "ocfs2", "ceph", "fuse.glusterfs", "lustre", "gpfs", "beegfs");
+      Set.of(
+          "nfs",
+          "nfs4",
+          "gfs2",
+          "ocfs2",
+          "ceph",
+          "fuse.ceph-fuse",
+          "fuse.glusterfs",
+          "lustre",
+          "gpfs",
+          "beegfs");
 
   private static final Set<String> LOCAL_TYPES =
       Set.of(

@@ -24,6 +24,7 @@ import dev.leasehold.storage.Outcome;
 import dev.leasehold.storage.Storage;
 import dev.leasehold.storage.StorageException;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -125,6 +126,16 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
 
   /** The type of the storage for messages, such as {@code nfs4}; empty if it is not there. */
   public abstract Optional<String> storageType();
+
+  /**
+   * How the death of one host stalls the other hosts in this store; empty if no such stall is
+   * known. A directory that is yet to be created is judged by its parent.
+   */
+  public final Optional<DeadHostStall> deadHostStall() {
+    return storageType()
+        .or(() -> host.fileSystemType(Path.of(path()).resolveSibling(".").toString()))
+        .flatMap(DeadHostStall::ofType);
+  }
 
   /** Whether other hosts can see storage of a type that {@link #storageType} has returned. */
   public static boolean mayBeShared(String storageType) {

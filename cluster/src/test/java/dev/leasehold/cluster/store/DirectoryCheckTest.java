@@ -55,6 +55,7 @@ class DirectoryCheckTest {
   @CsvSource({
     "nfs4, SHARED, OK, which hosts share",
     "fuse.glusterfs, SHARED, OK, which hosts share",
+    "fuse.ceph-fuse, SHARED, OK, which hosts share",
     "fuse.sshfs, UNKNOWN, WARNING, which does not tell whether other hosts see it",
     "fuseblk, UNKNOWN, WARNING, which does not tell whether other hosts see it",
     "ext4, LOCAL, UNSAFE, which no other host sees"
@@ -65,6 +66,17 @@ class DirectoryCheckTest {
     Finding finding = DirectoryCheck.sharing("/srv/leases", type);
     assertThat(finding.level()).isEqualTo(level);
     assertThat(finding.words()).startsWith("/srv/leases is on " + type + ", " + words);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"ceph, 10, WARNING", "fuse.ceph-fuse, 19, WARNING", "ceph, 20, OK"})
+  void onCephFsTheIoTimeoutMustOutlastTheDeathOfAnotherHost(
+      String type, int ioTimeout, Level level) {
+    DeadHostStall stall = DeadHostStall.ofType(type).orElseThrow();
+    assertThat(stall.judge(ioTimeout).level()).isEqualTo(level);
+    // The last renewal may be two of the lease's eight io timeouts old when the stall begins.
+    assertThat(6 * stall.ioTimeout()).isGreaterThan(stall.seconds() * 3 / 2);
+    assertThat(DeadHostStall.ofType("nfs4")).isEmpty();
   }
 
   /** Some FUSE file systems report no size, and so does /proc. */

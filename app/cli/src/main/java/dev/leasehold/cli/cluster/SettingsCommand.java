@@ -14,6 +14,7 @@ import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Records;
+import dev.leasehold.cluster.store.DeadHostStall;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.cluster.store.LockspaceSnapshot;
 import dev.leasehold.console.Command;
@@ -314,6 +315,13 @@ public final class SettingsCommand implements Command {
     int now = settings.fireTimeout().orElse(Integer.MAX_VALUE);
     if (!isFast) {
       return now == fast ? settings.with(Key.WATCHDOG_FIRE_TIMEOUT, Optional.empty()) : settings;
+    }
+    Optional<DeadHostStall> stall = primary.deadHostStall();
+    if (stall.isPresent()) {
+      throw new Failure(
+          ExitCode.BAD_CONFIGURATION,
+          "fast_failover is not possible with leases in %s: %s\nFor a fast failover, keep the leases on other storage, such as a block device."
+              .formatted(Printable.line(primary.path()), stall.get().againstFastFailover()));
     }
     if (!requireCluster(primary).first().hasLeaseholdFormat()) {
       throw new Failure(

@@ -7,6 +7,7 @@ import dev.leasehold.cluster.StoreChange;
 import dev.leasehold.cluster.StoreFormat;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.LeaseStore;
@@ -224,5 +225,10 @@ public final class StoresCommand implements Command {
     }
     ClusterStores.plan(store, config, AcceptedRisks.of(arguments), terminal)
         .ifPresent(terminal::progress);
+    store
+        .deadHostStall()
+        .map(stall -> stall.judge(config.ioTimeout()))
+        .filter(found -> found.level() != Finding.Level.OK)
+        .ifPresent(found -> terminal.say(found.words() + "; " + found.remedy()));
   }
 }

@@ -12,7 +12,9 @@ import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.PrimaryChange;
 import dev.leasehold.cluster.StoreFormat;
 import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Finding;
@@ -20,6 +22,7 @@ import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.state.Records;
+import dev.leasehold.cluster.store.DeadHostStall;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
@@ -58,6 +61,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.UUID;
 
 /**
@@ -141,7 +145,8 @@ public final class SetupCommand implements Command {
       requireNobody(leases);
       steps = back();
     } else {
-      LeaseholdConfig config = Configuration.read(Optional.empty()).config();
+      ConfigFiles files = Configuration.read(Optional.empty());
+      LeaseholdConfig config = files.config();
       Surroundings host = Configuration.host();
       requireDriver(host, config, directory);
       LeaseStore store = leases.store();
@@ -163,6 +168,7 @@ public final class SetupCommand implements Command {
       }
       guests = withoutLeases(leases);
       steps = new ArrayList<>(making);
+      timeoutStep(store, files, terminal).ifPresent(steps::add);
       keyStep(hosts, terminal).ifPresent(steps::add);
       steps.addAll(forth(host, config, leases));
       formatStep(leases, config, arguments.flag("survive-outages"), terminal).ifPresent(steps::add);
@@ -320,6 +326,58 @@ public final class SetupCommand implements Command {
       }
     }
     return names;
+  }
+
+  /**
+   * Returns the step that raises the cluster's io timeout, on storage that a dead host stalls. A
+   * timeout that an administrator has set stays, with a note if it is too short.
+   */
+  private static Optional<Step> timeoutStep(LeaseStore store, ConfigFiles files, Terminal terminal)
+      throws Failure {
+    Optional<DeadHostStall> stall = store.deadHostStall();
+    if (stall.isEmpty()) {
+      return Optional.empty();
+    }
+    OptionalInt chosen = settingsIn(store).ioTimeout();
+    Finding found = stall.get().judge(chosen.orElse(files.config().ioTimeout()));
+    if (found.level() == Finding.Level.OK) {
+      return Optional.empty();
+    }
+    if (chosen.isPresent() || files.place(Key.IO_TIMEOUT).isPresent()) {
+      terminal.print("Note: " + found.words() + "; " + found.remedy() + ".\n");
+      return Optional.empty();
+    }
+    int seconds = stall.get().ioTimeout();
+    String words =
+        "the io timeout of all hosts is %d s, because %s".formatted(seconds, stall.get().words());
+    return Optional.of(new Step(words, () -> setIoTimeout(store, seconds)));
+  }
+
+  private static ClusterSettings settingsIn(LeaseStore store) throws Failure {
+    try {
+      return ClusterSettings.read(store.records());
+    } catch (IOException e) {
+      throw wrong(
+          "the cluster's settings in %s cannot be read: %s\n\"leasehold settings\" says more."
+              .formatted(store.path(), Reason.of(e)));
+    }
+  }
+
+  private static void setIoTimeout(LeaseStore store, int seconds) throws Failure {
+    try {
+      ClusterSettings settings =
+          settingsIn(store).with(Key.IO_TIMEOUT, Optional.of(Integer.toString(seconds)));
+      if (store.hasLockspace()) {
+        settings.write(store.records());
+      } else {
+        // The daemon starts from this host's copy, and writes it to the store that it creates.
+        settings.remember(HostPorts.system().memory(ClusterSettings.MEMORY), store.path());
+      }
+    } catch (ConfException | IOException e) {
+      throw wrong(
+          "the cluster's settings in %s cannot be written: %s\nCheck that storage, and try again."
+              .formatted(store.path(), Reason.of(e)));
+    }
   }
 
   /**

@@ -2,6 +2,7 @@
 package dev.leasehold.cli.verify;
 
 import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.cluster.store.DeadHostStall;
 import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.NewFile;
@@ -35,6 +36,7 @@ record Basics(OpenDirectory directory, String prefix, Results results, Storage s
         Check.FILE_SYSTEM,
         sharing == Sharing.SHARED ? Results.Outcome.OK : Results.Outcome.NOTE,
         type + ", " + sharing.words());
+    results.stall = DeadHostStall.ofType(type);
     create();
     link();
   }

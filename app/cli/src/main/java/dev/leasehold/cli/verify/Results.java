@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.verify;
 
+import dev.leasehold.cluster.store.DeadHostStall;
 import dev.leasehold.storage.Reason;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -17,6 +18,12 @@ final class Results {
   volatile long sections;
 
   volatile long handovers;
+
+  /**
+   * What is known of this type of file system. No host dies in a verification, so none shows it.
+   */
+  volatile Optional<DeadHostStall> stall = Optional.empty();
+
   private final Map<Check, Result> results = new LinkedHashMap<>();
   private final List<Thread> threads = new ArrayList<>();
   private volatile boolean over;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.verify;
 
+import dev.leasehold.cluster.store.DeadHostStall;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Terminal;
@@ -126,7 +127,11 @@ record Trial(
   /** The recommended io timeout, in seconds. */
   private long recommended() {
     long slowest = Math.max(results.reads.slowestNanos(), results.writes.slowestNanos());
-    return Math.max(USUAL_IO_TIMEOUT, (slowest * MARGIN + 999_999_999L) / 1_000_000_000L);
+    return Math.max(leastIoTimeout(), (slowest * MARGIN + 999_999_999L) / 1_000_000_000L);
+  }
+
+  private int leastIoTimeout() {
+    return results.stall.map(DeadHostStall::ioTimeout).orElse(USUAL_IO_TIMEOUT);
   }
 
   String text() {
@@ -142,7 +147,7 @@ record Trial(
       text.append("\nwrites of one sector\n").append(results.writes.histogram());
       text.append("reads\n").append(results.reads.histogram());
       text.append("\nrecommended io timeout: ").append(recommended()).append(" s (").append(MARGIN);
-      text.append(" times the slowest transfer, at least ").append(USUAL_IO_TIMEOUT).append(")\n");
+      text.append(" times the slowest transfer, at least ").append(leastIoTimeout()).append(")\n");
     }
     return text.append('\n').append(words()).append('\n').toString();
   }
@@ -155,10 +160,18 @@ record Trial(
     if (!isSafe()) {
       return "NOT SAFE for leases: it is too slow, no io timeout allows for it.";
     }
-    return hosts == 1
-        ? "No problem was found, as far as one host can see. Run it on two hosts at the same time,"
-            + " with --hosts 2, before you rely on it."
-        : "Safe for leases, as far as " + hosts + " hosts could see.";
+    String verdict =
+        hosts == 1
+            ? "No problem was found, as far as one host can see. Run it on two hosts at the same"
+                  + " time, with --hosts 2, before you rely on it."
+            : "Safe for leases, as far as " + hosts + " hosts could see.";
+    return verdict + results.stall.map(Trial::caveat).orElse("");
+  }
+
+  private static String caveat(DeadHostStall stall) {
+    return ("\nBut %s. Their guests survive that only with an io timeout of at least %d s, which"
+            + " \"leasehold setup\" sets, and without fast failover.")
+        .formatted(stall.words(), stall.ioTimeout());
   }
 
   Json json() {

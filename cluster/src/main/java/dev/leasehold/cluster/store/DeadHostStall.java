@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.store;
+
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Finding.Topic;
+import java.util.Optional;
+
+/**
+ * A file system on which the death of one host stalls the renewals of all other hosts, until the
+ * server has given the dead client up. docs/spec/cluster-file-systems.md has the measurements, and
+ * says why Leasehold cannot avoid the stall.
+ *
+ * <p>A dead host promises nothing, so the survivors keep their guests only if their own leases
+ * outlast the stall. That takes a long io timeout, and rules fast failover out.
+ *
+ * @param fileSystem the name of the file system, for messages
+ * @param seconds the longest stall with the server's default timeouts
+ * @param ioTimeout the shortest io timeout, in seconds, that outlasts the stall with a margin
+ */
+public record DeadHostStall(String fileSystem, int seconds, int ioTimeout) {
+  /**
+   * The MDS waits 60 s for a client, and checks that every 5 s. A lease outlasts a stall of 6 io
+   * timeouts, which leaves time for a failover of the MDS, too.
+   */
+  private static final DeadHostStall CEPHFS = new DeadHostStall("CephFS", 65, 20);
+
+  /** The stall on a type of file system, such as {@code ceph}; empty if none is known. */
+  public static Optional<DeadHostStall> ofType(String type) {
+    return switch (type) {
+      case "ceph", "fuse.ceph-fuse" -> Optional.of(CEPHFS);
+      default -> Optional.empty();
+    };
+  }
+
+  /** Says what happens, as a clause for messages. */
+  public String words() {
+    return "on %s the death of one host stalls the renewals of all other hosts for up to %d s"
+        .formatted(fileSystem, seconds);
+  }
+
+  /** Judges whether the leases of a host with this io timeout, in seconds, outlast the stall. */
+  public Finding judge(int actualIoTimeout) {
+    return actualIoTimeout >= ioTimeout
+        ? Finding.ok(
+            Topic.LOCKSPACE,
+            "%s; an io timeout of %d s outlasts that".formatted(words(), actualIoTimeout))
+        : Finding.warning(
+            Topic.LOCKSPACE,
+            "%s; with an io timeout of %d s, that can stop their guests"
+                .formatted(words(), actualIoTimeout),
+            ("run \"leasehold settings io_timeout %d\", then stop and start the daemon on each host"
+                    + " while that host has no guests")
+                .formatted(ioTimeout));
+  }
+
+  /** Says why there is no fast failover, as a clause for messages. */
+  public String againstFastFailover() {
+    return words() + ", and fast failover would stop their guests after 16 s";
+  }
+}
