@@ -6,14 +6,21 @@
 . "$here/storage/ceph.sh"
 
 store=/srv/shared/leases
-io_timeout=20
+io_timeout='' # the guests of the surviving host depend on what "leasehold setup" chooses
 takeover_limit=300
+scenes="timeouts $scenes"
 
 storage_start() { ceph_start; }
-storage_attach() { ceph_configure "$1"; cephfs_mount "$1"; }
-storage_prepare() { cephfs_mount_on_stor; }
-cephfs_mount_on_stor() { must stor 'cp /mnt/share/ceph.client.fs.keyring /etc/ceph'; cephfs_mount stor; }
+storage_attach() { must "$1" 'cp /mnt/share/ceph.* /etc/ceph/'; cephfs_mount "$1"; }
+storage_prepare() { must stor 'cp /mnt/share/ceph.client.fs.keyring /etc/ceph/'; cephfs_mount stor; }
 
 disk_create() { must stor "cp /mnt/share/empty.raw /srv/shared/$1.raw; sync /srv/shared/$1.raw"; }
 disk_xml() { file_disk_xml "/srv/shared/$1.raw"; }
 disk_copy() { must stor "dd if=/srv/shared/$1.raw of=/mnt/share/found.raw bs=4M iflag=direct"; }
+
+# The death of a host stalls the other host's renewals (docs/spec/cluster-file-systems.md), and each command must allow for that.
+scene_timeouts() {
+  expect_words kvm2 'leasehold check' 'CephFS.*io timeout of 20 s outlasts'
+  expect_words kvm2 'leasehold settings fast_failover 1' 'fast_failover is not possible'
+  expect_words kvm2 'leasehold verify-storage --seconds 2 /srv/shared' 'CephFS.*at least 20 s'
+}

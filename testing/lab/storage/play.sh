@@ -80,12 +80,12 @@ create_guests() {
 
 define_guests() { define_guest "$1" web 1; define_guest "$1" bystander 2; }
 
-# define_guest HOST GUEST NUMBER
+# define_guest HOST GUEST NUMBER [DISK-ELEMENT]
 define_guest() {
   must "$1" "virsh define /dev/stdin <<'XML'
 <domain type='qemu'><name>$2</name><uuid>00000000-0000-4000-8000-00000000000$3</uuid><memory unit='MiB'>32</memory>
 <os><type arch='x86_64' machine='pc'>hvm</type></os><features><acpi/></features>
-<devices><controller type='usb' model='none'/><memballoon model='none'/>$(disk_xml "$2")</devices></domain>
+<devices><controller type='usb' model='none'/><memballoon model='none'/>${4:-$(disk_xml "$2")}</devices></domain>
 XML"
 }
 
@@ -97,6 +97,14 @@ runs() { on "$1" "virsh domstate $2" | grep -q '^running'; } # HOST GUEST
 process_of() { on "$1" "cat /run/libvirt/qemu/$2.pid"; }     # HOST GUEST
 is_protected() { on "$1" 'leasehold status' | grep -q '^protected'; } # HOST
 swap_roles() { local former=$holder; holder=$other other=$former; }
+
+# expect_words HOST COMMAND PATTERN: the output of a command must have a line with this pattern, which is shown.
+expect_words() {
+  local output line
+  output=$(on "$1" "$2")
+  line=$(grep -m 1 -- "$3" <<<"$output") || fail "\"$2\" on $1 does not say \"$3\": $output"
+  note "$1: $line"
+}
 
 # migrate GUEST FROM TO
 migrate() {
