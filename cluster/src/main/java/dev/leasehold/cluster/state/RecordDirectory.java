@@ -2,6 +2,7 @@
 package dev.leasehold.cluster.state;
 
 import dev.leasehold.linux.OpenDirectory;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.io.InputStream;
@@ -11,6 +12,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.SortedMap;
@@ -24,6 +26,11 @@ import java.util.TreeMap;
 public final class RecordDirectory implements Records {
   /** The most files in a directory of records. A directory with more files is not listed. */
   private static final int MOST_FILES = 20_000;
+
+  /** A stale file handle is retried for longer than the second for which GlusterFS caches names. */
+  private static final int MOST_STALE_READS = 15;
+
+  private static final long STALE_PAUSE_MILLIS = 100;
 
   /** Where the directory is. */
   private enum Location {
@@ -102,6 +109,27 @@ public final class RecordDirectory implements Records {
 
   @Override
   public <T> Optional<T> readPart(String name, PartReader<T> reader) throws IOException {
+    for (int reads = 1; ; reads++) {
+      try {
+        return readOnce(name, reader);
+      } catch (IOException e) {
+        if (reads == MOST_STALE_READS || !isStaleHandle(e)) {
+          throw e;
+        }
+        Threads.sleep(STALE_PAUSE_MILLIS);
+      }
+    }
+  }
+
+  /**
+   * Whether a fault is ESTALE: another host has replaced the file, but its name still leads to the
+   * old file on this host. The JDK reports that errno only as a text.
+   */
+  private static boolean isStaleHandle(IOException e) {
+    return String.valueOf(e.getMessage()).toLowerCase(Locale.ROOT).endsWith("stale file handle");
+  }
+
+  private <T> Optional<T> readOnce(String name, PartReader<T> reader) throws IOException {
     try (OpenDirectory records = open(false);
         InputStream in = Channels.newInputStream(records.read(name))) {
       return Optional.of(reader.read(in));

@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Arrays;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -54,6 +55,24 @@ class RecordDirectoryTest {
     assertThatThrownBy(() -> RecordDirectory.readableByAll(directory).replace("one", new byte[1]))
         .isInstanceOf(IOException.class);
     assertThat(directory.toFile().list()).containsExactly("one");
+  }
+
+  @Test
+  void aRecordThatAnotherHostHasJustReplacedIsReadAgain() throws IOException {
+    Records records = RecordDirectory.readableByAll(directory);
+    records.replace("one", new byte[] {7});
+    AtomicInteger reads = new AtomicInteger();
+
+    assertThat(
+            records.<Integer>readPart(
+                "one",
+                in -> {
+                  if (reads.incrementAndGet() < 3) {
+                    throw new IOException("Stale file handle");
+                  }
+                  return in.read();
+                }))
+        .contains(7);
   }
 
   @Test

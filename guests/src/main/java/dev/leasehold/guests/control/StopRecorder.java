@@ -2,6 +2,7 @@
 package dev.leasehold.guests.control;
 
 import dev.leasehold.cluster.MembershipView;
+import dev.leasehold.cluster.StoreWatch;
 import dev.leasehold.guests.domain.Hardware;
 import dev.leasehold.guests.record.Definition;
 import dev.leasehold.guests.record.FirmwareKind;
@@ -16,6 +17,7 @@ import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.EnumMap;
 import java.util.List;
@@ -31,6 +33,12 @@ import java.util.UUID;
  * time may call it.
  */
 final class StopRecorder {
+  /**
+   * For so long a host may read a record that another host has replaced. GlusterFS caches names and
+   * small files for a second.
+   */
+  private static final Duration CACHED_RECORD = Duration.ofSeconds(2);
+
   private final Ports ports;
   private final GuestLedger ledger;
   private final ClusterReader cluster;
@@ -177,6 +185,9 @@ final class StopRecorder {
         ending.filter(
             it ->
                 known.isOf(ports.settings().machine(), it.pid()) && known.run().end() == End.NONE);
+    if (ofRun.isPresent() && mayHaveNewerRecord(known, ofRun.get())) {
+      return false;
+    }
     Kept next =
         new Kept(ofRun.isPresent() ? ended(known, ofRun.get()) : known, stored.get().archive());
     Optional<FirmwareVersion> version =
@@ -211,6 +222,35 @@ final class StopRecorder {
   }
 
   // ---- the end ----
+
+  /**
+   * Whether the guest has just migrated, so that its new host may have written a record that this
+   * host does not see yet. Recording the end would replace that record, and the guest would count
+   * as stopped on purpose: it would not fail over. The lease tells, because no cache has it.
+   */
+  private boolean mayHaveNewerRecord(GuestRecord record, GuestNote.Ending ending) {
+    Instant now = ports.clock().wallTime();
+    boolean hasJustEnded =
+        ending
+            .at()
+            .filter(at -> Duration.between(at, now).abs().compareTo(CACHED_RECORD) < 0)
+            .isPresent();
+    if (!hasJustEnded || ending.cause().end() != End.ON_PURPOSE || record.leases().isEmpty()) {
+      return false;
+    }
+    GuestRecord.RecordedLease lease = record.leases().getFirst();
+    Optional<StoreWatch> store = ports.cluster().in(lease.lockspace());
+    try {
+      return store.isPresent()
+          && store
+              .get()
+              .leader(lease.name())
+              .filter(it -> !it.owner().equals(record.ownerOf(lease)))
+              .isPresent();
+    } catch (IOException e) {
+      return true; // In a moment the end is recorded without the lease.
+    }
+  }
 
   /** Returns the record with the end of its run. Forged leases then cannot restart the guest. */
   private GuestRecord ended(GuestRecord record, GuestNote.Ending ending) throws IOException {

@@ -31,6 +31,10 @@ final class FailoverHost {
     FENCE_COMMAND,
     /** Each read of a guest's record takes longer than a line of a scenario. */
     SLOW_READS,
+    /**
+     * For a second after another host has replaced a guest's record, a read returns the old one.
+     */
+    CACHED_READS,
     /** The host stays off after a reset, until it is booted. */
     STAYS_OFF
   }

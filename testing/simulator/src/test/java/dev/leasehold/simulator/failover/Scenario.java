@@ -318,6 +318,7 @@ public final class Scenario implements World.Driver {
           host.daemon().orElseThrow().restartControllers(60 * World.SECOND);
       case "gets the key" -> host.traits().remove(FailoverHost.Trait.NO_KEY);
       case "reads records slowly" -> host.traits().add(FailoverHost.Trait.SLOW_READS);
+      case "caches records" -> host.traits().add(FailoverHost.Trait.CACHED_READS);
       case "libvirt hangs" -> faults.get().add(SimLibvirt.Fault.HANGS);
       case "libvirt forgets why guests end" -> faults.get().add(SimLibvirt.Fault.FORGETS);
       case "libvirt refuses starts" -> faults.get().add(SimLibvirt.Fault.REFUSES_STARTS);

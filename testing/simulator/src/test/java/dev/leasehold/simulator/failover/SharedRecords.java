@@ -37,6 +37,9 @@ import java.util.function.UnaryOperator;
  */
 final class SharedRecords implements GuestRecords {
 
+  /** The record that a write has replaced, which the caches of other hosts may still have. */
+  private record Replaced(Optional<Kept> before, FailoverHost writer, long at) {}
+
   /** The records on the storage. */
   static final class Content {
     private final SortedMap<UUID, Kept> guests = new TreeMap<>();
@@ -45,6 +48,7 @@ final class SharedRecords implements GuestRecords {
     private final Map<String, Policy> policies = new TreeMap<>();
     private final Map<String, Offer> offers = new TreeMap<>();
     private final Set<UUID> setBack = new HashSet<>();
+    private final Map<UUID, Replaced> replaced = new HashMap<>();
 
     /** Returns the file of a guest as a host with the key reads it. */
     Optional<Kept> kept(UUID guest) {
@@ -162,12 +166,20 @@ final class SharedRecords implements GuestRecords {
     if (host.traits().contains(FailoverHost.Trait.SLOW_READS)) {
       world.scheduler().waitUntil(world.scheduler().now() + 8 * World.SECOND);
     }
-    Optional<Kept> stored = callWithKey(() -> content.kept(guest));
+    Optional<Kept> stored = callWithKey(() -> throughCache(guest));
     seen.put(guest, stored.map(Kept::record));
     if (stored.map(Kept::record).filter(listed::contains).isEmpty()) {
       listedUntil = 0;
     }
     return stored;
+  }
+
+  private Optional<Kept> throughCache(UUID guest) {
+    return Optional.ofNullable(content.replaced.get(guest))
+        .filter(_ -> host.traits().contains(FailoverHost.Trait.CACHED_READS))
+        .filter(it -> !it.writer().equals(host) && world.scheduler().now() - it.at() < World.SECOND)
+        .map(Replaced::before)
+        .orElseGet(() -> content.kept(guest));
   }
 
   @Override
@@ -193,6 +205,9 @@ final class SharedRecords implements GuestRecords {
                 content.setBack.add(record.uuid());
                 world.count("write over an unseen record");
               }
+              content.replaced.put(
+                  record.uuid(),
+                  new Replaced(content.kept(record.uuid()), host, world.scheduler().now()));
               content.put(new Kept(record, archive));
               guest.isRecordedWith(SimArchive.of(archive, world).firmware());
               return true;
