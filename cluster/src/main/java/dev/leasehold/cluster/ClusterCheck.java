@@ -80,6 +80,7 @@ public record ClusterCheck(
   /** Checks one store, and returns whether its storage is present. */
   private boolean examine(
       LeaseStore store, Findings found, BiConsumer<LeaseStore, Findings> withoutLockspace) {
+    store.layerFindings().forEach(found::add);
     if (!store.check(config, found)) {
       return false;
     }

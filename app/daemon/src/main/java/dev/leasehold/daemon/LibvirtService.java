@@ -23,6 +23,7 @@ import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.guests.check.LockSocket;
+import dev.leasehold.guests.check.ReplicationCheck;
 import dev.leasehold.guests.leases.DiskLeases;
 import dev.leasehold.guests.leases.Guest;
 import dev.leasehold.guests.leases.Log;
@@ -49,6 +50,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The virtlockd socket of a daemon, and the leases of guests' disks behind it
@@ -81,6 +83,7 @@ public final class LibvirtService implements Service {
   private volatile Optional<Path> made = Optional.empty();
   private volatile Optional<LastingListener> socket = Optional.empty();
   private volatile List<Finding> storage = List.of();
+  private volatile List<Finding> unsafeLayers = List.of();
 
   /** A guest with a disk that other hosts reach, while they cannot see its lease. */
   private volatile Optional<String> exposedGuest = Optional.empty();
@@ -174,6 +177,7 @@ public final class LibvirtService implements Service {
     // This is a platform thread, because the JDK's file calls block the carrier of a virtual
     // thread, and all requests share the carriers.
     Threads.start("leasehold-directory", this::watch);
+    Threads.start("leasehold-layers", this::watchLayers);
     if (context.environment().ownsState()) {
       Threads.start("leasehold-unknown-guests", this::adoptGuests);
       Threads.start("leasehold-lock-manager", this::watchLibvirt);
@@ -208,6 +212,18 @@ public final class LibvirtService implements Service {
     while (!closed) {
       storage = cluster.stores().getFirst().storageFindings();
       exposedGuest = exposedGuest();
+      context.tasks().sleep(POLL_INTERVAL);
+    }
+  }
+
+  /** Polls the block devices below all stores and disks, any of which may hang. */
+  private void watchLayers() {
+    while (!closed) {
+      unsafeLayers =
+          Stream.concat(
+                  cluster.stores().stream().flatMap(store -> store.layerFindings().stream()),
+                  ReplicationCheck.ofRunningGuests().stream())
+              .toList();
       context.tasks().sleep(POLL_INTERVAL);
     }
   }
@@ -272,6 +288,8 @@ public final class LibvirtService implements Service {
           .find(Name.of(LeaseholdConfig.LOCKSPACE))
           .ifPresent(joined -> reportNotApplied(joined, report));
     }
+    unsafeLayers.forEach(
+        found -> report.addProblem(unsuitable(found).withSeverity(Severity.CRITICAL)));
     for (Finding found : storage) {
       if (found.level() != Finding.Level.OK
           && (found.topic() != Finding.Topic.SHARED || !isLocalStoreIntended())) {
@@ -334,12 +352,16 @@ public final class LibvirtService implements Service {
         host.facts().room());
   }
 
+  private static Problem unsuitable(Finding found) {
+    return ProblemKind.STORAGE_UNSUITABLE
+        .problem()
+        .because(found.words())
+        .with(Field.REMEDY, found.remedy());
+  }
+
   private Problem problemOf(Finding found) {
     if (found.level() != Finding.Level.UNSAFE) {
-      return ProblemKind.STORAGE_UNSUITABLE
-          .problem()
-          .because(found.words())
-          .with(Field.REMEDY, found.remedy());
+      return unsuitable(found);
     }
     return exposedGuest
         .map(guest -> ProblemKind.LEASES_HIDDEN.problem().with(Field.GUEST, guest))

@@ -26,6 +26,7 @@ public record Finding(Level level, Topic topic, String words, String remedy) {
     CONFIGURATION,
     DIRECTORY,
     SHARED,
+    REPLICATION,
     DIRECT_IO,
     PERMISSIONS,
     CLOCK,

@@ -11,6 +11,7 @@ import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.cluster.naming.StorageLayers;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.lease.ValidityCheck;
@@ -373,6 +374,11 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
 
   /** The findings about the storage that need neither a write nor a read of its leases. */
   public abstract List<Finding> storageFindings();
+
+  /** The findings about the block devices below the store, such as DRBD that can split. */
+  public final List<Finding> layerFindings() {
+    return new StorageLayers().ofStore(path());
+  }
 
   /**
    * A warning about the lockspace that is specific to this kind of store; empty if there is none.

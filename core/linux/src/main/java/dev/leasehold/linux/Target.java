@@ -29,6 +29,12 @@ public sealed interface Target {
           (encoded & 0xff) | ((encoded >>> 12) & ~0xffL));
     }
 
+    /** Parses {@code major:minor}. */
+    public static Device parse(String text) {
+      String[] numbers = text.split(":", -1);
+      return new Device(Long.parseLong(numbers[0]), Long.parseLong(numbers[1]));
+    }
+
     @Override
     public String toString() {
       return major + ":" + minor;

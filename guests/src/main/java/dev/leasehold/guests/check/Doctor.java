@@ -40,6 +40,7 @@ public final class Doctor {
         .examine(StoreAddress.primary(directory), answers)
         .forEach(found::add);
     LocalDirectoriesCheck.of(host, config, directory).forEach(found::add);
+    ReplicationCheck.ofAllGuests().forEach(found::add);
     found.add(WatchdogCheck.of(host, config));
     new LibvirtCheck(host, config, found).check();
     return found.all();

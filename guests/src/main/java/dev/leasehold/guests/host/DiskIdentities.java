@@ -100,7 +100,8 @@ public final class DiskIdentities {
 
   /**
    * Says why a guest must not start on the disks and directories that its paths lead to here; empty
-   * if they are the ones that it had.
+   * if they are the ones that it had. A logical volume that is inactive here is left to {@link
+   * LogicalVolumes}.
    *
    * @param domain the definition that would be started
    * @param isHome whether the guest ran on this host
@@ -117,7 +118,9 @@ public final class DiskIdentities {
     for (String path : dataOf(domain)) {
       Optional<DiskIdentity> had = among(record.guest().identities(), path);
       Optional<DiskIdentity> here = find(path);
-      if (here.isEmpty() && !isHiddenFromDaemon(path)) {
+      if (here.isEmpty()
+          && had.filter(DiskIdentity::isLogicalVolume).isEmpty()
+          && !isHiddenFromDaemon(path)) {
         return Optional.of(path + " is missing on this host; mount or activate its storage");
       }
       if (had.isPresent() && here.isPresent() && !had.get().isSame(here.get(), isHome)) {
@@ -128,6 +131,13 @@ public final class DiskIdentities {
       }
     }
     return Optional.empty();
+  }
+
+  /** The recorded identities of the paths with the data of a guest, which excludes its CDs. */
+  static List<DiskIdentity> recordedData(GuestRecord record, Domain domain) {
+    return dataOf(domain).stream()
+        .flatMap(path -> among(record.guest().identities(), path).stream())
+        .toList();
   }
 
   /** Whether a path leads to the very file or directory that a guest had on another host. */
@@ -193,10 +203,7 @@ public final class DiskIdentities {
     if (Sharing.of(mount.type()) == Sharing.UNKNOWN) {
       return mount.source();
     }
-    String[] numbers = mount.device().split(":", -1);
-    Target.Device device =
-        new Target.Device(Long.parseLong(numbers[0]), Long.parseLong(numbers[1]));
-    return facts.fileSystemKey(mount.type(), device).orElse("");
+    return facts.fileSystemKey(mount.type(), Target.Device.parse(mount.device())).orElse("");
   }
 
   private boolean isWithLeases(Mount mount) {

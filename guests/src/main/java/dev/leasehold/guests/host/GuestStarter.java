@@ -128,7 +128,6 @@ public record GuestStarter(
     boolean isHome = origin != Origin.OTHER_HOST;
     // A failover never uses "virsh start", which would restore stale memory saved on this host.
     RebootStart how = origin == Origin.REBOOT ? RebootStart.of(record) : RebootStart.CREATE;
-    refreshPools(kept);
     requireNoPlantedLink(record.guest().name());
     Optional<DomainXml> edited = newerDefinition(record, isHome, lostAt);
     StartPlan plan = StartPlan.of(kept, isHome, Path.of(config.diskLeaseDir()), edited);
@@ -137,6 +136,8 @@ public record GuestStarter(
     if (obstacle.isPresent()) {
       throw new IOException(obstacle.get().words());
     }
+    LogicalVolumes.HOST.activate(DiskIdentities.recordedData(record, plan.domain()));
+    refreshPools(kept); // A pool of logical volumes lists only the active ones.
     if (!isHome) {
       if (inventory
           .definedName(record.uuid())

@@ -80,8 +80,12 @@ public final class LocalCheck implements GuestChecker.Site {
     StartPlan plan = StartPlan.of(guest, false, leases);
     StartCheck check = new StartCheck(record, plan);
     boolean ejects = plan.ejects();
+    Optional<FailoverObstacle> ofVolumes =
+        LogicalVolumes.HOST.obstacle(DiskIdentities.recordedData(record, plan.domain()));
     return host ->
-        Verdict.on(record, missingStore(record).or(() -> check.forecast(host, libvirt)))
+        Verdict.on(
+                record,
+                missingStore(record).or(() -> check.forecast(host, libvirt)).or(() -> ofVolumes))
             .ejecting(ejects);
   }
 

@@ -32,6 +32,14 @@ public record DiskIdentity(String path, String type, String id, long inode, bool
   /** The type of the image of a CD. Each host may have its own copy of that. */
   public static final String MEDIUM = "medium";
 
+  /** The beginning of the id of a logical volume. */
+  public static final String LOGICAL_VOLUME = "lvm:";
+
+  /** Whether the path led to a logical volume of LVM. */
+  public boolean isLogicalVolume() {
+    return type.equals(DEVICE) && id.startsWith(LOGICAL_VOLUME);
+  }
+
   /**
    * Whether this host has the very same data at the path.
    *

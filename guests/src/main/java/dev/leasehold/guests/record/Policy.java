@@ -8,6 +8,7 @@ import dev.leasehold.cluster.state.StoredTime;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 
 /**
  * What an administrator has decided about the failover of one guest or one host. Only commands
@@ -18,16 +19,18 @@ import java.util.Optional;
  * @param drained whether a host takes no guests, because it was drained for maintenance
  * @param apart the group of guests with which a guest should not share a host; empty for none
  * @param handOver the cold move that a drain has begun for a guest, if there is one
+ * @param activation what the drain of a host asks of the destination of its next migration
  */
 public record Policy(
     Instant pausedUntil,
     Optional<Boolean> ha,
     boolean drained,
     String apart,
-    Optional<HandOver> handOver) {
+    Optional<HandOver> handOver,
+    Optional<Activation> activation) {
   /** The policy of a guest or a host about which nothing was decided. */
   public static final Policy USUAL =
-      new Policy(Instant.EPOCH, Optional.empty(), false, "", Optional.empty());
+      new Policy(Instant.EPOCH, Optional.empty(), false, "", Optional.empty(), Optional.empty());
 
   /**
    * Says that a drain shuts one run of a guest down, for another host to start the guest. The drain
@@ -47,6 +50,14 @@ public record Policy(
       return machine.equals(run.machine()) && pid == run.pid() && noted.equals(run.noted());
     }
   }
+
+  /**
+   * Asks a host to activate the logical volumes of a guest that is about to migrate to it.
+   *
+   * @param id a random id, under which that host answers; see {@link Verdicts#activation}
+   * @param target the machine id of that host
+   */
+  public record Activation(UUID id, UUID guest, String target) {}
 
   /** Returns the end of the pause; empty if failover is not paused at this time. */
   public Optional<Instant> pauseAt(Instant now) {
@@ -80,39 +91,56 @@ public record Policy(
             ha.filter(isOn -> !isOn),
             drained,
             apart,
+            Optional.empty(),
             Optional.empty());
     return Optional.of(restrictions).filter(it -> !it.equals(USUAL));
   }
 
   /** Returns this policy with another end of the pause. */
   public Policy withPause(Instant until) {
-    return new Policy(until, ha, drained, apart, handOver);
+    return new Policy(until, ha, drained, apart, handOver, activation);
   }
 
   /** Returns this policy with another choice of high availability. */
   public Policy withHa(Optional<Boolean> choice) {
-    return new Policy(pausedUntil, choice, drained, apart, handOver);
+    return new Policy(pausedUntil, choice, drained, apart, handOver, activation);
   }
 
-  /** Returns this policy with a drain begun or ended. */
+  /**
+   * Returns this policy with a drain begun or ended, and without the request of an earlier drain.
+   */
   public Policy withDrained(boolean isDrained) {
-    return new Policy(pausedUntil, ha, isDrained, apart, handOver);
+    return new Policy(pausedUntil, ha, isDrained, apart, handOver, Optional.empty());
   }
 
   /** Returns this policy with another group of guests that are kept apart. */
   public Policy withApart(String group) {
-    return new Policy(pausedUntil, ha, drained, group, handOver);
+    return new Policy(pausedUntil, ha, drained, group, handOver, activation);
   }
 
   /** Returns this policy with a cold move begun or ended. */
   public Policy withHandOver(Optional<HandOver> move) {
-    return new Policy(pausedUntil, ha, drained, apart, move);
+    return new Policy(pausedUntil, ha, drained, apart, move, activation);
+  }
+
+  /** Returns this policy with a request for an activation made or withdrawn. */
+  public Policy withActivation(Optional<Activation> request) {
+    return new Policy(pausedUntil, ha, drained, apart, handOver, request);
   }
 
   Fields fields() {
     Fields fields =
         new Fields().put("until", pausedUntil).put("drained", drained).put("apart", apart);
     ha.ifPresent(choice -> fields.put("ha", choice));
+    activation.ifPresent(
+        it ->
+            fields.putItems(
+                "activation",
+                List.of(
+                    new Fields()
+                        .put("id", it.id().toString())
+                        .put("guest", it.guest().toString())
+                        .put("target", it.target()))));
     return fields.putItems("hand_over", handOver.map(Policy::fieldsOf).stream().toList());
   }
 
@@ -140,12 +168,26 @@ public record Policy(
             move.get("until", StoredTime::parse)));
   }
 
+  private static Optional<Activation> activationIn(Fields policy) throws DamagedRecordException {
+    List<Fields> items = policy.items("activation");
+    if (items.isEmpty()) {
+      return Optional.empty();
+    }
+    Fields request = items.getFirst();
+    return Optional.of(
+        new Activation(
+            request.get("id", UUID::fromString),
+            request.get("guest", UUID::fromString),
+            request.text("target")));
+  }
+
   static Policy of(Fields fields) throws DamagedRecordException {
     return new Policy(
         fields.get("until", StoredTime::parse),
         fields.find("ha", Boolean::parseBoolean),
         fields.find("drained", Boolean::parseBoolean).orElse(false),
         fields.find("apart").orElse(""),
-        handOverIn(fields));
+        handOverIn(fields),
+        activationIn(fields));
   }
 }

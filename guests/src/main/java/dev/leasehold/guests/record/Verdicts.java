@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.UUID;
 
 /**
  * What one host has found when it checked the guests of the cluster against itself. It publishes
@@ -71,15 +72,20 @@ public final class Verdicts {
   /** The fingerprints of the guests that would lose a CD, sorted. */
   private final long[] ejecting;
 
+  /** See {@link #activation}. */
+  private final Map<UUID, String> activations;
+
   private Verdicts(
       long[] checked,
       Map<Long, FailoverObstacle> obstacles,
       Map<Long, HugePages> hugePages,
-      long[] ejecting) {
+      long[] ejecting,
+      Map<UUID, String> activations) {
     this.checked = checked;
     this.obstacles = obstacles;
     this.hugePages = hugePages;
     this.ejecting = ejecting;
+    this.activations = Map.copyOf(activations);
     Arrays.sort(checked);
     Arrays.sort(ejecting);
   }
@@ -96,7 +102,23 @@ public final class Verdicts {
         all.stream().mapToLong(Verdict::fingerprint).toArray(),
         obstacles,
         hugePages,
-        all.stream().filter(Verdict::ejects).mapToLong(Verdict::fingerprint).toArray());
+        all.stream().filter(Verdict::ejects).mapToLong(Verdict::fingerprint).toArray(),
+        Map.of());
+  }
+
+  /** Returns these verdicts with the answers to drains; see {@link #activation}. */
+  public Verdicts withActivations(Map<UUID, String> answers) {
+    return answers.equals(activations)
+        ? this
+        : new Verdicts(checked.clone(), obstacles, hugePages, ejecting.clone(), answers);
+  }
+
+  /**
+   * Returns the host's answer to a drain: why it has not activated the volumes, or an empty text if
+   * it has. The result is absent until the host has answered.
+   */
+  public Optional<String> activation(Policy.Activation request) {
+    return Optional.ofNullable(activations.get(request.id()));
   }
 
   /**
@@ -157,11 +179,16 @@ public final class Verdicts {
     List<Fields> takers = new ArrayList<>();
     hugePages.forEach(
         (guest, pages) -> takers.add(new Fields().put("guest", guest).put("pages", pages.text())));
+    List<Fields> answers = new ArrayList<>();
+    activations.forEach(
+        (id, failure) ->
+            answers.add(new Fields().put("id", id.toString()).put("failure", shortened(failure))));
     offer
         .put("checked", encode(checked))
         .put("ejecting", encode(ejecting))
         .putItems("obstacle", found)
-        .putItems("takes", takers);
+        .putItems("takes", takers)
+        .putItems("activation", answers);
   }
 
   private static String shortened(String text) {
@@ -181,11 +208,16 @@ public final class Verdicts {
     for (Fields item : offer.items("takes")) {
       hugePages.put(item.get("guest", Long::parseLong), item.get("pages", HugePages::parse));
     }
+    Map<UUID, String> activations = new HashMap<>();
+    for (Fields item : offer.items("activation")) {
+      activations.put(item.get("id", UUID::fromString), item.text("failure"));
+    }
     return new Verdicts(
         offer.find("checked", Verdicts::decode).orElse(new long[0]),
         obstacles,
         hugePages,
-        offer.find("ejecting", Verdicts::decode).orElse(new long[0]));
+        offer.find("ejecting", Verdicts::decode).orElse(new long[0]),
+        activations);
   }
 
   private static String encode(long[] fingerprints) {
@@ -212,11 +244,13 @@ public final class Verdicts {
         && Arrays.equals(checked, that.checked)
         && Arrays.equals(ejecting, that.ejecting)
         && obstacles.equals(that.obstacles)
-        && hugePages.equals(that.hugePages);
+        && hugePages.equals(that.hugePages)
+        && activations.equals(that.activations);
   }
 
   @Override
   public int hashCode() {
-    return Objects.hash(Arrays.hashCode(checked), obstacles, hugePages, Arrays.hashCode(ejecting));
+    return Objects.hash(
+        Arrays.hashCode(checked), obstacles, hugePages, Arrays.hashCode(ejecting), activations);
   }
 }

@@ -76,6 +76,7 @@ public final class ClusterStores {
           store.path() + " is a disk of a guest of this host, so it is left alone; check the name");
     }
     terminal.progress("testing the storage of " + store.path());
+    requireSafe(store.layerFindings(), accepted, terminal);
     LeaseStore.Plan plan;
     try {
       plan = store.plan(config);
@@ -83,7 +84,15 @@ public final class ClusterStores {
       boolean isMissing = e.kind() == LeaseFailure.Kind.MISSING;
       throw new Failure(isMissing ? ExitCode.NO_INPUT : ExitCode.BAD_CONFIGURATION, e.words(), e);
     }
-    for (Finding found : plan.findings()) {
+    requireSafe(plan.findings(), accepted, terminal);
+    terminal.endProgress();
+    return plan.work();
+  }
+
+  /** Fails at an unsafe finding whose topic is not accepted, and prints the other problems. */
+  public static void requireSafe(List<Finding> findings, Set<Topic> accepted, Terminal terminal)
+      throws Failure {
+    for (Finding found : findings) {
       if (found.level() == Level.UNSAFE && !accepted.contains(found.topic())) {
         throw new Failure(ExitCode.BAD_CONFIGURATION, found.words() + "\n" + found.remedy());
       }
@@ -91,8 +100,6 @@ public final class ClusterStores {
         terminal.say(found.words());
       }
     }
-    terminal.endProgress();
-    return plan.work();
   }
 
   /**

@@ -16,9 +16,12 @@ import dev.leasehold.guests.libvirt.LibvirtException;
 import dev.leasehold.guests.libvirt.Virsh;
 import dev.leasehold.guests.maintenance.Drain.LastCheck;
 import dev.leasehold.guests.maintenance.Drain.Tenant;
+import dev.leasehold.guests.record.DiskIdentity;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestStore;
+import dev.leasehold.guests.record.GuestStore.Offer;
+import dev.leasehold.guests.record.Policy.Activation;
 import dev.leasehold.guests.record.Policy.HandOver;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -26,6 +29,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
@@ -43,6 +47,9 @@ final class GuestMover {
 
   /** How long libvirt on both hosts has to begin a migration. */
   private static final Duration BEGIN = Duration.ofMinutes(1);
+
+  /** How long the destination of a migration has to activate the guest's logical volumes. */
+  private static final Duration ACTIVATION = Duration.ofMinutes(1);
 
   /** How long a guest has to shut down. libvirt-guests allows as much. */
   private static final Duration SHUTDOWN = Duration.ofMinutes(5);
@@ -101,6 +108,10 @@ final class GuestMover {
       if (conflict.isPresent()) {
         return conflict;
       }
+      Optional<String> inactive = activateVolumes(host, isCalledOff);
+      if (inactive.isPresent()) {
+        return inactive;
+      }
       Optional<String> xml =
           isPersistent && hasOlderDefinition() ? Optional.of(definition()) : Optional.empty();
       watch(
@@ -115,6 +126,47 @@ final class GuestMover {
     }
     moveAutostart(host, there);
     return Optional.empty();
+  }
+
+  /**
+   * Has the daemon of another host activate the guest's logical volumes, and returns why it has
+   * failed. A daemon of version 0.2.0 never answers. The migration is then tried all the same, and
+   * libvirt refuses it if a volume is missing.
+   */
+  private Optional<String> activateVolumes(String host, BooleanSupplier isCalledOff)
+      throws IOException {
+    Optional<GuestRecord> record =
+        record()
+            .filter(it -> it.guest().identities().stream().anyMatch(DiskIdentity::isLogicalVolume));
+    Optional<Offer> target = record.isPresent() ? offerOf(host) : Optional.empty();
+    if (record.isEmpty() || target.isEmpty()) {
+      return Optional.empty();
+    }
+    String source = record.get().run().machine();
+    Activation request = new Activation(UUID.randomUUID(), uuid, target.get().machine());
+    store.orElseThrow().change(source, it -> it.withActivation(Optional.of(request)));
+    try {
+      boolean _ =
+          await(
+              host + " to activate the volumes of " + name,
+              ACTIVATION,
+              () -> isCalledOff.getAsBoolean() || answerOf(host, request).isPresent());
+      return isCalledOff.getAsBoolean()
+          ? Optional.of("it was called off")
+          : answerOf(host, request).filter(failure -> !failure.isEmpty());
+    } finally {
+      store.orElseThrow().change(source, it -> it.withActivation(Optional.empty()));
+    }
+  }
+
+  private Optional<String> answerOf(String host, Activation request) throws IOException {
+    return offerOf(host).flatMap(it -> it.verdicts().activation(request));
+  }
+
+  private Optional<Offer> offerOf(String host) throws IOException {
+    return store.orElseThrow().offers().stream()
+        .filter(it -> it.host().equalsIgnoreCase(host))
+        .max(Comparator.comparing(Offer::at));
   }
 
   private void watch(Libvirt.Migration migration, String host, BooleanSupplier isCalledOff)

@@ -47,6 +47,7 @@ import dev.leasehold.guests.RunningGuest;
 import dev.leasehold.guests.check.Doctor;
 import dev.leasehold.guests.check.LocalDirectoriesCheck;
 import dev.leasehold.guests.check.LockSocket;
+import dev.leasehold.guests.check.ReplicationCheck;
 import dev.leasehold.guests.check.Surroundings;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
@@ -155,6 +156,8 @@ public final class SetupCommand implements Command {
           ClusterStores.plan(store, config, AcceptedRisks.of(arguments), terminal).stream()
               .map(work -> new Step(work, () -> prepare(store, config, terminal)))
               .toList();
+      ClusterStores.requireSafe(
+          ReplicationCheck.ofAllGuests(), AcceptedRisks.of(arguments), terminal);
       requireNobodyElsewhere(leases);
       requireTogether(config, directory, terminal);
       List<String> hosts = hosts(leases);

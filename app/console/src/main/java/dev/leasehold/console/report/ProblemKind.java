@@ -112,7 +112,10 @@ public enum ProblemKind {
   /** Other hosts see the disks of guests of this host, but not the store with their leases. */
   LEASES_HIDDEN(Severity.CRITICAL),
 
-  /** A check of the storage of the primary store has found a flaw. */
+  /**
+   * A check of the storage has found a flaw. It is critical if the flaw is in a block device below
+   * a store or a guest's disk, such as DRBD that can split.
+   */
   STORAGE_UNSUITABLE(Severity.WARNING),
 
   /** A record of the cluster cannot be read or written. */

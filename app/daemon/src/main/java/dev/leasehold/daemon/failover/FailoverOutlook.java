@@ -10,12 +10,14 @@ import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.Problem.Field;
 import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.guests.host.DrainArrivals;
 import dev.leasehold.guests.host.GuestChecker;
 import dev.leasehold.guests.host.LocalCheck;
 import dev.leasehold.guests.libvirt.Capabilities;
 import dev.leasehold.guests.placement.FailoverFacts;
 import dev.leasehold.guests.placement.FailoverForecast;
 import dev.leasehold.guests.placement.FailoverWarnings;
+import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.guests.record.PollInterval;
 import dev.leasehold.guests.record.Verdicts;
@@ -44,6 +46,7 @@ final class FailoverOutlook {
   private final Records hostRecords;
   private final ClusterWatch stores;
   private final GuestChecker checker;
+  private final DrainArrivals arrivals;
   private final FailoverWarnings warnings = new FailoverWarnings();
   private long roundDue;
   private long forecastDue;
@@ -71,6 +74,7 @@ final class FailoverOutlook {
     this.checker =
         new GuestChecker(
             new LocalCheck(config, store, stores, machine, libvirt, context.clock()::bootNanos));
+    this.arrivals = new DrainArrivals(machine);
     this.roundDue = context.clock().bootNanos();
     this.forecastDue = roundDue;
   }
@@ -99,7 +103,9 @@ final class FailoverOutlook {
       problems = List.of();
       return;
     }
-    verdicts = checker.round(store.records());
+    List<GuestRecord> records = store.records();
+    verdicts =
+        checker.round(records).withActivations(arrivals.answer(store.policies().values(), records));
     if (now - forecastDue >= 0) {
       Optional<MembershipView> hosts = stores.membership();
       if (hosts.isPresent()) {

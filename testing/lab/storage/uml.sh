@@ -1,0 +1,85 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash disable=SC2154,SC2034 # the files of storage.sh share their variables
+# KVM hosts with a kernel of their own, for storage that needs drivers: iSCSI, the device mapper, DRBD and RBD.
+#
+# Each host is a process of user-mode Linux on stor, with the kernel's softdog as its watchdog. Its root file system is an
+# overlay of stor's own, so no disk image has to be built, and the packages are installed once, at full speed.
+# A third cable, which is never pulled, brings the commands of the lab to the host: kvmN is 10.9.N.2.
+
+# Downloads the kernel once, and prints its directory. That of Debian 13 is too slow, because it lacks "seccomp=on".
+uml_kernel() {
+  local trees=${TREES:-${XDG_CACHE_HOME:-$HOME/.cache}/leasehold}
+  local kernel=$trees/user-mode-linux work=$trees/user-mode-linux.work
+  local apt=(apt-get -qq -o "Dir::Etc::SourceList=$work/sources.list" -o Dir::Etc::SourceParts=/dev/null
+    -o "Dir::State::lists=$work/lists" -o "Dir::Cache=$work/cache" -o APT::Sandbox::User=root)
+  (
+    flock 9
+    [ ! -d "$kernel" ] || exit 0
+    rm -rf "$work" && mkdir -p "$work"/{lists,cache/archives}/partial && cd "$work" &&
+      echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $("$here/mirror.sh") forky main" >sources.list &&
+      "${apt[@]}" update && "${apt[@]}" download user-mode-linux &&
+      dpkg -x user-mode-linux_*.deb unpacked && mv unpacked "$kernel" && rm -rf "$work"
+  ) 9>"$kernel.lock" >&2 && echo "$kernel"
+}
+
+host_create() {
+  local kernel
+  kernel=$(uml_kernel) || broken 'the package user-mode-linux cannot be downloaded'
+  (
+    flock 9 # both hosts are created at the same time
+    [ ! -e "$share/kernel" ] || exit 0
+    cp -a "$kernel/usr" "$share/kernel"
+    must stor 'dpkg -i /mnt/share/lab/*.deb; mkdir -p /dev/net; mknod /dev/net/tun c 10 200'
+  ) 9>"$LAB/kernel.lock" || exit 2
+  must stor "/mnt/share/lab/uml-create ${1#kvm} $fire_timeout $io_timeout"
+  host_boot "$1"
+}
+
+host_boot() {
+  local number=${1#kvm}
+  plug_cable "$1" st
+  plug_cable "$1" hb
+  # With soft_panic, the process exits when the watchdog fires.
+  must stor "systemd-run -q --collect -u $1 -p TasksMax=infinity -p KillSignal=9 -p LimitCORE=0 -p StandardOutput=truncate:/mnt/share/$1.console \
+    -E TMPDIR=/dev/shm -E HOME=/tmp /mnt/share/kernel/bin/linux.uml mem=1200M seccomp=on mitigations=off loglevel=5 con0=null,fd:1 con=null ssl=null \
+    root=/dev/root rootfstype=hostfs rootflags=/srv/$1 rw ubd0=/mnt/share/$1.disk softdog.soft_panic=1 systemd.default_timeout_start_sec=300 \
+    vec0:transport=tap,ifname=st$number,gro=1,mac=52:54:00:00:07:0$number vec1:transport=tap,ifname=hb$number,gro=1,mac=52:54:00:00:08:0$number \
+    vec2:transport=tap,ifname=lab$number,gro=1,mac=52:54:00:00:09:0$number"
+  await 300 host_run "$1" 'systemctl is-active multi-user.target' || broken "$1 does not boot: $(tail "$share/$1.console")"
+}
+
+# The other end is uml-shell.
+host_run() {
+  local answer
+  "$debian" up stor 2>/dev/null && ! host_was_reset "$1" || return 255
+  # shellcheck disable=SC2016 # the inner shell expands them
+  answer=$(timeout "$patience" nsenter --net --target "$(container_init stor)" \
+    bash -c 'exec 3<>"/dev/tcp/$0/7000" && printf "%s\0" "$1" >&3 && cat <&3' "10.9.${1#kvm}.2" "$2") && [ -n "$answer" ] || return 255
+  tail -n +2 <<<"$answer"
+  return "${answer%%$'\n'*}"
+}
+
+host_was_reset() { grep -qs 'Software Watchdog Timer expired' "$share/$1.console"; }
+host_power_off() { on stor "systemctl -q stop $1" >/dev/null; }
+host_end() { :; } # it ends with stor
+
+# --- Logical volumes
+
+# create_volumes DEVICE: makes the volume group "vg" with the lease device. No host activates its volumes by itself.
+create_volumes() {
+  must kvm1 "vgcreate --setautoactivation n vg $1; lvcreate -L 64M -n leases vg"
+  must kvm2 'lvchange -ay vg/leases'
+}
+
+# The first extent begins at 1 MiB, and the volumes follow each other: the leases, then web.
+web_offset_mib=65
+
+disk_create() {
+  local host=kvm1
+  [ "$1" = web ] || host=kvm2
+  must $host "lvcreate -L 16M -n $1 vg; dd if=/mnt/share/empty.raw of=/dev/vg/$1 bs=512 count=1 conv=fsync"
+}
+disk_xml() { block_disk_xml "/dev/vg/$1"; }
+
+# copy_web_from FILE: copies the volume of web out of the file that has the whole volume group.
+copy_web_from() { dd if="$1" of="$share/found.raw" bs=1M skip=$web_offset_mib count=16 status=none; }
