@@ -8,7 +8,6 @@
 
 store=/dev/vg/leases
 scenes='refused_start migration power_cut cut_cable_with_fencing cut_cable' # the last one leaves DRBD split
-unsafe='NOT PROTECTED.*DRBD resource r0'
 
 storage_start() { :; }
 
@@ -53,12 +52,11 @@ storage_prepare() {
   note "kvm1: $output"
 }
 
-# Each setup ends with the exit code of "NOT PROTECTED".
-set_up_leasehold() {
-  on kvm1 "leasehold setup --yes --accept replication $setup_options $store" | grep -q "$unsafe" || fail 'setup does not warn of DRBD'
-  must kvm1 'leasehold ha on; leasehold key export >/mnt/share/key'
-  on kvm2 "leasehold key import </mnt/share/key; leasehold setup --yes --accept replication $store" | grep -q "$unsafe" || fail 'setup does not warn of DRBD'
-  must kvm1 'systemctl restart leasehold'
+# The setup ends with the exit code of "NOT PROTECTED".
+set_up_host() {
+  local output
+  output=$(on "$1" "leasehold setup --yes --accept replication $2 $store") && fail "setup on $1 reports success: $output"
+  grep -q '^NOT PROTECTED.*DRBD resource r0' <<<"$output" || fail "setup on $1 does not warn of DRBD: $output"
 }
 
 # The volumes are active on both hosts.

@@ -29,7 +29,9 @@ host_create() {
     flock 9 # both hosts are created at the same time
     [ ! -e "$share/kernel" ] || exit 0
     cp -a "$kernel/usr" "$share/kernel"
-    must stor 'dpkg -i /mnt/share/lab/*.deb; mkdir -p /dev/net; mknod /dev/net/tun c 10 200'
+    # libvirt probes QEMU here, where that is fast, and the hosts inherit its cache.
+    must stor 'dpkg -i /mnt/share/lab/*.deb; mkdir -p /dev/net; mknod /dev/net/tun c 10 200
+      systemctl start libvirtd; virsh capabilities >/dev/null; systemctl -q stop libvirtd{,.socket,-ro.socket,-admin.socket}'
   ) 9>"$LAB/kernel.lock" || exit 2
   must stor "/mnt/share/lab/uml-create ${1#kvm} $fire_timeout $io_timeout"
   host_boot "$1"
@@ -62,6 +64,17 @@ host_run() {
 host_was_reset() { grep -qs 'Software Watchdog Timer expired' "$share/$1.console"; }
 host_power_off() { on stor "systemctl -q stop $1" >/dev/null; }
 host_end() { :; } # it ends with stor
+
+# --- Leasehold
+
+# HA is on in the hosts' own configuration, which saves a restart of the daemon.
+set_up_leasehold() {
+  set_up_host kvm1 "$setup_options"
+  must kvm1 'leasehold key export >/mnt/share/key'
+  must kvm2 'leasehold key import </mnt/share/key'
+  set_up_host kvm2 ''
+}
+set_up_host() { must "$1" "leasehold setup --yes $2 $store"; } # HOST OPTIONS
 
 # --- Logical volumes
 
