@@ -10,10 +10,14 @@
  *       open  delay MS | eio | hang [SKIP [COUNT]] | ok
  *       stat  delay MS | eio | hang [SKIP [COUNT]] | ok       (of all but the root)
  *       drop                            hung requests end without reaching the disk (EIO)
+ *       split | rejoin                  see below
  *
  *   cat MOUNTPOINT/.fault               how many requests hang now
  *
  * With "read stale MS" the file system lies: a read does not see what was written in the last MS milliseconds.
+ *
+ * After "split" this mount is a replica that has lost its replication: what overwrites a part of a file is kept in
+ * memory, where only this mount reads it. Names and new files are still shared. "rejoin" discards those writes.
  *
  * A hung request stays until its kind gets another command, and is then treated by that: with ok it is
  * carried out, it lands late. SKIP requests pass before one hangs; only COUNT requests hang, if given.
@@ -96,6 +100,51 @@ static void make_stale(const char *path, char *buf, size_t size, off_t off) {
   pthread_mutex_unlock(&lock);
 }
 
+/* The writes since "split", oldest first. The lock of the sectors guards them. */
+static int is_split;
+static struct kept {
+  struct kept *next;
+  ino_t inode;
+  off_t off;
+  size_t size;
+  char bytes[];
+} *kept;
+
+/* Keeps a write from the backing file if the storage is split; returns whether it did. */
+static int keep(int fd, const char *buf, size_t size, off_t off) {
+  struct stat st;
+  if (!is_split || fstat(fd, &st) || off + (off_t)size > st.st_size) return 0;
+  struct kept *k = malloc(sizeof *k + size), **end = &kept;
+  if (!k) abort();
+  *k = (struct kept){NULL, st.st_ino, off, size};
+  memcpy(k->bytes, buf, size);
+  while (*end) end = &(*end)->next;
+  *end = k;
+  return 1;
+}
+
+/* Lays the kept writes over what was read from the backing file. */
+static void show_kept(int fd, char *buf, size_t size, off_t off) {
+  struct stat st;
+  if (!kept || fstat(fd, &st)) return;
+  for (struct kept *k = kept; k; k = k->next) {
+    off_t from = k->off > off ? k->off : off;
+    off_t to = k->off + (off_t)k->size < off + (off_t)size ? k->off + (off_t)k->size : off + (off_t)size;
+    if (k->inode == st.st_ino && from < to) memcpy(buf + (from - off), k->bytes + (from - k->off), (size_t)(to - from));
+  }
+}
+
+static void set_split(int split) {
+  pthread_rwlock_wrlock(&sectors);
+  is_split = split;
+  while (!split && kept) {
+    struct kept *first = kept;
+    kept = first->next;
+    free(first);
+  }
+  pthread_rwlock_unlock(&sectors);
+}
+
 static void real(char *buf, const char *path) { snprintf(buf, 4096, "%s%s", root, path); }
 
 /* Waits while a request hangs; -EIO if it was dropped. Called with the lock. */
@@ -137,6 +186,10 @@ static int command(const char *text, size_t size) {
   memcpy(buf, text, size);
   buf[size] = 0;
   int n = sscanf(buf, "%15s %15s %d %d", which, what, &number, &count);
+  if (n == 1 && (!strcmp(which, "split") || !strcmp(which, "rejoin"))) {
+    set_split(!strcmp(which, "split"));
+    return (int)size;
+  }
   pthread_mutex_lock(&lock);
   int result = (int)size;
   if (n == 1 && !strcmp(which, "drop")) {
@@ -236,6 +289,7 @@ static int fs_read(const char *path, char *buf, size_t size, off_t off, struct f
   ssize_t n = pread((int)fi->fh, buf, size, off);
   int result = n < 0 ? -errno : (int)n;
   if (n > 0) make_stale(path, buf, (size_t)n, off);
+  if (n > 0) show_kept((int)fi->fh, buf, (size_t)n, off);
   pthread_rwlock_unlock(&sectors);
   return result;
 }
@@ -246,7 +300,7 @@ static int fs_write(const char *path, const char *buf, size_t size, off_t off, s
   if (e) return e;
   pthread_rwlock_wrlock(&sectors);
   remember(path, (int)fi->fh, size, off);
-  ssize_t n = pwrite((int)fi->fh, buf, size, off);
+  ssize_t n = keep((int)fi->fh, buf, size, off) ? (ssize_t)size : pwrite((int)fi->fh, buf, size, off);
   int result = n < 0 ? -errno : (int)n;
   pthread_rwlock_unlock(&sectors);
   return result;

@@ -269,7 +269,7 @@ public final class Cluster implements AutoCloseable {
    * @param store the identity of the store that the message is about
    * @return the answer to send back, if there is one
    */
-  public Optional<PromiseMessage.Answer> receive(UUID store, PromiseMessage message) {
+  public Optional<PromiseMessage> receive(UUID store, PromiseMessage message) {
     return stores.all().flatMap(it -> it.outages().receive(store, message).stream()).findFirst();
   }
 

@@ -3,6 +3,8 @@ package dev.leasehold.cluster;
 
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.engine.outage.OutageView;
+import dev.leasehold.engine.outage.PeerView;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
@@ -10,17 +12,20 @@ import java.util.Optional;
  * The state of this host in one store with regard to an outage of its storage. It is known from
  * memory, even during an outage.
  *
+ * @param peers the hosts that are asked for their renewals, to detect split storage
  * @param hostNames the names of the store's hosts by their host ids, as far as they are known
  * @param announced the announced outage that is in effect, if there is one
  */
 public record OutageStanding(
     StoreAddress store,
     OutageView view,
+    List<PeerView> peers,
     Map<Long, String> hostNames,
     Optional<AnnouncedOutage> announced) {
 
-  /** Copies the map. */
+  /** Copies the collections. */
   public OutageStanding {
+    peers = List.copyOf(peers);
     hostNames = Map.copyOf(hostNames);
   }
 

@@ -22,5 +22,5 @@ public interface PromiseNetwork {
    * @param addresses as the witness has published them in its {@link HostFacts}. Whoever can write
    *     to the store may have falsified them
    */
-  void send(UUID store, List<String> addresses, PromiseMessage.Question question);
+  void send(UUID store, List<String> addresses, PromiseMessage question);
 }

@@ -489,7 +489,7 @@ final class StoreMembership implements AutoCloseable {
       Optional<LockspaceView> member = inGoodStanding().filter(_ -> phase() == Phase.MEMBER);
       if (inEngine().isPresent()) {
         registry.refresh(member);
-        outages.refresh(member.flatMap(LockspaceView::identity).map(LockspaceIdentity::id));
+        outages.refresh();
       }
       if (member.isPresent()) {
         services.tasks().sleep(services.poll());

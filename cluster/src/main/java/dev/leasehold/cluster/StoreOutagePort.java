@@ -10,14 +10,17 @@ import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.outage.OutagePolicy;
 import dev.leasehold.engine.outage.OutagePort;
 import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.outage.Outages;
 import dev.leasehold.engine.outage.PromiseMessage;
+import dev.leasehold.engine.outage.SplitPort;
 import dev.leasehold.engine.outage.WitnessNotes;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.OutageTerms;
 import dev.leasehold.storage.Reason;
@@ -25,6 +28,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -35,16 +39,17 @@ import java.util.UUID;
 /**
  * Gives the engine what it needs to keep the leases of one store through an outage
  * (docs/internals/outage-design.md): the administrator's policy, the network to the witnesses, and
- * local storage for the engine's witness notes. The witnesses' addresses are kept on this host's
- * own disk, too, because a daemon that is restarted during an outage cannot read them from the
- * store.
+ * local storage for the engine's witness notes. The detection of split storage uses the same
+ * network and disk. The other hosts' addresses are kept on this host's own disk, too, because a
+ * daemon that is restarted during an outage cannot read them from the store.
  *
  * <p>Thread-safe. Only {@link #refresh} touches the store, and one task calls it.
  */
-final class StoreOutagePort implements OutagePort {
+final class StoreOutagePort implements OutagePort, SplitPort {
   private static final String TOPIC = "witnesses";
   private static final RecordKind NOTES = new RecordKind("witness-notes", 1);
   private static final RecordKind CONTACTS = new RecordKind("witness-contacts", 1);
+  private static final RecordKind SPLIT = new RecordKind("storage-split", 1);
 
   /** The addresses of a witness that answers are read again after this time. */
   private static final Duration ADDRESS_AGE = Duration.ofMinutes(1);
@@ -61,7 +66,7 @@ final class StoreOutagePort implements OutagePort {
 
   /**
    * @param store the identity of the store
-   * @param byHostId the witnesses
+   * @param byHostId the hosts that are asked
    */
   private record Contacts(UUID store, Map<Long, Contact> byHostId) {}
 
@@ -118,9 +123,18 @@ final class StoreOutagePort implements OutagePort {
 
   @Override
   public void send(PromiseMessage.Question question) {
+    sendTo(question.witness(), question);
+  }
+
+  @Override
+  public void send(PromiseMessage.RenewalQuestion question) {
+    sendTo(question.witness(), question);
+  }
+
+  private void sendTo(long hostId, PromiseMessage question) {
     contacts.ifPresent(
         known ->
-            Optional.ofNullable(known.byHostId().get(question.witness()))
+            Optional.ofNullable(known.byHostId().get(hostId))
                 .ifPresent(to -> services.network().send(known.store(), to.addresses(), question)));
   }
 
@@ -188,20 +202,77 @@ final class StoreOutagePort implements OutagePort {
                     .put("short_time", terms.shortTime())
                     .put("long_time", terms.longTime())
                     .putAll("witness", terms.witnesses()));
+    save(name, NOTES, fields);
+  }
+
+  private void save(String file, RecordKind kind, Fields fields) throws IOException {
     try {
-      memory.replace(name, NOTES.encode(fields));
+      memory.replace(file, kind.encode(fields));
     } catch (IOException e) {
-      throw new IOException(memory.describe(name) + " cannot be written: " + Reason.of(e), e);
+      throw new IOException(memory.describe(file) + " cannot be written: " + Reason.of(e), e);
     }
+  }
+
+  @Override
+  public Optional<SplitPort> splits() {
+    return Optional.of(this);
+  }
+
+  private String splitName() {
+    return name + "-split";
+  }
+
+  @Override
+  public Set<StaleRecord> loadStale() {
+    try {
+      Set<StaleRecord> records = new HashSet<>();
+      for (Fields item : memory.read(splitName(), SPLIT).orElseGet(Fields::new).items("host")) {
+        records.add(
+            new StaleRecord(
+                item.get("host_id", Long::parseLong),
+                item.get("generation", Long::parseUnsignedLong),
+                item.get("timestamp", Long::parseUnsignedLong)));
+      }
+      return records;
+    } catch (IOException e) {
+      return Set.of(); // A split is detected again, if the other host still answers.
+    }
+  }
+
+  @Override
+  public void saveStale(Set<StaleRecord> records) throws IOException {
+    List<Fields> items =
+        records.stream()
+            .map(
+                record ->
+                    new Fields()
+                        .put("host_id", record.hostId())
+                        .put("generation", Long.toUnsignedString(record.generation()))
+                        .put("timestamp", Long.toUnsignedString(record.timestamp())))
+            .toList();
+    save(splitName(), SPLIT, new Fields().putItems("host", items));
   }
 
   // ---- for the cluster ----
 
   /** Passes a message to the engine if it is about this store, and returns the answer. */
-  Optional<PromiseMessage.Answer> receive(UUID about, PromiseMessage message) {
+  Optional<PromiseMessage> receive(UUID about, PromiseMessage message) {
     return contacts
         .filter(known -> known.store().equals(about))
+        // The contacts may still be those of a lockspace that this one has replaced.
+        .filter(_ -> identity().orElse(about).equals(about))
         .flatMap(_ -> outages().receive(lockspace, message));
+  }
+
+  /** The identity of the lockspace, once the engine has read it. That happens early in a join. */
+  private Optional<UUID> identity() {
+    return services
+        .manager()
+        .lockspaces()
+        .find(lockspace)
+        .filter(view -> view.spec().path().equals(store.address().lockspacePath()))
+        .flatMap(LockspaceView::identity)
+        .map(LockspaceIdentity::id);
   }
 
   boolean hasLeaseholdFormat() {
@@ -219,16 +290,18 @@ final class StoreOutagePort implements OutagePort {
         .forEach(host -> names.putIfAbsent(host.hostId(), HostNames.shown(host.ownerName())));
     return outages()
         .view(lockspace)
-        .map(view -> new OutageStanding(store.address(), view, names, announced()));
+        .map(
+            view ->
+                new OutageStanding(
+                    store.address(), view, outages().peers(lockspace), names, announced()));
   }
 
   /**
-   * Reads the records of the wanted format and the announced outage, and the witnesses' addresses.
-   * If that fails, the last values stay.
-   *
-   * @param identity the identity of the lockspace, if this host has joined it
+   * Reads the records of the wanted format and the announced outage, and the other hosts'
+   * addresses. If that fails, the last values stay.
    */
-  void refresh(Optional<UUID> identity) {
+  void refresh() {
+    Optional<UUID> identity = identity();
     try {
       reads.run(
           "the records in " + store.path(),
@@ -276,28 +349,29 @@ final class StoreOutagePort implements OutagePort {
   }
 
   private void readContacts(UUID identity) throws IOException {
-    Optional<OutageView> view = outages().view(lockspace).filter(OutageView::hasLeaseholdFormat);
-    if (view.isEmpty()) {
-      return;
-    }
+    // For each host that is asked, whether it answers.
+    Map<Long, Boolean> asked = new TreeMap<>();
+    outages().peers(lockspace).forEach(peer -> asked.put(peer.hostId(), peer.answers()));
+    outages().view(lockspace).stream()
+        .flatMap(view -> view.witnesses().stream())
+        .forEach(it -> asked.merge(it.hostId(), it.answer().isPresent(), Boolean::logicalOr));
     long now = services.clock().bootNanos();
     boolean areOld = now - contactsReadAt >= ADDRESS_AGE.toNanos();
     Map<Long, Contact> before = contacts.map(Contacts::byHostId).orElse(Map.of());
-    // While an outage is announced there are no witnesses. Keep their addresses: the witnesses are
-    // named again when the announcement ends, and the store may not answer then.
-    Map<Long, Contact> found = new TreeMap<>(view.get().witnesses().isEmpty() ? before : Map.of());
-    for (OutageView.WitnessView witness : view.get().witnesses()) {
-      Optional<Contact> contact = Optional.ofNullable(before.get(witness.hostId()));
-      if (areOld || contact.isEmpty() || witness.answer().isEmpty()) {
+    Map<Long, Contact> found = new TreeMap<>();
+    for (Map.Entry<Long, Boolean> host : asked.entrySet()) {
+      long hostId = host.getKey();
+      Optional<Contact> contact = Optional.ofNullable(before.get(hostId));
+      if (areOld || contact.isEmpty() || !host.getValue()) {
         // A daemon publishes no address in the moment after its start, before it listens.
         Optional<Contact> known = contact;
         contact =
-            HostRecord.read(store.records(), witness.hostId())
+            HostRecord.read(store.records(), hostId)
                 .map(record -> new Contact(record.name(), record.facts().addresses()))
                 .filter(published -> !published.addresses().isEmpty())
                 .or(() -> known);
       }
-      contact.ifPresent(it -> found.put(witness.hostId(), it));
+      contact.ifPresent(it -> found.put(hostId, it));
     }
     contactsReadAt = areOld ? now : contactsReadAt;
     contacts = Optional.of(new Contacts(identity, found));

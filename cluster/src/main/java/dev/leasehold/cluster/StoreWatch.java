@@ -70,7 +70,10 @@ public final class StoreWatch {
       for (HostView host : manager.lockspaces().hostStatus(lockspace)) {
         if (host.hostId() != me.get().hostId()) {
           Member member = new Member(host.hostId(), host.generation());
-          all.put(member, liveness(member, host));
+          Liveness liveness = liveness(member, host);
+          // No lease can be acquired on split storage, so no failover is to begin.
+          boolean waits = host.respite().isSplit() && liveness.hasMissedRenewal();
+          all.put(member, waits ? Liveness.UNRESPONSIVE : liveness);
         }
       }
       all.put(me.get(), Liveness.ALIVE);

@@ -107,8 +107,8 @@ public final class ClusterService implements Service {
   /** Begins to join the stores in the background, unless that has begun already. */
   void join() {
     if (hasBegun.compareAndSet(false, true)) {
-      cluster.start();
       outages.start();
+      cluster.start();
       context.kept().dropOtherPorts(config.outages().listen());
       witnesses.start(cluster::needsWitnesses, cluster::receive);
     }

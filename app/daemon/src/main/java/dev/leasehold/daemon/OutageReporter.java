@@ -14,6 +14,7 @@ import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.witness.WitnessSocket;
 import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.outage.OutageView;
+import dev.leasehold.engine.outage.PeerView;
 import dev.leasehold.ondisk.Name;
 import java.time.Duration;
 import java.time.Instant;
@@ -25,7 +26,8 @@ import java.util.stream.Stream;
 
 /**
  * Reports whether the guests of this host would survive an outage of each store, and whether they
- * are surviving one now (docs/guide/outages.md). It answers from memory. Thread-safe.
+ * are surviving one now (docs/guide/outages.md). It also reports split storage. It answers from
+ * memory. Thread-safe.
  */
 record OutageReporter(
     DaemonContext context, LeaseholdConfig config, Cluster cluster, WitnessSocket socket)
@@ -47,8 +49,33 @@ record OutageReporter(
     }
   }
 
+  @Override
+  public void splitChanged(Name lockspace) {
+    for (OutageStanding standing : cluster.outages()) {
+      if (lockspace.sameName(Name.of(standing.store().lockspace()))) {
+        context
+            .events()
+            .storageSplit(lockspace, splits(standing).findFirst().map(ProblemText::sentence));
+      }
+    }
+  }
+
+  /** A problem for each host whose renewals the storage lacks. */
+  private static Stream<Problem> splits(OutageStanding standing) {
+    return standing.peers().stream()
+        .filter(PeerView::isSplit)
+        .map(
+            peer ->
+                ProblemKind.STORAGE_SPLIT
+                    .problem()
+                    .with(Field.STORE, standing.store().path())
+                    .with(Field.HOST, standing.nameOf(peer.hostId()))
+                    .with(Field.REACHABLE, peer.answers()));
+  }
+
   void report(Report.Builder report) {
     for (OutageStanding standing : cluster.outages()) {
+      splits(standing).forEach(report::addProblem);
       Report.Outage outage = outageOf(standing);
       report.addOutage(outage);
       if (standing.view().isSurviving()) {

@@ -76,6 +76,12 @@ public interface LeaseListener {
    */
   default void survivesOutage(Name lockspace) {}
 
+  /**
+   * The storage of this lockspace has split, or is whole again; {@link
+   * dev.leasehold.engine.outage.Outages#peers} says which. Also called once after each join.
+   */
+  default void splitChanged(Name lockspace) {}
+
   /** A renewal succeeded after {@link #atRisk} or {@link #survivesOutage}. */
   default void outOfRisk(Name lockspace) {}
 

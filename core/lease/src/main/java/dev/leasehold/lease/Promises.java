@@ -29,6 +29,16 @@ public interface Promises {
         public boolean spares(long hostId, LeaderRecord record, long usualEnd) {
           return false;
         }
+
+        @Override
+        public boolean mayRenewUnseen(long hostId) {
+          return false;
+        }
+
+        @Override
+        public boolean isStorageSplit() {
+          return false;
+        }
       };
 
   /** Whether this host may judge the host that states these terms by their short time. */
@@ -46,4 +56,13 @@ public interface Promises {
    * @param usualEnd 8 io timeouts after its last renewal was seen, in boot-time nanoseconds
    */
   boolean spares(long hostId, LeaderRecord record, long usualEnd);
+
+  /**
+   * Whether a host may be renewing on a replica of the storage that this host does not see, so that
+   * its unchanged record proves nothing (docs/internals/split-storage.md).
+   */
+  boolean mayRenewUnseen(long hostId);
+
+  /** Whether the storage lacks a renewal that another host has confirmed over the network. */
+  boolean isStorageSplit();
 }

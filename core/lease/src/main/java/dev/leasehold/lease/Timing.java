@@ -119,14 +119,14 @@ public record Timing(
    * Returns these times with a W that is safe for deciding that another host is dead. A host can
    * publish a longer W until its lease expires, so its publications must have been read after that
    * moment. Until they have, the W of the result is a year, so that the host does not count as
-   * dead.
+   * dead. The same holds while the storage may have split.
    *
    * @param sinceBootNanos our clock when the host's last renewal had just been read
    * @param ownerIoTimeout No of that host; 0 stands for our own N
    */
   public Timing provenOf(long hostId, long sinceBootNanos, int ownerIoTimeout) {
     long lost = sinceBootNanos + 8L * orOwn(ownerIoTimeout) * NANOS;
-    return published.isReadSince(hostId, lost)
+    return published.isReadSince(hostId, lost) && !promises.mayRenewUnseen(hostId)
         ? expectedOf(hostId)
         : new Timing(ioTimeout, UNKNOWN_FIRE);
   }

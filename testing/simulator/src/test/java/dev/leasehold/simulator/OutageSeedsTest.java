@@ -48,6 +48,13 @@ class OutageSeedsTest {
         .doesNotContainKey("watchdog");
   }
 
+  /** The run fails as soon as a host says that the storage has split. */
+  @Test
+  void noFaultIsTakenForASplit() {
+    Set<Fault> allowed = EnumSet.complementOf(EnumSet.of(Fault.VM_SAVE, Fault.STALE_SECTOR));
+    assertThat(run(allowed, Fault.SPLIT_WATCH)).containsKey("CONFIRMED");
+  }
+
   /** An announcement has just ended, and only the host that is rebooted names no witness yet. */
   @Test
   void aHostWithoutWitnessesSaysFarewell() {

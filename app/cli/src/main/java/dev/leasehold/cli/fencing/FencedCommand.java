@@ -27,6 +27,8 @@ import dev.leasehold.console.hostdaemon.DaemonAnswer;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonSighting;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.lease.FencedHost;
 import dev.leasehold.lease.LeaseArea;
@@ -125,11 +127,11 @@ public final class FencedCommand implements Command {
     if (all.isEmpty()) {
       throw new Failure(ExitCode.LEASE_BUSY, "nothing was changed");
     }
-    requireNoPromise(all);
+    requireUnheard(all);
     all.forEach((where, those) -> show(where, name, those, terminal));
     if (!yes) {
       confirm(terminal, name);
-      requireNoPromise(all); // Check again, because the user may have taken long to answer.
+      requireUnheard(all); // Check again, because the user may have taken long to answer.
     }
     for (Map.Entry<View, List<SeenHost>> one : all.entrySet()) {
       String which = views.size() == 1 ? name : name + " in " + one.getKey().directory().shown();
@@ -257,13 +259,23 @@ public final class FencedCommand implements Command {
   }
 
   /**
-   * Fails if this host has promised to wait for one of these hosts. That host has asked for the
-   * promise, so it is alive, but cannot renew.
+   * Fails if one of these hosts was heard on the network, and so is alive: if it renews on another
+   * replica of split storage, or if it cannot renew and has asked this host for a promise.
    */
-  private static void requireNoPromise(Map<View, List<SeenHost>> all) throws Failure {
+  private static void requireUnheard(Map<View, List<SeenHost>> all) throws Failure {
     for (Map.Entry<View, List<SeenHost>> store : all.entrySet()) {
       DaemonAnswer daemon = DaemonInquiry.ask(store.getKey().directory(), System.getenv());
       for (SeenHost host : store.getValue()) {
+        if (daemon.problems(ProblemKind.STORAGE_SPLIT).stream()
+            .filter(split -> Boolean.parseBoolean(split.get(Field.REACHABLE)))
+            .anyMatch(split -> HostNames.mayBeOf(host.signed(), split.get(Field.HOST)))) {
+          throw new Failure(
+              ExitCode.LEASE_BUSY,
+              ("%s is alive: it answers over the network, and renews its lease on another replica"
+                      + " of the storage%nNothing was changed. Power it off, wait for 10 s, and run"
+                      + " this again.")
+                  .formatted(described(host)));
+        }
         Duration promised =
             daemon
                 .joined()

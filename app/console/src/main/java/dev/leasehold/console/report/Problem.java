@@ -45,6 +45,8 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
     SINCE,
     /** The time until which guests are safe, or wait for their failover, in ISO 8601. */
     UNTIL,
+    /** Whether a host answers over the network: {@code true} or {@code false}. */
+    REACHABLE,
     /** Who holds or held leases, in words for people. */
     HOLDER,
     /** The storage to which a holder wrote, in words for people. */

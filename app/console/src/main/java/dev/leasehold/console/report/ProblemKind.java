@@ -22,6 +22,12 @@ import java.util.Map;
  * leasehold_protected} to 0.
  */
 public enum ProblemKind {
+  /**
+   * The storage of a store lacks renewals that another host has confirmed over the network, so the
+   * two hosts write to different replicas.
+   */
+  STORAGE_SPLIT(Severity.CRITICAL),
+
   /** A guest runs on this host, and has never asked for its leases. */
   GUEST_WITHOUT_LEASES(Severity.CRITICAL),
 

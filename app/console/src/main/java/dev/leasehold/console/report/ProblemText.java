@@ -11,6 +11,7 @@ import dev.leasehold.ondisk.ShellWord;
 import java.time.Instant;
 import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 
@@ -47,7 +48,8 @@ public final class ProblemText {
   }
 
   /**
-   * Returns a line for each problem, except that all guests without leases share the first line.
+   * Returns a line for each problem, except that all guests without leases share one line. That
+   * line comes first, unless the storage has split.
    */
   public static List<Line> lines(List<Problem> problems) {
     List<Line> lines = new ArrayList<>();
@@ -62,6 +64,7 @@ public final class ProblemText {
     if (!withoutLeases.isEmpty()) {
       lines.addFirst(new Line(withoutLeases.getFirst(), withoutLeases(withoutLeases)));
     }
+    lines.sort(Comparator.comparing(line -> line.problem().kind() != ProblemKind.STORAGE_SPLIT));
     return lines;
   }
 
@@ -71,6 +74,12 @@ public final class ProblemText {
     String store = problem.get(Field.STORE);
     String cause = problem.get(Field.CAUSE);
     return switch (problem.kind()) {
+      case STORAGE_SPLIT ->
+          ("STORAGE SPLIT: host %s has renewed its lease in %s, but this host does not see that:"
+                  + " the two write to different replicas. Guests keep running, but none is started"
+                  + " and no host is fenced. Repair the replication, or power that host off and"
+                  + " run: leasehold fenced %s")
+              .formatted(problem.get(Field.HOST), store, ShellWord.of(problem.get(Field.HOST)));
       case GUEST_WITHOUT_LEASES -> withoutLeases(List.of(problem));
       case DISK_WITHOUT_LEASE ->
           ("guest %s writes to the disk behind %s, which can have no lease, because nothing says"

@@ -70,6 +70,7 @@ public record DaemonEvent(
       case HOST_UNFIT, HOST_FIT -> "fitness";
       case LIBVIRT_UNPROTECTED, LIBVIRT_PROTECTED -> LIBVIRT;
       case RESET_COMING -> "reset";
+      case STORAGE_SPLIT, STORAGE_SPLIT_ENDED -> split(lockspace);
       // These events have a key of their own, because neither of them ends a loss of leases. Only a
       // new join does.
       case LOCKSPACE_RESUMED, LOCKSPACE_LEFT -> lockspace + " daemon";
@@ -84,6 +85,11 @@ public record DaemonEvent(
           HOST_ID_CONFLICT ->
           lockspace;
     };
+  }
+
+  /** The subject key of events about a split of the storage. */
+  static String split(String lockspace) {
+    return lockspace + " split";
   }
 
   /** The subject key of events about a host. */

@@ -336,6 +336,20 @@ public final class EventLog implements LeaseListener {
     }
   }
 
+  /**
+   * Records that the storage of a lockspace has split, or that the split has ended.
+   *
+   * @param words describes the split; empty if there is none
+   */
+  public void storageSplit(Name lockspace, Optional<String> words) {
+    if (words.isPresent()) {
+      addNews(EventName.STORAGE_SPLIT, lockspace, Map.of(), words.get());
+    } else if (isKnownBad(DaemonEvent.split(lockspace.toString()))) {
+      String ended = "the split of the storage has ended; leases%s are granted again";
+      add(EventName.STORAGE_SPLIT_ENDED, lockspace, ended.formatted(inFileOf(lockspace)));
+    }
+  }
+
   /** Returns " in PATH" for a lockspace, so that a message shows which storage it is about. */
   private String inFileOf(Name lockspace) {
     return engine

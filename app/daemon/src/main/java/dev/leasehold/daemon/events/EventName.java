@@ -24,6 +24,10 @@ public enum EventName {
   LEASE_AT_RISK(System.Logger.Level.WARNING, false),
   /** Renewals fail, but the guests keep running, because the other hosts have promised to wait. */
   STORAGE_OUTAGE(System.Logger.Level.WARNING, false),
+  /** The storage lacks renewals that another host has confirmed over the network. */
+  STORAGE_SPLIT(System.Logger.Level.ERROR, false),
+  /** After {@link #STORAGE_SPLIT}, the renewals have reappeared, or their host is fenced. */
+  STORAGE_SPLIT_ENDED(System.Logger.Level.WARNING, true),
   /** A renewal has succeeded after {@link #LEASE_AT_RISK} or {@link #STORAGE_OUTAGE}. */
   LEASE_SAFE_AGAIN(System.Logger.Level.WARNING, true),
   /** No renewal succeeded in time: the leases are lost. */

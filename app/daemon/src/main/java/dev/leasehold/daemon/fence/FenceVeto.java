@@ -37,6 +37,10 @@ final class FenceVeto {
     if (HostNames.fencer(signed).isPresent()) {
       return Optional.of("it is already confirmed as fenced");
     }
+    if (unresponsive.respite().isSplit()) {
+      return Optional.of(
+          "the storage has split, so it may be running its guests on another replica");
+    }
     if (unresponsive.respite().isSpared()) {
       return Optional.of("it may be keeping its guests through an outage of the storage");
     }
@@ -70,6 +74,9 @@ final class FenceVeto {
    * @param hosts all records of the additional stores
    */
   static Optional<String> elsewhere(Name signed, List<HostView> hosts, long now) {
+    if (hosts.stream().anyMatch(other -> other.respite().isSplit())) {
+      return Optional.of("the storage of another store has split");
+    }
     return hosts.stream()
         .filter(other -> other.state() != HostState.FREE)
         .filter(other -> !isUnresponsive(other, now) || other.respite().isSpared())

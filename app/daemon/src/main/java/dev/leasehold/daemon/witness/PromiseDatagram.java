@@ -5,6 +5,8 @@ import dev.leasehold.cluster.key.MessageTags;
 import dev.leasehold.engine.outage.PromiseMessage;
 import dev.leasehold.engine.outage.PromiseMessage.Answer;
 import dev.leasehold.engine.outage.PromiseMessage.Question;
+import dev.leasehold.engine.outage.PromiseMessage.RenewalAnswer;
+import dev.leasehold.engine.outage.PromiseMessage.RenewalQuestion;
 import dev.leasehold.engine.outage.PromiseMessage.Verdict;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.Name;
@@ -36,6 +38,10 @@ record PromiseDatagram(UUID store, PromiseMessage message) {
   private static final short QUESTION = 1;
   private static final short ANSWER = 2;
 
+  // Leasehold 0.2.0 ignores these two kinds.
+  private static final short RENEWAL_QUESTION = 3;
+  private static final short RENEWAL_ANSWER = 4;
+
   /** The verdicts by their numbers in a datagram. */
   private static final List<Verdict> VERDICTS =
       List.of(Verdict.PROMISED, Verdict.REFUSED, Verdict.FAREWELL);
@@ -52,6 +58,15 @@ record PromiseDatagram(UUID store, PromiseMessage message) {
         body.putShort(ANSWER).putShort((short) VERDICTS.indexOf(answer.verdict()));
         put(body, answer.asker(), answer.witness(), answer.length(), answer.nonce());
       }
+      case RenewalQuestion question -> {
+        body.putShort(RENEWAL_QUESTION).putShort((short) 0);
+        put(body, 0, 0, question.witness(), Duration.ZERO, question.nonce());
+      }
+      case RenewalAnswer answer -> {
+        body.putShort(RENEWAL_ANSWER).putShort((short) 0);
+        put(body, answer.witness(), 0, Duration.ZERO, answer.nonce());
+        body.putLong(answer.timestamp()).put(answer.signature().bytes());
+      }
     }
     return ByteBuffer.allocate(SIZE).put(body.array()).put(tags.of(body.array())).array();
   }
@@ -59,13 +74,18 @@ record PromiseDatagram(UUID store, PromiseMessage message) {
   /**
    * Writes the common fields. The length is rounded down, so no promise seems longer than it is.
    */
-  private void put(ByteBuffer body, Member asker, long witness, Duration length, long nonce) {
+  private void put(ByteBuffer body, Member member, long witness, Duration length, long nonce) {
+    put(body, member.hostId(), member.generation(), witness, length, nonce);
+  }
+
+  private void put(
+      ByteBuffer body, long hostId, long generation, long witness, Duration length, long nonce) {
     body.putLong(store.getMostSignificantBits())
         .putLong(store.getLeastSignificantBits())
-        .putShort((short) asker.hostId())
+        .putShort((short) hostId)
         .putShort((short) witness)
         .putInt((int) length.toMillis())
-        .putLong(asker.generation())
+        .putLong(generation)
         .putLong(nonce);
   }
 
@@ -81,24 +101,31 @@ record PromiseDatagram(UUID store, PromiseMessage message) {
     short kind = in.getShort();
     int detail = Short.toUnsignedInt(in.getShort());
     UUID store = new UUID(in.getLong(), in.getLong());
-    long askerId = Short.toUnsignedLong(in.getShort());
+    long hostId = Short.toUnsignedLong(in.getShort());
     long witness = Short.toUnsignedLong(in.getShort());
     Duration length = Duration.ofMillis(in.getInt());
     long generation = in.getLong();
     long nonce = in.getLong();
-    if (askerId == 0 || length.isNegative() || length.toSeconds() > OutageTerms.LONGEST) {
+    if (kind == RENEWAL_QUESTION) {
+      return Optional.of(new PromiseDatagram(store, new RenewalQuestion(witness, nonce)));
+    }
+    if (hostId == 0 || length.isNegative() || length.toSeconds() > OutageTerms.LONGEST) {
       return Optional.empty();
     }
-    Member asker = new Member(askerId, generation);
+    Member member = new Member(hostId, generation);
+    long timestamp = in.getLong();
+    Name signature = Name.of(MemorySegment.ofArray(datagram), in.position());
+    if (kind == RENEWAL_ANSWER) {
+      RenewalAnswer answer = new RenewalAnswer(member, signature, nonce, timestamp);
+      return Optional.of(new PromiseDatagram(store, answer));
+    }
     if (kind == QUESTION) {
-      long timestamp = in.getLong();
-      Name signature = Name.of(MemorySegment.ofArray(datagram), in.position());
       Question question =
-          new Question(asker, signature, witness, nonce, timestamp, length, detail != 0);
+          new Question(member, signature, witness, nonce, timestamp, length, detail != 0);
       return Optional.of(new PromiseDatagram(store, question));
     }
     if (kind == ANSWER && detail < VERDICTS.size()) {
-      Answer answer = new Answer(asker, witness, nonce, VERDICTS.get(detail), length);
+      Answer answer = new Answer(member, witness, nonce, VERDICTS.get(detail), length);
       return Optional.of(new PromiseDatagram(store, answer));
     }
     return Optional.empty();

@@ -26,8 +26,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
- * The UDP socket at which a daemon asks its witnesses and answers other hosts. It is open only
- * while a store has Leasehold's format and this host has the cluster key.
+ * The UDP socket at which a daemon asks its witnesses and answers other hosts. It is open if this
+ * host has the cluster key.
  *
  * <p>One thread receives. Another one reads the key and this host's addresses, so that a disk which
  * hangs delays no answer. Thread-safe.
@@ -39,7 +39,7 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
    */
   private static final long POLL_MILLIS = 250;
 
-  /** While the socket is open, the key is read once in this many polls. */
+  /** The key is read once in this many polls. */
   private static final int POLLS_FOR_A_READ = 8;
 
   /**
@@ -58,7 +58,7 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
   @FunctionalInterface
   public interface Receiver {
     /** Returns the answer to send back, if there is one. Must not wait for storage. */
-    Optional<PromiseMessage.Answer> receive(UUID store, PromiseMessage message);
+    Optional<PromiseMessage> receive(UUID store, PromiseMessage message);
   }
 
   private final Optional<String> listen;
@@ -72,6 +72,9 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
   private volatile List<String> addresses = List.of();
   private volatile Optional<String> fault = Optional.empty();
   private volatile boolean closed;
+
+  /** The fault that was logged last. Only the thread that polls uses this field. */
+  private Optional<String> warned = Optional.empty();
 
   /**
    * Creates the socket, which is not opened before {@link #start}.
@@ -92,30 +95,31 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
   }
 
   /**
-   * Begins to open and close the socket as it is needed, and returns at once.
+   * Begins to keep the socket open, and returns at once.
    *
-   * @param isNeeded whether a store has Leasehold's format; asked four times a second
+   * @param isNeeded whether a store has Leasehold's format, so that it is worth a warning if the
+   *     socket cannot be opened. In sanlock's format it only serves to detect split storage
    */
   public void start(BooleanSupplier isNeeded, Receiver receiver) {
     Threads.start(
         "leasehold-witness-socket",
         () -> {
-          long unneeded = 0;
           for (long poll = 0; !closed; poll++) {
-            // The socket stays open for a while after it was last needed, because this host may be
-            // about to join the store again.
-            unneeded = isNeeded.getAsBoolean() ? 0 : unneeded + 1;
-            if (unneeded == 0
-                && (poll % POLLS_FOR_A_READ == 0 || (channel.isEmpty() && fault.isEmpty()))) {
+            if (poll % POLLS_FOR_A_READ == 0 || (channel.isEmpty() && fault.isEmpty())) {
               maintain(receiver, poll % POLLS_FOR_ADDRESSES == 0);
-            } else if (unneeded > POLLS_FOR_ADDRESSES) {
-              shut();
-              fault = Optional.empty();
+              warnOnce(fault().filter(_ -> isNeeded.getAsBoolean()));
             }
             Threads.sleep(POLL_MILLIS);
           }
           shut();
         });
+  }
+
+  private void warnOnce(Optional<String> cause) {
+    if (cause.isPresent() && !cause.equals(warned)) {
+      warning.accept("this host cannot talk to its witnesses: " + cause.get());
+    }
+    warned = cause;
   }
 
   private void maintain(Receiver receiver, boolean readsAddresses) {
@@ -131,11 +135,7 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
       fault = Optional.empty();
     } catch (IOException e) {
       // An open socket keeps the key that was read last, because guests may depend on it now.
-      Optional<String> cause = Optional.of(String.valueOf(e.getMessage()));
-      if (!cause.equals(fault) && channel.isEmpty()) {
-        warning.accept("this host cannot talk to its witnesses: " + cause.get());
-      }
-      fault = cause;
+      fault = Optional.of(String.valueOf(e.getMessage()));
     }
   }
 
@@ -208,7 +208,7 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
   }
 
   @Override
-  public void send(UUID store, List<String> to, PromiseMessage.Question question) {
+  public void send(UUID store, List<String> to, PromiseMessage question) {
     PromiseDatagram datagram = new PromiseDatagram(store, question);
     to.forEach(text -> WitnessAddresses.parse(text).ifPresent(it -> sendTo(it, datagram)));
   }
@@ -231,10 +231,7 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
     return addresses;
   }
 
-  /**
-   * Says why the socket could not be opened, and what to do. It is empty if the socket is open, or
-   * is not needed.
-   */
+  /** Says why the socket could not be opened, and what to do. It is empty if the socket is open. */
   public Optional<String> fault() {
     return fault.filter(_ -> channel.isEmpty());
   }

@@ -7,6 +7,8 @@ import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.MessageTags;
 import dev.leasehold.engine.outage.PromiseMessage.Answer;
 import dev.leasehold.engine.outage.PromiseMessage.Question;
+import dev.leasehold.engine.outage.PromiseMessage.RenewalAnswer;
+import dev.leasehold.engine.outage.PromiseMessage.RenewalQuestion;
 import dev.leasehold.engine.outage.PromiseMessage.Verdict;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.Name;
@@ -32,11 +34,16 @@ class PromiseDatagramTest {
       new PromiseDatagram(
           STORE, new Answer(ASKER, 3, -5, Verdict.FAREWELL, Duration.ofMillis(1500)));
 
+  private static final PromiseDatagram RENEWAL_QUESTION =
+      new PromiseDatagram(STORE, new RenewalQuestion(3, -5));
+  private static final PromiseDatagram RENEWAL_ANSWER =
+      new PromiseDatagram(STORE, new RenewalAnswer(ASKER, Name.of("kvm1"), -5, 1234));
+
   private final MessageTags tags = ClusterKey.generate().messageTags();
 
   @Test
   void messagesArriveAsTheyWereSentAndHaveOneSize() {
-    for (PromiseDatagram datagram : List.of(QUESTION, ANSWER)) {
+    for (PromiseDatagram datagram : List.of(QUESTION, ANSWER, RENEWAL_QUESTION, RENEWAL_ANSWER)) {
       assertThat(datagram.encode(tags)).hasSize(PromiseDatagram.SIZE);
       assertThat(PromiseDatagram.decode(datagram.encode(tags), tags)).contains(datagram);
     }

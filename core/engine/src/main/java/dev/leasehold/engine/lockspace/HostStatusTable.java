@@ -87,7 +87,7 @@ final class HostStatusTable {
    * @param ended the time after the read: what the read shows had happened by then
    */
   synchronized ScanResult scan(MemorySegment area, long started, long ended) {
-    OptionalLong previousScan = scanned ? OptionalLong.of(lastScanStarted) : OptionalLong.empty();
+    OptionalLong previousScan = lastScanStarted();
     long missed = 0;
     if (!scanned) {
       firstCheck = ended;
@@ -168,6 +168,11 @@ final class HostStatusTable {
     return geometry;
   }
 
+  /** When the last complete read of the area began; empty before the first read. */
+  synchronized OptionalLong lastScanStarted() {
+    return scanned ? OptionalLong.of(lastScanStarted) : OptionalLong.empty();
+  }
+
   /** Whether the area has been read yet. */
   synchronized boolean hasScanned() {
     return scanned;
@@ -227,7 +232,8 @@ final class HostStatusTable {
     return new Respite(
         Duration.ofNanos(unresponsiveSince(host, last) - last),
         Duration.ofNanos(promisedUntil > Math.max(usualEnd, now) ? promisedUntil - now : 0),
-        timing.promises().spares(host.hostId(), host.record(), usualEnd));
+        timing.promises().spares(host.hostId(), host.record(), usualEnd),
+        timing.promises().isStorageSplit());
   }
 
   private long unresponsiveSince(HostEntry host, long lastLive) {

@@ -273,6 +273,7 @@ final class LockspaceLife {
     AreaObserver observer =
         (bytes, started, ended) -> {
           var _ = seen.scan(bytes, started, ended);
+          lockspace.outages().splits().scanned();
           lockspace.setFormerIoTimeout(seen.view(spec.hostId(), ended).ioTimeout());
         };
     ReacquirePolicy policy =

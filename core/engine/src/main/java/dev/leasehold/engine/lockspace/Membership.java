@@ -30,6 +30,7 @@ final class Membership implements MemberLockspace {
   private final Optional<LeaseArea> area;
   private final HostLease lease;
   private final NamedFile file;
+  private final SplitWatch splits;
   private final HostStatusTable table;
   private final HostNotices notices;
   private final EventHub events;
@@ -53,6 +54,7 @@ final class Membership implements MemberLockspace {
         new HostLease(
             timing, services.clock(), lockspace.term(), joined, () -> lockspace.changed().raise());
     this.file = new NamedFile(lockspace, area, lease);
+    this.splits = lockspace.outages().splits();
     this.notices =
         new HostNotices(spec.hostId(), table.geometry().maxHosts(), lockspace.tellsFor().toNanos());
     this.events = new EventHub(services.tasks());
@@ -137,6 +139,11 @@ final class Membership implements MemberLockspace {
   @Override
   public void checkPath() throws LeaseException {
     file.probeAndEnsureThere();
+  }
+
+  @Override
+  public void ensureNotSplit() throws LeaseException {
+    splits.ensureNotSplit();
   }
 
   @Override

@@ -11,6 +11,8 @@ import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.outage.PromiseMessage;
 import dev.leasehold.engine.outage.PromiseMessage.Answer;
 import dev.leasehold.engine.outage.PromiseMessage.Question;
+import dev.leasehold.engine.outage.PromiseMessage.RenewalAnswer;
+import dev.leasehold.engine.outage.PromiseMessage.RenewalQuestion;
 import dev.leasehold.engine.outage.PromiseMessage.Verdict;
 import dev.leasehold.engine.outage.WitnessNotes;
 import dev.leasehold.engine.port.Tasks;
@@ -85,6 +87,7 @@ final class OutageKeeper {
   private final LeaseTerm term;
   private final Witness witness;
   private final StopSwitch stop;
+  private final SplitWatch splits;
   private final Tasks.Signal notesDue;
   private final Tasks.Signal notesDone;
   private final AtomicBoolean isRunning = new AtomicBoolean();
@@ -145,6 +148,12 @@ final class OutageKeeper {
     this.stop = new StopSwitch(services.clock(), services.tasks());
     this.notesDue = services.tasks().newSignal();
     this.notesDone = services.tasks().newSignal();
+    this.splits = new SplitWatch(lockspace, witness.renewals(), stop);
+  }
+
+  /** The detection of split storage, which uses the same network and ends with this keeper. */
+  SplitWatch splits() {
+    return splits;
   }
 
   // ---- the life of the lockspace ----
@@ -173,6 +182,7 @@ final class OutageKeeper {
    * it.
    */
   void scan(MemorySegment area, HostStatusTable hosts) {
+    splits.scanned();
     readFormat(area, hosts.geometry());
     hasScanned = true;
     boolean isWished = policy().flatMap(OutagePolicy::leaseholdFormat).orElse(false);
@@ -394,9 +404,14 @@ final class OutageKeeper {
   // ---- messages ----
 
   /** See {@link Outages#receive}. */
-  Optional<Answer> receive(PromiseMessage message) {
+  Optional<PromiseMessage> receive(PromiseMessage message) {
     return switch (message) {
-      case Question question -> answer(question);
+      case RenewalQuestion question -> splits.answer(question).map(PromiseMessage.class::cast);
+      case RenewalAnswer answer -> {
+        splits.hear(answer);
+        yield Optional.empty();
+      }
+      case Question question -> answer(question).map(PromiseMessage.class::cast);
       case Answer answer -> {
         if (member.equals(Optional.of(answer.asker())) && term.hear(answer)) {
           heard.put(answer.witness(), new Heard(answer.verdict(), services.clock().bootNanos()));

@@ -4,9 +4,11 @@ package dev.leasehold.engine.lockspace;
 import dev.leasehold.engine.outage.OutagePort;
 import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.outage.Outages;
+import dev.leasehold.engine.outage.PeerView;
 import dev.leasehold.engine.outage.PromiseMessage;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.Name;
+import java.util.List;
 import java.util.Optional;
 
 /** Forwards each call about outages to the lockspace that it concerns. Thread-safe. */
@@ -14,10 +16,11 @@ record OutageManager(Services services, LockspaceTable table) implements Outages
   @Override
   public void use(Name lockspace, String path, OutagePort port) {
     services.outagePorts().set(lockspace, path, port);
+    keeper(lockspace).ifPresent(keeper -> keeper.splits().start());
   }
 
   @Override
-  public Optional<PromiseMessage.Answer> receive(Name lockspace, PromiseMessage message) {
+  public Optional<PromiseMessage> receive(Name lockspace, PromiseMessage message) {
     return keeper(lockspace).flatMap(keeper -> keeper.receive(message));
   }
 
@@ -34,6 +37,11 @@ record OutageManager(Services services, LockspaceTable table) implements Outages
   @Override
   public Optional<OutageView> view(Name lockspace) {
     return keeper(lockspace).flatMap(OutageKeeper::view);
+  }
+
+  @Override
+  public List<PeerView> peers(Name lockspace) {
+    return keeper(lockspace).map(keeper -> keeper.splits().peers()).orElse(List.of());
   }
 
   private Optional<OutageKeeper> keeper(Name lockspace) {

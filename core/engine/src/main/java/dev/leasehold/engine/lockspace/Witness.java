@@ -81,6 +81,7 @@ final class Witness implements Promises {
   private final long ownHostId;
   private final Clock clock;
   private final long started;
+  private final ConfirmedRenewals renewals;
   private final Map<Long, Long> promised = new TreeMap<>();
   private final Map<Long, Doubt> doubts = new TreeMap<>();
 
@@ -109,6 +110,12 @@ final class Witness implements Promises {
     this.ownHostId = ownHostId;
     this.clock = clock;
     this.started = clock.bootNanos();
+    this.renewals = new ConfirmedRenewals(clock);
+  }
+
+  /** The renewals that the other hosts have confirmed over the network. */
+  ConfirmedRenewals renewals() {
+    return renewals;
   }
 
   // ---- what this host must wait for ----
@@ -141,8 +148,21 @@ final class Witness implements Promises {
     // A claim (the record that a join writes) may have landed late, on the record of another host
     // that still has its leases and keeps running.
     return record.isClaim()
+        || mayRenewUnseen(hostId)
         || (record.outageTerms().isPresent()
             && (isProlonged || isAnnounced || isReconnecting(now)));
+  }
+
+  @Override
+  public boolean mayRenewUnseen(long hostId) {
+    // A rebooted host may replace its own former record on split storage. That gives it no lease,
+    // and only as a member can it report the split and confirm its renewals.
+    return hostId == ownHostId ? renewals.isStale(hostId) : renewals.mayRenewUnseen(hostId);
+  }
+
+  @Override
+  public boolean isStorageSplit() {
+    return renewals.isSplit();
   }
 
   // ---- doubts ----

@@ -32,4 +32,9 @@ public interface OutagePort {
    *     anyway
    */
   void saveNotes(WitnessNotes notes) throws IOException;
+
+  /** The port for the detection of split storage; empty if this host takes no part in that. */
+  default Optional<SplitPort> splits() {
+    return Optional.empty();
+  }
 }

@@ -3,6 +3,7 @@ package dev.leasehold.engine.outage;
 
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.Name;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -20,7 +21,7 @@ public interface Outages {
    *
    * @return the answer to send back, if there is one
    */
-  Optional<PromiseMessage.Answer> receive(Name lockspace, PromiseMessage message);
+  Optional<PromiseMessage> receive(Name lockspace, PromiseMessage message);
 
   /**
    * Declares that the disks of another host are wanted, for example for a failover. Until that host
@@ -37,4 +38,7 @@ public interface Outages {
 
   /** This host's outage state; empty if it has no delta lease in the lockspace. Does no I/O. */
   Optional<OutageView> view(Name lockspace);
+
+  /** The hosts that are asked for their renewals, by rising host id. Does no I/O. */
+  List<PeerView> peers(Name lockspace);
 }

@@ -38,7 +38,27 @@ public sealed interface PromiseMessage {
   record Answer(Member asker, long witness, long nonce, Verdict verdict, Duration length)
       implements PromiseMessage {}
 
-  /** The kinds of answer. */
+  /**
+   * Asks a host for its last renewal, to detect split storage (docs/internals/split-storage.md). It
+   * asks for no promise.
+   *
+   * @param witness the host id that is asked
+   * @param nonce a random number that the answer repeats, so that an older answer is not accepted
+   */
+  record RenewalQuestion(long witness, long nonce) implements PromiseMessage {}
+
+  /**
+   * Confirms that the storage has reported a renewal of the answering host as written.
+   *
+   * @param witness the host that answers
+   * @param signature the name in its delta lease
+   * @param nonce the nonce of the question
+   * @param timestamp the timestamp of that renewal
+   */
+  record RenewalAnswer(Member witness, Name signature, long nonce, long timestamp)
+      implements PromiseMessage {}
+
+  /** The kinds of answer to a {@link Question}. */
   enum Verdict {
     /** The witness promises, and is willing to promise again. */
     PROMISED,

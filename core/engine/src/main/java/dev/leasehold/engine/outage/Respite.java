@@ -10,9 +10,11 @@ import java.time.Duration;
  * @param extra the time that is added to the usual wait; negative for a fast failover
  * @param promised the remaining time of this host's promise to it; zero unless the promise lasts
  *     beyond 8 io timeouts after its last renewal
- * @param isSpared whether the host may be surviving a storage outage, so that it must not be fenced
+ * @param isSpared whether the host must not be fenced, because it may be surviving a storage
+ *     outage, or the storage may have split
+ * @param isSplit whether the storage has split, so that no host counts as dead
  */
-public record Respite(Duration extra, Duration promised, boolean isSpared) {
+public record Respite(Duration extra, Duration promised, boolean isSpared, boolean isSplit) {
   /** For a host that states no terms. */
-  public static final Respite NONE = new Respite(Duration.ZERO, Duration.ZERO, false);
+  public static final Respite NONE = new Respite(Duration.ZERO, Duration.ZERO, false, false);
 }

@@ -349,6 +349,11 @@ record AcquireCommand(
       for (Part part : parts) {
         try {
           members.get(part.index).ensureValid();
+          // A holder that asks again for its own lease keeps it, also on split storage.
+          if (part.place instanceof LocalDecision.Fresh
+              || part.place instanceof LocalDecision.Joined) {
+            members.get(part.index).ensureNotSplit();
+          }
         } catch (LeaseException e) {
           return Optional.of(Refusal.of(part.index, part.lease, e));
         }

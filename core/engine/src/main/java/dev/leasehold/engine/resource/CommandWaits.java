@@ -52,6 +52,8 @@ final class CommandWaits {
     OTHER_REFUSED(ErrorCode.EPERM, "another lease of the request was refused"),
     /** The caller does not want to wait any longer. */
     PATIENCE_OVER(ErrorCode.ACQUIRE_OWNED_RETRY, "the time to wait is over"),
+    /** The storage has split, so no wait can prove that the owner is gone. */
+    STORAGE_SPLIT(ErrorCode.ACQUIRE_OWNED_RETRY, "the storage has split"),
     /** The owner's outage terms would make the wait last for many minutes. */
     OWNER_TAKES_LONG(ErrorCode.ACQUIRE_OWNED_RETRY, "its owner may be outliving a storage outage");
 

@@ -106,6 +106,7 @@ record LeaseAcquirer(
   }
 
   private void acquireOnce() throws LeaseException, FileChanging {
+    resource.member().ensureNotSplit();
     OpenLease open = files.openOrMake(resource, request, waits);
     Optional<PaxosHold> born = open.lease().hold();
     resource.opened(open);
@@ -285,7 +286,9 @@ record LeaseAcquirer(
       ResourceId lease = request.where().id();
       HolderLabel who = options.label().orElse(HolderLabel.NONE);
       context.tell(ear -> ear.ownerUnresponsive(lease, owner, who));
-      if (options.patience().isEmpty() && takesLong(owner)) {
+      if (resource.member().timing().promises().isStorageSplit()) {
+        waits.callOff(CommandWaits.Reason.STORAGE_SPLIT);
+      } else if (options.patience().isEmpty() && takesLong(owner)) {
         waits.callOff(CommandWaits.Reason.OWNER_TAKES_LONG);
       }
     }

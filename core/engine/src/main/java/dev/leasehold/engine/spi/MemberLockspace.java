@@ -88,6 +88,15 @@ public interface MemberLockspace extends ValidityCheck, HostViews {
   void checkPath() throws LeaseException;
 
   /**
+   * Checks that the storage is not known to have split (docs/internals/split-storage.md). Otherwise
+   * no holder may get a lease that it does not have yet; held leases stay valid. Right after a join
+   * this may wait for the host's own disk.
+   *
+   * @throws LeaseException ENOSPC (-28) with the reason; AIO_TIMEOUT if that disk hangs
+   */
+  void ensureNotSplit() throws LeaseException;
+
+  /**
    * Whether the lockspace is failing, being removed, or gone. Releases then skip the disk
    * (docs/spec/algorithms.md 3.5, 4.3).
    */

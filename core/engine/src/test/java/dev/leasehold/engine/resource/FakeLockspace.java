@@ -119,6 +119,9 @@ final class FakeLockspace implements MemberLockspace {
   public void checkPath() {}
 
   @Override
+  public void ensureNotSplit() {}
+
+  @Override
   public boolean dead() {
     return dead;
   }

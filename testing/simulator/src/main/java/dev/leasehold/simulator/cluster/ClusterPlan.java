@@ -70,6 +70,8 @@ record ClusterPlan(
   private static final Set<Fault> NEED_TERMS =
       EnumSet.range(Fault.RESTART_IN_OUTAGE, Fault.FORMAT_CHANGE);
 
+  private static final Set<Fault> OF_NETWORK = EnumSet.of(Fault.NETWORK_FAULTS, Fault.PARTITION);
+
   /** Whether the lockspace begins in Leasehold's format, and its hosts publish outage terms. */
   boolean statesTerms() {
     return has(Fault.OUTAGE_TERMS) || has(Fault.COMMON_OUTAGE);
@@ -179,7 +181,10 @@ record ClusterPlan(
       faults.remove(Fault.COMMON_OUTAGE);
     }
     if (!faults.containsKey(Fault.OUTAGE_TERMS) && !faults.containsKey(Fault.COMMON_OUTAGE)) {
-      faults.keySet().removeAll(NEED_TERMS);
+      boolean hasNetwork = faults.containsKey(Fault.SPLIT_WATCH);
+      faults
+          .keySet()
+          .removeIf(it -> NEED_TERMS.contains(it) && !(hasNetwork && OF_NETWORK.contains(it)));
     }
     boolean watchdog = dice.chance(0.7);
     if (!watchdog) {
@@ -286,6 +291,7 @@ record ClusterPlan(
       case VM_SAVE, RAISED_NUM_HOSTS, NEW_FORMAT, FENCED, COMPARE_AND_WRITE -> 0.3;
       case TWIN_ID, TWIN_NAME, OUTAGE_TERMS, COMMON_OUTAGE -> 0.1;
       case FORMAT_CHANGE -> 0.2;
+      case SPLIT_WATCH -> 0;
       case GARBAGE, STALE_SECTOR -> 0.1;
       case C_HOSTS, MIXED_TIMEOUTS -> 0.25;
       case STORAGE_LOSS, UNKILLABLE_GUEST, SUSPEND -> 0.3;

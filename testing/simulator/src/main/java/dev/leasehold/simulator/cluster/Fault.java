@@ -120,7 +120,12 @@ public enum Fault {
   /** An outage is announced, or its announcement ends. */
   ANNOUNCEMENT(true),
   /** The administrator asks for the other format of the lockspace. */
-  FORMAT_CHANGE(true);
+  FORMAT_CHANGE(true),
+  /**
+   * Hosts confirm their renewals to each other, in either format, to detect split storage. None of
+   * the other faults may be taken for a split. No seed picks this by itself.
+   */
+  SPLIT_WATCH(false);
 
   /** The faults that must not cause any guest to be stopped, except on a host that is rebooted. */
   public static final Set<Fault> HARMLESS =

@@ -9,6 +9,8 @@ import dev.leasehold.engine.outage.OutagePort;
 import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.outage.Outages;
 import dev.leasehold.engine.outage.PromiseMessage;
+import dev.leasehold.engine.outage.SplitPort;
+import dev.leasehold.engine.outage.SplitPort.StaleRecord;
 import dev.leasehold.engine.outage.WitnessNotes;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.lease.Member;
@@ -24,6 +26,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 
 /**
@@ -51,6 +54,9 @@ final class Witnesses {
   private final Map<Integer, Endpoint> endpoints = new TreeMap<>();
   private final Map<Integer, WitnessNotes> notes = new HashMap<>();
 
+  /** The stale records that each machine has saved, by its lane. */
+  private final Map<Integer, Set<StaleRecord>> stale = new HashMap<>();
+
   /** Until when each link is cut, in nanoseconds of simulated time. */
   private final Map<Link, Long> cuts = new HashMap<>();
 
@@ -66,7 +72,7 @@ final class Witnesses {
 
   /** Connects an engine that has just been started. */
   void attach(Seat seat, LeaseManager manager) {
-    if (!world.plan().statesTerms()) {
+    if (!world.plan().statesTerms() && !world.plan().has(Fault.SPLIT_WATCH)) {
       return;
     }
     Endpoint endpoint = new Endpoint(seat.lane(), seat, manager.outages());
@@ -97,6 +103,11 @@ final class Witnesses {
     return Optional.ofNullable(endpoints.get(machine.plan().lane()))
         .filter(endpoint -> !endpoint.seat().group().dead())
         .flatMap(endpoint -> endpoint.outages().view(SPACE));
+  }
+
+  /** Whether a machine has saved on its local disk that the storage has split. */
+  boolean knowsOfSplit(Machine machine) {
+    return !stale.getOrDefault(machine.plan().lane(), Set.of()).isEmpty();
   }
 
   /** Makes hosts give promises from now on even to an owner whose lease they are waiting for. */
@@ -165,8 +176,9 @@ final class Witnesses {
     }
   }
 
-  private void answer(int from, int to, PromiseMessage.Answer answer) {
-    world.count(answer.verdict().name());
+  private void answer(int from, int to, PromiseMessage answer) {
+    world.count(
+        answer instanceof PromiseMessage.Answer promise ? promise.verdict().name() : "CONFIRMED");
     transmit(from, to, answer);
   }
 
@@ -174,7 +186,7 @@ final class Witnesses {
     world.scheduler().trace().line(world.scheduler().now(), 0, 7004, () -> text);
   }
 
-  private final class Port implements OutagePort {
+  private final class Port implements OutagePort, SplitPort {
     private final Endpoint own;
 
     Port(Endpoint own) {
@@ -192,21 +204,53 @@ final class Witnesses {
               plan.has(Fault.FAST_FAILOVER)));
     }
 
+    @Override
+    public void send(PromiseMessage.Question question) {
+      sendTo(question.witness(), question);
+    }
+
+    @Override
+    public void send(PromiseMessage.RenewalQuestion question) {
+      sendTo(question.witness(), question);
+    }
+
     /**
      * Sends a question. If host ids can change hands, every machine gets it, since an address may
      * be that of an id's former owner. Otherwise only the witness gets it, as the others would drop
      * it unread.
      */
-    @Override
-    public void send(PromiseMessage.Question question) {
+    private void sendTo(long hostId, PromiseMessage question) {
       own.seat().enter();
       for (Machine machine : world.machines()) {
         HostPlan host = machine.plan();
-        boolean mayBeMeant = world.plan().autoIds() || host.hostId() == question.witness();
+        boolean mayBeMeant = world.plan().autoIds() || host.hostId() == hostId;
         if (host.lane() != own.lane() && mayBeMeant) {
           transmit(own.lane(), host.lane(), question);
         }
       }
+    }
+
+    @Override
+    public Optional<SplitPort> splits() {
+      return world.plan().has(Fault.SPLIT_WATCH) ? Optional.of(this) : Optional.empty();
+    }
+
+    @Override
+    public Set<StaleRecord> loadStale() {
+      new SimTasks(own.seat()).sleep(Duration.ofNanos(dice.around(SECOND / 10)));
+      return stale.getOrDefault(own.lane(), Set.of());
+    }
+
+    /** Fails the run at a false alarm. A sector that comes back is a lost write, like a split. */
+    @Override
+    public void saveStale(Set<StaleRecord> records) {
+      say("h" + own.lane() + " has these stale records: " + records);
+      if (!records.isEmpty() && !world.disk().isSplit() && !world.plan().has(Fault.STALE_SECTOR)) {
+        world
+            .scheduler()
+            .fail("false-alarm", "h" + own.lane() + " takes " + records + " for a split");
+      }
+      stale.put(own.lane(), records);
     }
 
     @Override

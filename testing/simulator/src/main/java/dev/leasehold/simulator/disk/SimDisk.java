@@ -56,6 +56,13 @@ public final class SimDisk {
 
   private final List<Monitor> monitors = new ArrayList<>();
   private final int unit;
+
+  /** While the storage is split, the replica of each file by its inode number. */
+  private final Map<Long, SimFile> replicas = new HashMap<>();
+
+  /** The machine that reads and writes the replicas. */
+  private int laneOfReplicas;
+
   private long inodes;
   private long lateLandings;
   private final Map<Integer, Long> lastTrouble = new HashMap<>();
@@ -132,6 +139,25 @@ public final class SimDisk {
   /** Resolves a path on a host. Without the mount, it leads below the mount point. */
   String place(int lane, String path) {
     return unmounted.contains(lane) ? "/below/" + lane + path : path;
+  }
+
+  /**
+   * Splits the storage, like a mirror that loses its replication link. From now on one machine
+   * reads and writes its own replica of each file that exists now, and no transfer fails.
+   */
+  public void split(int lane) {
+    laneOfReplicas = lane;
+    names.values().forEach(file -> replicas.put(file.id(), file.replica()));
+  }
+
+  /** Ends a split, and discards what was written to the replicas. */
+  public void discardReplicas() {
+    replicas.clear();
+  }
+
+  /** Whether the storage is split. */
+  public boolean isSplit() {
+    return !replicas.isEmpty();
   }
 
   /** Replaces one sector at once, without a host's I/O. */
@@ -356,16 +382,20 @@ public final class SimDisk {
       return;
     }
     transfer.effective = end;
-    int bytes = transfer.file.unit();
+    SimFile file =
+        transfer.store.lane() == laneOfReplicas
+            ? replicas.getOrDefault(transfer.file.id(), transfer.file)
+            : transfer.file;
+    int bytes = file.unit();
     if (!transfer.write) {
-      transfer.block.read(transfer.file, transfer.first, from, end);
+      transfer.block.read(file, transfer.first, from, end);
       return;
     }
     int at = 0;
     if (transfer.compares) {
       at = transfer.sectors * bytes;
       byte[] found = new byte[at];
-      transfer.file.copy(transfer.first, transfer.first + transfer.sectors, found, 0);
+      file.copy(transfer.first, transfer.first + transfer.sectors, found, 0);
       transfer.miscompared = Arrays.mismatch(found, 0, at, transfer.content, 0, at) >= 0;
       if (transfer.miscompared) {
         return;
@@ -375,12 +405,7 @@ public final class SimDisk {
       lateLandings++;
     }
     for (int i = from; i < end; i++) {
-      put(
-          transfer.file,
-          transfer.first + i,
-          transfer.content,
-          at + i * bytes,
-          transfer.store.lane());
+      put(file, transfer.first + i, transfer.content, at + i * bytes, transfer.store.lane());
     }
   }
 

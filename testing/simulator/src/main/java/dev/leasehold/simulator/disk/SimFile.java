@@ -34,6 +34,13 @@ public final class SimFile {
     Arrays.fill(sectors, HOLE);
   }
 
+  /** Returns a replica of this file, which has its inode number and its present content. */
+  SimFile replica() {
+    SimFile replica = new SimFile(id, madeAs, unit, size);
+    System.arraycopy(sectors, 0, replica.sectors, 0, sectors.length);
+    return replica;
+  }
+
   /** Inode number. */
   public long id() {
     return id;

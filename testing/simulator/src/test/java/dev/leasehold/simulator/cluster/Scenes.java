@@ -420,6 +420,30 @@ public enum Scenes {
     }
   },
 
+  /** See {@link SplitStorage#untilFenced}. */
+  SPLIT_UNTIL_FENCED {
+    @Override
+    Optional<String> play(long seed) {
+      return SplitStorage.untilFenced(seed);
+    }
+  },
+
+  /** See {@link SplitStorage#untilRepaired}. */
+  SPLIT_UNTIL_REPAIRED {
+    @Override
+    Optional<String> play(long seed) {
+      return SplitStorage.untilRepaired(seed);
+    }
+  },
+
+  /** See {@link SplitStorage#afterAPowerCut}. */
+  SPLIT_AFTER_A_POWER_CUT {
+    @Override
+    Optional<String> play(long seed) {
+      return SplitStorage.afterAPowerCut(seed);
+    }
+  },
+
   /** A random {@link Site}, whose hosts have several stores. */
   SITE {
     @Override

@@ -9,7 +9,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 /** What once broke the promise does not any more. That the old code did is shown by the mutants. */
 class ScenesTest {
 
-  private static final int SEEDS = 4;
+  private static final int SEEDS = Integer.getInteger("leasehold.simulate.scenes", 4);
 
   @ParameterizedTest
   @EnumSource

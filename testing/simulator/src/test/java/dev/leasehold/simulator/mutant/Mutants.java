@@ -18,6 +18,7 @@ import static dev.leasehold.simulator.cluster.Fault.MIXED_TIMEOUTS;
 import static dev.leasehold.simulator.cluster.Fault.OUTAGE_TERMS;
 import static dev.leasehold.simulator.cluster.Fault.PATH_LOSS;
 import static dev.leasehold.simulator.cluster.Fault.SLOW_IO;
+import static dev.leasehold.simulator.cluster.Fault.SPLIT_WATCH;
 import static dev.leasehold.simulator.cluster.Fault.STORAGE_LOSS;
 import static dev.leasehold.simulator.cluster.Fault.STUBBORN_GUEST;
 import static dev.leasehold.simulator.cluster.Fault.STUCK_IO;
@@ -550,6 +551,26 @@ final class Mutants {
                 "return 0;")
             .inScene(Scenes.SITE)
             .causing("two-holders"),
+        Mutant.of("split: leases are granted on split storage")
+            .patch("engine", "lockspace.SplitWatch", "if (renewals.isSplit()) {", "if (false) {")
+            .inScene(Scenes.SPLIT_UNTIL_FENCED)
+            .causing("two-holders"),
+        Mutant.of("split: a restarted daemon forgets the split")
+            .patch(
+                "engine",
+                "lockspace.SplitWatch",
+                "renewals.recall(saved);",
+                "renewals.recall(Set.of());")
+            .inScene(Scenes.SPLIT_UNTIL_FENCED)
+            .causing("two-holders"),
+        Mutant.of("split: a read counts that began before the confirmation")
+            .patch(
+                "engine",
+                "lockspace.ConfirmedRenewals",
+                " && renewals.getFirst().at() < started",
+                "")
+            .with(SPLIT_WATCH, SLOW_IO)
+            .causing("false-alarm"),
         Mutant.of("outage: a lease is prolonged without promises")
             .from(28)
             .patch(

@@ -1,0 +1,216 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.engine.lockspace;
+
+import dev.leasehold.engine.HostState;
+import dev.leasehold.engine.HostView;
+import dev.leasehold.engine.outage.OutagePort;
+import dev.leasehold.engine.outage.PeerView;
+import dev.leasehold.engine.outage.PromiseMessage.RenewalAnswer;
+import dev.leasehold.engine.outage.PromiseMessage.RenewalQuestion;
+import dev.leasehold.engine.outage.SplitPort;
+import dev.leasehold.engine.outage.SplitPort.StaleRecord;
+import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.lease.Pause;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LeaseException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Deque;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Stream;
+
+/**
+ * Connects the {@link ConfirmedRenewals} of one lockspace to the {@link SplitPort}. Its task asks
+ * the other hosts for their last renewals, and saves a detected split on the local disk. The task
+ * never touches the shared storage, and runs from the first read of a join. Thread-safe.
+ */
+final class SplitWatch {
+  /** The pause between two rounds of questions. */
+  private static final Duration ROUND = Duration.ofSeconds(1);
+
+  /** The number of most recent rounds to which answers are accepted. */
+  private static final int OPEN_ROUNDS = 10;
+
+  /** The most hosts that are asked, because whoever can write to the lockspace can fill it. */
+  private static final int MOST_PEERS = 64;
+
+  private final Lockspace lockspace;
+  private final Services services;
+  private final ConfirmedRenewals renewals;
+  private final Pause life;
+
+  /** Raised when the saved records are loaded, and when the stale records have changed. */
+  private final Tasks.Signal changed;
+
+  private final AtomicBoolean isStarted = new AtomicBoolean();
+  private final Deque<Long> nonces = new ConcurrentLinkedDeque<>();
+  private volatile boolean hasRecalled;
+
+  // Only the task uses these fields.
+  private Set<StaleRecord> saved = Set.of();
+  private Optional<Set<StaleRecord>> told = Optional.empty();
+  private boolean savingFails;
+
+  /**
+   * @param life is cancelled when the membership has ended
+   */
+  SplitWatch(Lockspace lockspace, ConfirmedRenewals renewals, Pause life) {
+    this.lockspace = lockspace;
+    this.services = lockspace.services();
+    this.renewals = renewals;
+    this.life = life;
+    this.changed = services.tasks().newSignal();
+  }
+
+  /** Starts the task if the lockspace has a port, unless the task is running. */
+  void start() {
+    Optional<SplitPort> port =
+        services.outagePorts().of(lockspace.spec()).flatMap(OutagePort::splits);
+    if (port.isPresent() && isStarted.compareAndSet(false, true)) {
+      renewals.awaitRecall();
+      services.tasks().startVital("splits of " + lockspace.spec().name(), () -> run(port.get()));
+    }
+  }
+
+  /** Called when the table of hosts has evaluated a read of the area. */
+  void scanned() {
+    start();
+    Set<StaleRecord> before = renewals.stale();
+    lockspace.seenHosts().ifPresent(this::check);
+    if (!renewals.stale().equals(before)) {
+      changed.raise();
+    }
+  }
+
+  /** Synchronized, so that an older record is never checked after a newer one. */
+  private synchronized void check(HostStatusTable hosts) {
+    hosts
+        .lastScanStarted()
+        .ifPresent(
+            started -> {
+              for (long hostId : renewals.toCheck()) {
+                hosts.sighting(hostId).ifPresent(seen -> renewals.check(hostId, seen, started));
+              }
+            });
+  }
+
+  /** See {@link dev.leasehold.engine.spi.MemberLockspace#ensureNotSplit}. */
+  void ensureNotSplit() throws LeaseException {
+    start();
+    long seen = changed.version();
+    if (isStarted.get() && !hasRecalled && !changed.await(seen, lockspace.timing().io())) {
+      throw ErrorCode.AIO_TIMEOUT.fault(
+          "this host's own disk does not say whether the storage of %s has split; check that disk"
+              .formatted(lockspace.spec().path()));
+    }
+    if (renewals.isSplit()) {
+      throw ErrorCode.ENOSPC.fault(
+          ("the storage of %s has split, so this host does not see which leases other hosts hold;"
+                  + " \"leasehold status\" says what to do")
+              .formatted(lockspace.spec().path()));
+    }
+  }
+
+  // ---- the task ----
+
+  private void run(SplitPort port) {
+    saved = port.loadStale();
+    renewals.recall(saved);
+    lockspace.seenHosts().ifPresent(this::check);
+    hasRecalled = true;
+    changed.raise();
+    while (!life.calledOff()) {
+      long seen = changed.version();
+      try {
+        ask(port);
+        publish(port, renewals.stale());
+      } catch (RuntimeException e) {
+        services.note("internal error in the watch of " + lockspace.spec().name() + ": " + e);
+      }
+      boolean _ = changed.await(seen, ROUND);
+    }
+  }
+
+  private void ask(SplitPort port) {
+    long nonce = services.ports().random().nextLong();
+    nonces.addLast(nonce);
+    if (nonces.size() > OPEN_ROUNDS) {
+      nonces.removeFirst();
+    }
+    asked().forEach(hostId -> port.send(new RenewalQuestion(hostId, nonce)));
+  }
+
+  /** The hosts that may hold leases. A {@code leasehold run} with its own engine never answers. */
+  private Stream<Long> asked() {
+    return lockspace.seenHosts().stream()
+        .flatMap(hosts -> hosts.views(services.clock().bootNanos()).stream())
+        .filter(host -> host.hostId() != lockspace.spec().hostId())
+        .filter(host -> host.state() != HostState.FREE && !host.declaredDead())
+        .filter(host -> !HostNames.isRun(host.ownerName().toString()))
+        .limit(MOST_PEERS)
+        .map(HostView::hostId);
+  }
+
+  /** Saves the stale records if they have changed, and then tells the listeners. */
+  private void publish(SplitPort port, Set<StaleRecord> stale) {
+    if (savingFails || !stale.equals(saved)) {
+      try {
+        port.saveStale(stale);
+        saved = stale;
+        savingFails = false;
+      } catch (IOException e) {
+        if (!savingFails) {
+          services.note(
+              "the next daemon may not know whether the storage has split: " + e.getMessage());
+        }
+        savingFails = true;
+      }
+    }
+    if (lockspace.membership().isPresent() && !told.equals(Optional.of(stale))) {
+      told = Optional.of(stale);
+      services.tell(listener -> listener.splitChanged(lockspace.spec().name()));
+    }
+  }
+
+  // ---- messages ----
+
+  /** Confirms the last renewal of this host, unless its record is known to be overwritten. */
+  Optional<RenewalAnswer> answer(RenewalQuestion question) {
+    return lockspace
+        .membership()
+        .filter(_ -> question.witness() == lockspace.spec().hostId() && !life.calledOff())
+        .map(Membership::lease)
+        .filter(lease -> lease.corrupted().isEmpty())
+        .map(HostLease::hold)
+        .map(
+            hold ->
+                new RenewalAnswer(
+                    hold.member(),
+                    services.config().hostName(),
+                    question.nonce(),
+                    hold.timestamp()));
+  }
+
+  /** Takes an answer, unless it is old or replayed. */
+  void hear(RenewalAnswer answer) {
+    if (nonces.contains(answer.nonce())) {
+      renewals.hear(answer);
+    }
+  }
+
+  /** See {@link dev.leasehold.engine.outage.Outages#peers}. */
+  List<PeerView> peers() {
+    long lately = services.clock().bootNanos() - OPEN_ROUNDS * ROUND.toNanos();
+    List<Long> split = renewals.stale().stream().map(StaleRecord::hostId).toList();
+    return Stream.concat(asked(), split.stream())
+        .distinct()
+        .sorted()
+        .map(id -> new PeerView(id, renewals.hasAnsweredSince(id, lately), split.contains(id)))
+        .toList();
+  }
+}

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.interop.libvirt;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.interop.NeedsRoot;
+import dev.leasehold.interop.Programs;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+/**
+ * The storage of two libvirt hosts splits while they reach each other
+ * (docs/internals/split-storage.md). The store has sanlock's format.
+ */
+@NeedsRoot
+class SplitStorageRuns {
+  private static final String CONF =
+      """
+      restart_guests = "all"
+      restart_reserve = 0
+      io_timeout = 2
+      watchdog_fire_timeout = 10
+      grace_period = 2
+      """;
+
+  @Test
+  void nothingIsStartedUntilTheOtherHostIsFenced() throws Exception {
+    LibvirtLab.require();
+    Programs.needFuse();
+    Map<String, String> settings = Map.of("CONF_LINES", CONF, "LEASES_FS", LibvirtLab.faultFs());
+    try (LibvirtLab lab = LibvirtLab.up(settings)) {
+      lab.explained(
+          () -> {
+            split(lab);
+            nothingIsStarted(lab);
+            theAlarmOutlastsARestart(lab);
+            theOtherHostIsFenced(lab);
+          });
+    }
+  }
+
+  private static void split(LibvirtLab lab) {
+    lab.run("connect").succeeded();
+    lab.shareNewKey();
+    lab.define("a", "web", lab.disk("web.raw"));
+    lab.define("b", "db", lab.disk("db.raw"));
+    lab.start("a", "web").succeeded();
+    for (String host : List.of("a", "b")) {
+      lab.awaitEvent(host, "lockspace_joined");
+      lab.sh(host, "echo split >" + LibvirtLab.LEASES + "/.fault");
+    }
+    lab.awaitEvent("a", "storage_split");
+    lab.awaitEvent("b", "storage_split");
+  }
+
+  private static void nothingIsStarted(LibvirtLab lab) {
+    assertAlarm(lab);
+    assertThat(lab.start("b", "db").failed().output()).contains("has split");
+    assertThat(lab.leasehold("b", "fenced", "--yes", "laba").failed().output())
+        .contains("is alive: it answers over the network");
+    assertThat(lab.state("a", "web")).isEqualTo("running");
+  }
+
+  private static void assertAlarm(LibvirtLab lab) {
+    assertThat(lab.leasehold("b", "status").failed().output())
+        .startsWith("NOT PROTECTED: STORAGE SPLIT: host laba");
+  }
+
+  private static void theAlarmOutlastsARestart(LibvirtLab lab) {
+    lab.run("power-off", "a").succeeded();
+    lab.run("stop-svc", "b", "virtlockd", "KILL").succeeded();
+    lab.run("start-svc", "b", "virtlockd").succeeded();
+    lab.awaitEvent("b", "lockspace_resumed");
+    assertAlarm(lab);
+    assertThat(lab.start("b", "db").failed().output()).contains("has split");
+  }
+
+  private static void theOtherHostIsFenced(LibvirtLab lab) {
+    assertThat(lab.log("b")).doesNotContain("event=host_dead", "event=guest_restarted");
+    lab.leasehold("b", "fenced", "--yes", "laba").succeeded();
+    lab.awaitEvent("b", "storage_split_ended");
+    lab.awaitEvent("b", "guest_restarted");
+    lab.start("b", "db").succeeded();
+  }
+}
