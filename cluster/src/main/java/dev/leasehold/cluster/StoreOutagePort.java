@@ -23,6 +23,7 @@ import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.OutageTerms;
+import dev.leasehold.ondisk.SafeText;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
@@ -62,7 +63,16 @@ final class StoreOutagePort implements OutagePort, SplitPort {
   private record Wishes(
       Optional<StoreFormat> format, Optional<AnnouncedOutage> outage, boolean failsOverFast) {}
 
-  private record Contact(String name, List<String> addresses) {}
+  private record Contact(String name, List<String> addresses) {
+    /** No host name or address is longer. Whoever can write to the store can fill a host record. */
+    private static final int LONGEST = 64;
+
+    static Contact of(HostRecord record) {
+      return new Contact(
+          SafeText.start(record.name(), LONGEST),
+          record.facts().addresses().stream().filter(it -> it.length() <= LONGEST).toList());
+    }
+  }
 
   /**
    * @param store the identity of the store
@@ -215,7 +225,7 @@ final class StoreOutagePort implements OutagePort, SplitPort {
 
   @Override
   public Optional<SplitPort> splits() {
-    return Optional.of(this);
+    return services.network().equals(PromiseNetwork.NONE) ? Optional.empty() : Optional.of(this);
   }
 
   private String splitName() {
@@ -367,7 +377,7 @@ final class StoreOutagePort implements OutagePort, SplitPort {
         Optional<Contact> known = contact;
         contact =
             HostRecord.read(store.records(), hostId)
-                .map(record -> new Contact(record.name(), record.facts().addresses()))
+                .map(Contact::of)
                 .filter(published -> !published.addresses().isEmpty())
                 .or(() -> known);
       }

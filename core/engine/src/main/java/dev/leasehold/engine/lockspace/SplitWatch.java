@@ -148,6 +148,7 @@ final class SplitWatch {
   /** The hosts that may hold leases. A {@code leasehold run} with its own engine never answers. */
   private Stream<Long> asked() {
     return lockspace.seenHosts().stream()
+        .filter(_ -> isStarted.get())
         .flatMap(hosts -> hosts.views(services.clock().bootNanos()).stream())
         .filter(host -> host.hostId() != lockspace.spec().hostId())
         .filter(host -> host.state() != HostState.FREE && !host.declaredDead())

@@ -3,8 +3,8 @@ package dev.leasehold.interop.libvirt;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.interop.NeedsRoot;
 import dev.leasehold.interop.Programs;
+import dev.leasehold.testkit.NeedsRoot;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -68,7 +68,7 @@ class SplitStorageRuns {
   }
 
   private static void theAlarmOutlastsARestart(LibvirtLab lab) {
-    lab.run("power-off", "a").succeeded();
+    lab.run("cut", "a").succeeded();
     lab.run("stop-svc", "b", "virtlockd", "KILL").succeeded();
     lab.run("start-svc", "b", "virtlockd").succeeded();
     lab.awaitEvent("b", "lockspace_resumed");

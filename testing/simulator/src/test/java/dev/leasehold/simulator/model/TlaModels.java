@@ -27,7 +27,7 @@ class TlaModels {
   @TempDir Path work;
 
   @ParameterizedTest
-  @CsvSource({"DeltaLease", "PaxosLease", "StorageOutage", "SeveralStores"})
+  @CsvSource({"DeltaLease", "PaxosLease", "StorageOutage", "SeveralStores", "SplitStorage"})
   void hasNoError(String model) throws Exception {
     assertThat(check(model, List.of()))
         .contains("Model checking completed. No error has been found.")
@@ -102,6 +102,20 @@ class TlaModels {
   })
   void failoverWithSeveralStoresGoesWrongWithout(String rule, String invariant) throws Exception {
     assertThat(check("SeveralStores", List.of("Without = \"" + rule + "\"")))
+        .contains("Error: Invariant " + invariant + " is violated.");
+  }
+
+  @ParameterizedTest(name = "{0}: {1}")
+  @CsvSource({
+    "confirm when written, NoFalseAlarm",
+    "read afterwards, NoFalseAlarm",
+    "check first, NoTakeover",
+    "outlast silence, NoTakeover",
+    "outlast a restart, NoTakeover",
+    "grant nothing, NoGrant",
+  })
+  void splitStorageGoesWrongWithout(String rule, String invariant) throws Exception {
+    assertThat(check("SplitStorage", List.of("Without = \"" + rule + "\"")))
         .contains("Error: Invariant " + invariant + " is violated.");
   }
 

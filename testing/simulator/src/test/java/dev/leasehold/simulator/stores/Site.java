@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.stores;
 
+import dev.leasehold.cluster.PromiseNetwork;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.engine.outage.PromiseMessage;
 import dev.leasehold.simulator.disk.DiskFaults;
 import dev.leasehold.simulator.disk.SimDisk;
 import dev.leasehold.simulator.host.SimProcess;
@@ -19,6 +21,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.UUID;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -55,6 +58,7 @@ public final class Site implements AutoCloseable {
   private final DiskFaults faults;
   private final SimDisk disk;
   private final Dice dice;
+  private final boolean hasNetwork;
   private final Volume primary;
   private final List<String> guestDisks;
   private final List<SiteHost> hosts;
@@ -82,7 +86,8 @@ public final class Site implements AutoCloseable {
   public record Result(
       Optional<String> violation, Map<String, Integer> counts, List<Trace.Line> timeline) {}
 
-  private Site(long seed, boolean isRecorded) {
+  private Site(long seed, boolean isRecorded, boolean hasNetwork) {
+    this.hasNetwork = hasNetwork;
     this.scheduler = new Scheduler(seed, new Trace(isRecorded));
     this.faults = new DiskFaults(seed);
     this.disk = new SimDisk(scheduler, faults, 512);
@@ -100,7 +105,19 @@ public final class Site implements AutoCloseable {
 
   /** Plays one seed. */
   public static Result play(long seed, boolean isRecorded) {
-    try (Site site = new Site(seed, isRecorded)) {
+    return play(seed, isRecorded, false);
+  }
+
+  /**
+   * Plays one seed with hosts that confirm their renewals to each other. No storage splits, so the
+   * run fails with {@code false-alarm} if a host says that one has.
+   */
+  public static Result playWithNetwork(long seed) {
+    return play(seed, false, true);
+  }
+
+  private static Result play(long seed, boolean isRecorded, boolean hasNetwork) {
+    try (Site site = new Site(seed, isRecorded, hasNetwork)) {
       site.setUp();
       site.suffer();
       site.recover();
@@ -109,6 +126,33 @@ public final class Site implements AutoCloseable {
           site.counts,
           site.scheduler.trace().lines());
     }
+  }
+
+  boolean hasNetwork() {
+    return hasNetwork;
+  }
+
+  /** The network of one host. The address of a host is its number. */
+  PromiseNetwork networkOf(SiteHost from) {
+    if (!hasNetwork) {
+      return PromiseNetwork.NONE;
+    }
+    return (store, addresses, question) ->
+        addresses.forEach(
+            to -> transmit(from, hosts.get(Integer.parseInt(to) - 1), store, question));
+  }
+
+  private void transmit(SiteHost from, SiteHost to, UUID store, PromiseMessage message) {
+    scheduler.after(
+        dice.around(SECOND / 10),
+        () ->
+            to.daemon()
+                .flatMap(daemon -> daemon.cluster().receive(store, message))
+                .ifPresent(
+                    answer -> {
+                      count("answer");
+                      transmit(to, from, store, answer);
+                    }));
   }
 
   // ---- the course of a run ----

@@ -3,7 +3,6 @@ package dev.leasehold.simulator.stores;
 
 import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.HostFacts;
-import dev.leasehold.cluster.PromiseNetwork;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfFile;
@@ -18,10 +17,12 @@ import dev.leasehold.engine.Engine;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.EnginePorts;
 import dev.leasehold.engine.LeaseJournal;
+import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.Lifetime;
+import dev.leasehold.engine.outage.PeerView;
 import dev.leasehold.engine.resource.AcquireOptions;
 import dev.leasehold.engine.resource.AcquireRequest;
 import dev.leasehold.engine.resource.AcquireResult;
@@ -181,10 +182,22 @@ final class SiteHost {
             system,
             tasks,
             config,
-            () -> new HostFacts("simulated", true, 0),
-            PromiseNetwork.NONE,
+            () -> new HostFacts("simulated", true, 0, List.of(Integer.toString(number)), false),
+            site.networkOf(this),
             SealedHaSetting.NONE,
             (_, line) -> site.say(number, line));
+    if (site.hasNetwork()) {
+      manager.addListener(
+          new LeaseListener() {
+            @Override
+            public void splitChanged(Name lockspace) {
+              if (manager.outages().peers(lockspace).stream().anyMatch(PeerView::isSplit)) {
+                scheduler.fail(
+                    "false-alarm", "host " + number + " says that " + lockspace + " has split");
+              }
+            }
+          });
+    }
     Daemon started = new Daemon(system, tasks, watchdog, config, manager, cluster);
     daemon = Optional.of(started);
     started.start("cluster", cluster::start);

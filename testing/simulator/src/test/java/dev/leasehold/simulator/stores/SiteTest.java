@@ -56,4 +56,13 @@ class SiteTest {
   private static void print(Trace.Line line) {
     System.out.printf("%9.3f s  %2d  %s%n", line.nanos() / 1e9, line.lane(), line.text());
   }
+
+  @Test
+  void noFaultOfSeveralStoresIsTakenForASplit() {
+    for (long seed = 1; seed <= Long.getLong("leasehold.simulate.networks", 2); seed++) {
+      Site.Result result = Site.playWithNetwork(seed);
+      assertThat(result.violation()).as("seed %d", seed).isEmpty();
+      assertThat(result.counts()).as("seed %d", seed).containsKey("answer");
+    }
+  }
 }
