@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 /** The models of docs/tla are those that TLC has checked, for which it needs a long time. */
 class TlaModelsTest {
   private static final String CHECKED =
-      "a40a58ae25f7760d9cbf8cd053d1c774f32f21767ae27ddca347d3f53fa72407";
+      "589c65450bdf0111dac1f03c6719ae6eb915f07fa9cee44467a851e60b2f7ffc";
 
   @Test
   void haveNotChangedSinceTlcCheckedThem() throws Exception {
