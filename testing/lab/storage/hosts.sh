@@ -9,6 +9,8 @@
 
 share=$LAB/share
 debian=$here/debian.sh
+suite=trixie-storage
+watchdog=stand-in # or "none"
 
 # --- Messages and commands
 
@@ -62,7 +64,7 @@ start_storage_host() {
   mkdir -p "$share/lab"
   cp "$packages"/leasehold{-runtime,}_*.deb "$share/lab" || broken "no packages in $packages. Build them: ./mvnw -Dquick -pl packaging -am package"
   cp "$here"/storage/host/* "$here/pair/fakewdmd.py" "$share/lab"
-  "$debian" boot stor trixie-storage || broken 'stor does not boot'
+  "$debian" boot stor "$suite" || broken 'stor does not boot'
   must stor 'systemctl -q stop libvirtd{,.socket,-ro.socket,-admin.socket}; mknod /dev/fuse c 10 229; echo 10.7.0.9 stor >>/etc/hosts
     ip link add st address 52:54:00:00:07:09 type bridge; ip link add hb type bridge
     ip link set st up; ip link set hb up; ip addr add 10.7.0.9/24 dev st'
@@ -81,10 +83,10 @@ host_run() { container_run "$@"; }
 
 # host_create HOST: boots a new host with its cables, libvirt, a watchdog and the packages. Leasehold is not set up yet.
 host_create() {
-  "$debian" boot "$1" trixie-storage || broken "$1 does not boot"
+  "$debian" boot "$1" "$suite" || broken "$1 does not boot"
   connect_container "$1"
   must "$1" "dpkg -i /mnt/share/lab/*.deb; /mnt/share/lab/configure-host ${1#kvm} $fire_timeout $io_timeout
-    /mnt/share/lab/configure-container $fire_timeout"
+    /mnt/share/lab/configure-container $fire_timeout $watchdog"
 }
 
 # host_boot HOST: boots a host that is off, and plugs its cables in.

@@ -61,7 +61,7 @@ set_up() {
 
 set_up_leasehold() {
   must kvm1 "leasehold setup --yes $setup_options $store; leasehold ha on; leasehold key export >/mnt/share/key"
-  must kvm2 "leasehold key import </mnt/share/key; leasehold setup --yes $store"
+  must kvm2 "leasehold key import </mnt/share/key; leasehold setup --yes $setup_options $store"
   must kvm1 'systemctl restart leasehold'
 }
 

@@ -41,6 +41,7 @@ public final class Doctor {
         .forEach(found::add);
     LocalDirectoriesCheck.of(host, config, directory).forEach(found::add);
     ReplicationCheck.ofAllGuests().forEach(found::add);
+    RbdCheck.of(host, config).forEach(found::add);
     found.add(WatchdogCheck.of(host, config));
     new LibvirtCheck(host, config, found).check();
     return found.all();

@@ -172,7 +172,12 @@ record DiskSources(Path pools) {
 
   /** Whether a disk is a volume of a pool that this host has. */
   boolean hasPool(XmlElement disk) {
-    return disk.first("source").flatMap(this::pool).isPresent();
+    return poolOf(disk).isPresent();
+  }
+
+  /** The definition of the pool of a disk that is a volume. */
+  Optional<XmlElement> poolOf(XmlElement disk) {
+    return disk.first("source").flatMap(this::pool);
   }
 
   /**

@@ -206,6 +206,22 @@ public final class Virsh implements Libvirt {
     return names;
   }
 
+  /**
+   * Returns the value of the secret with a UUID or a usage, in Base64; empty if there is no such
+   * secret.
+   *
+   * @throws LibvirtException also if the secret is private
+   */
+  public Optional<String> secretValue(String name) throws LibvirtException {
+    for (String line : ask("", List.of("secret-list")).lines().toList()) {
+      List<String> uuidTypeUsage = List.of(line.strip().split(" +", 3));
+      if (uuidTypeUsage.getFirst().equals(name) || uuidTypeUsage.getLast().equals(name)) {
+        return Optional.of(ask("", List.of("secret-get-value", uuidTypeUsage.getFirst())).strip());
+      }
+    }
+    return Optional.empty();
+  }
+
   @Override
   public Set<String> activePools() throws LibvirtException {
     return ask("", List.of("pool-list", "--name"))

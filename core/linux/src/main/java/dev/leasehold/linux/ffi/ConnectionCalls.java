@@ -37,6 +37,11 @@ public final class ConnectionCalls {
   private static final int ADDRESS = 20;
   private static final int COOKIE = 40;
 
+  // Offsets in struct inet_diag_msg.
+  private static final int ID_IN_ANSWER = 4;
+  private static final int SEND_QUEUE = 60;
+  private static final int INODE = 68;
+
   /** The most bytes that the kernel puts into one answer. */
   private static final int ROOM = 32_768;
 
@@ -45,39 +50,103 @@ public final class ConnectionCalls {
 
   private ConnectionCalls() {}
 
+  /** One connection, as the kernel has described it in a struct inet_diag_msg. Immutable. */
+  public static final class Connection {
+    private final byte[] bytes;
+
+    private Connection(byte[] bytes) {
+      this.bytes = bytes;
+    }
+
+    /** The kernel's number for the connection, which is never reused. */
+    public long cookie() {
+      return ByteBuffer.wrap(bytes).getLong(ID_IN_ANSWER + COOKIE);
+    }
+
+    /** The inode of its socket, as in {@code /proc/PID/fd}; 0 once the socket is closed. */
+    public long inode() {
+      return unsigned(INODE);
+    }
+
+    /** The bytes that the other end has not acknowledged. The FIN of a close counts as one byte. */
+    public long unacknowledged() {
+      return unsigned(SEND_QUEUE);
+    }
+
+    private long unsigned(int offset) {
+      return Integer.toUnsignedLong(
+          ByteBuffer.wrap(bytes).order(ByteOrder.nativeOrder()).getInt(offset));
+    }
+
+    private byte[] id() {
+      return Arrays.copyOfRange(bytes, ID_IN_ANSWER, ID_IN_ANSWER + ID);
+    }
+
+    private boolean leadsTo(byte[] address, int port) {
+      byte[] id = id();
+      return ByteBuffer.wrap(id).getShort(PORT) == (short) port
+          && Arrays.equals(id, ADDRESS, ADDRESS + address.length, address, 0, address.length);
+    }
+  }
+
   /**
    * Finds the connections to a port of another host.
    *
    * @param address the host's address, 4 or 16 bytes
    * @param states a bit for each state of TCP that is wanted
    * @param destroy whether to destroy the connections that are found, which drops their unsent data
-   * @param found gets the kernel's cookie of each connection, which is never reused
+   * @param found gets the {@linkplain Connection#cookie cookie} of each connection
    * @return zero, or the negative errno; with {@code destroy} also if a connection could not be
    *     destroyed
    */
   public static int find(byte[] address, int port, int states, boolean destroy, Set<Long> found) {
+    int family = address.length == 4 ? AF_INET : AF_INET6;
+    byte[] wanted = ByteBuffer.allocate(ID).putShort(PORT, (short) port).array();
+    List<Connection> all = new ArrayList<>();
+    int result = ask(request(BY_FAMILY, REQUEST_ALL, family, states, wanted), all);
+    for (Connection connection : all) {
+      // Not every kernel filters the connections by port.
+      if (connection.leadsTo(address, port)) {
+        found.add(connection.cookie());
+        if (destroy) {
+          result = Math.min(result, destroy(connection));
+        }
+      }
+    }
+    return result;
+  }
+
+  /**
+   * Lists the connections of IPv4 and of IPv6.
+   *
+   * @param states a bit for each state of TCP that is wanted
+   * @return zero, or the negative errno if the list may be incomplete
+   */
+  public static int list(int states, List<Connection> found) {
+    return Math.min(
+        ask(request(BY_FAMILY, REQUEST_ALL, AF_INET, states, new byte[ID]), found),
+        ask(request(BY_FAMILY, REQUEST_ALL, AF_INET6, states, new byte[ID]), found));
+  }
+
+  /**
+   * Destroys a connection, which drops its unsent data.
+   *
+   * @return zero, or the negative errno
+   */
+  public static int destroy(Connection connection) {
+    byte[] request =
+        request(DESTROY, REQUEST_AND_ANSWER, connection.bytes[0], ALL_STATES, connection.id());
+    return ask(request, new ArrayList<>());
+  }
+
+  private static int ask(byte[] request, List<Connection> found) {
     int socket =
         callInt("socket", AF_NETLINK, SOCK_RAW | OpenFlags.CLOSE_ON_EXEC, NETLINK_SOCK_DIAG);
     if (socket < 0) {
       return socket;
     }
     try {
-      int family = address.length == 4 ? AF_INET : AF_INET6;
-      byte[] wanted = ByteBuffer.allocate(ID).putShort(PORT, (short) port).array();
-      List<byte[]> ids = new ArrayList<>();
-      int result = ask(socket, request(BY_FAMILY, REQUEST_ALL, family, states, wanted), ids);
-      for (byte[] id : ids) {
-        // Not every kernel filters the connections by port.
-        if (Arrays.equals(id, PORT, PORT + 2, wanted, PORT, PORT + 2)
-            && Arrays.equals(id, ADDRESS, ADDRESS + address.length, address, 0, address.length)) {
-          found.add(ByteBuffer.wrap(id).getLong(COOKIE));
-          if (destroy) {
-            byte[] request = request(DESTROY, REQUEST_AND_ANSWER, family, states, id);
-            result = Math.min(result, ask(socket, request, new ArrayList<>()));
-          }
-        }
-      }
-      return result;
+      return ask(socket, request, found);
     } finally {
       FileSystemCalls.close(socket);
     }
@@ -92,7 +161,7 @@ public final class ConnectionCalls {
   }
 
   /** Reads the answer up to its last message, which has the result. */
-  private static int ask(int socket, byte[] request, List<byte[]> ids) {
+  private static int ask(int socket, byte[] request, List<Connection> found) {
     byte[] bytes = new byte[ROOM];
     ByteBuffer answer = ByteBuffer.wrap(bytes).order(ByteOrder.nativeOrder());
     int size = SocketCalls.send(socket, request, 0, request.length);
@@ -103,7 +172,9 @@ public final class ConnectionCalls {
         if (type == DONE || type == ERROR) {
           return answer.getInt(at + HEADER);
         }
-        ids.add(Arrays.copyOfRange(bytes, at + HEADER + 4, at + HEADER + 4 + ID));
+        found.add(
+            new Connection(
+                Arrays.copyOfRange(bytes, at + HEADER, at + HEADER + INODE + Integer.BYTES)));
       }
     }
     return size;

@@ -17,6 +17,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -68,6 +69,9 @@ record OpenFiles(
 
   private static final int ACCESS_MODE = 3;
 
+  /** The link of a socket's descriptor is {@code socket:[INODE]}. */
+  private static final String SOCKET = "socket:[";
+
   /**
    * Scans one process repeatedly. Its mount table is read only when the descriptors through which
    * it can write have changed, because any local user can make each reading take minutes.
@@ -77,6 +81,8 @@ record OpenFiles(
     private final Path proc;
     private final int most;
     private volatile Optional<Result> last = Optional.empty();
+
+    private volatile Set<Long> sockets = Set.of();
 
     /** What a scan has found, and the checksum of the descriptors that it has seen. */
     private record Result(OpenFiles found, long checksum) {}
@@ -136,7 +142,13 @@ record OpenFiles(
       return found;
     }
 
+    /** The inodes of the sockets that the process had open at the last scan. */
+    Set<Long> sockets() {
+      return sockets;
+    }
+
     private Pass pass(Visitor visitor) throws IOException {
+      Set<Long> inodes = new HashSet<>();
       CRC32C checksum = new CRC32C();
       boolean asynchronous = false;
       boolean complete = true;
@@ -150,6 +162,9 @@ record OpenFiles(
           try {
             String target = Files.readSymbolicLink(descriptor).toString();
             asynchronous |= target.contains("io_uring");
+            if (target.startsWith(SOCKET)) {
+              inodes.add(Long.parseLong(target, SOCKET.length(), target.length() - 1, 10));
+            }
             if (target.startsWith("/") && !target.startsWith("/dev/null")) {
               int number = Integer.parseInt(descriptor.getFileName().toString());
               List<String> info = info(proc, number);
@@ -172,6 +187,7 @@ record OpenFiles(
         throw e.getCause();
       }
       add(checksum, asynchronous, complete);
+      sockets = inodes;
       return new Pass(checksum.getValue(), asynchronous, complete);
     }
 

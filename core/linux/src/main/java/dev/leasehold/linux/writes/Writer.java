@@ -39,7 +39,8 @@ import org.jspecify.annotations.Nullable;
  * <p>Each of its files on a file server is opened here, too, while it lives. After the process has
  * exited, these descriptors are used to wait until the kernel has none of its requests and cached
  * data any more: first fsync for the cached data, then a buffered read, which the kernel begins
- * only when all direct writes to the file have ended.
+ * only when all direct writes to the file have ended. What it has sent to a server by itself is
+ * left to {@link ProcessConnections}.
  *
  * <p>One lock guards all writers, that of {@link LateWrites}. No storage is touched while it is
  * held.
@@ -83,6 +84,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   private final OpenFiles.Scanner scanner;
   private final BooleanSupplier alive;
   private final Map<OpenFile, Watched> files = new HashMap<>();
+  private final ProcessConnections connections = new ProcessConnections();
   private boolean seen;
 
   /** Whether the process's files are still being looked up by name, which may hang. */
@@ -90,6 +92,9 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
 
   /** Whether the process had more files than are tracked, so that it is unknown what may land. */
   private boolean more;
+
+  /** Whether a connection of the exited process still had data to send at the last check. */
+  private boolean hasBacklog;
 
   private boolean asynchronous;
   private boolean atWork;
@@ -192,7 +197,15 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     // An exiting process has already closed its files, and its pid may belong to another
     // process by now.
     if (!ProcFile.ending(pid) && alive.getAsBoolean()) {
+      boolean isFirst;
+      synchronized (owner) {
+        isFirst = !seen;
+      }
       note(found);
+      // The start of a guest waits for the first scan, and its process is not QEMU yet.
+      if (!isFirst) {
+        connections.note(scanner.sockets());
+      }
     }
   }
 
@@ -282,7 +295,8 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
         return settled;
       }
       drained |= files.isEmpty();
-      settled = drained && !more && files.keySet().stream().allMatch(this::clear);
+      hasBacklog = !connections.areDrained(toCut);
+      settled = drained && !more && !hasBacklog && files.keySet().stream().allMatch(this::clear);
       if (!drained) {
         work();
       }
@@ -320,7 +334,10 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   /** Where something may still land, for a log; empty if that is not known. */
   public String mayLandOn() {
     synchronized (owner) {
-      Stream<String> unknown = more ? Stream.of("more files than are remembered") : Stream.of();
+      Stream<String> unknown =
+          Stream.concat(
+              more ? Stream.of("more files than are remembered") : Stream.of(),
+              hasBacklog ? Stream.of("a server on the network") : Stream.of());
       return settled
           ? ""
           : Stream.concat(files.keySet().stream().map(OpenFile::where).distinct().sorted(), unknown)

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.linux.writes;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.leasehold.linux.ProcFile;
+import dev.leasehold.testkit.NeedsRoot;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.SocketException;
+import java.nio.ByteBuffer;
+import java.nio.channels.SocketChannel;
+import java.util.HashSet;
+import java.util.Set;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
+
+/** A server that does not read stands for one that cannot be reached: the client's data waits. */
+@Isolated // The sockets that appear in this process must be the test's own.
+class ProcessConnectionsTest {
+  private final ProcessConnections connections = new ProcessConnections();
+  private ServerSocket listener;
+  private Socket server;
+  private long sent;
+
+  @BeforeEach
+  void leaveDataInAClosedConnection() throws IOException {
+    listener = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+    Set<Long> others = sockets();
+    try (SocketChannel client =
+        SocketChannel.open(
+            new InetSocketAddress(listener.getInetAddress(), listener.getLocalPort()))) {
+      Set<Long> own = new HashSet<>(sockets());
+      own.removeAll(others);
+      connections.note(own);
+      server = listener.accept();
+      client.configureBlocking(false);
+      for (int bytes = 1; bytes > 0; sent += bytes) {
+        bytes = client.write(ByteBuffer.allocate(1 << 16));
+      }
+    }
+    connections.note(Set.of()); // QEMU closes a connection by itself when it reconnects.
+  }
+
+  private static Set<Long> sockets() throws IOException {
+    OpenFiles.Scanner scanner =
+        new OpenFiles.Scanner(ProcFile.of((int) ProcessHandle.current().pid()), 1000);
+    OpenFiles _ = scanner.scan();
+    return scanner.sockets();
+  }
+
+  @AfterEach
+  void close() throws IOException {
+    server.close();
+    listener.close();
+  }
+
+  private long receive() throws IOException {
+    return server.getInputStream().transferTo(OutputStream.nullOutputStream());
+  }
+
+  @Test
+  void dataThatTheServerTakesIsWaitedFor() throws IOException {
+    assertThat(connections.areDrained(false)).isFalse();
+    assertThat(receive()).isEqualTo(sent);
+    while (!connections.areDrained(false)) {
+      Thread.onSpinWait();
+    }
+  }
+
+  @Test
+  @NeedsRoot
+  void dataIsDroppedAtOnceIfTheLeasesAreLost() {
+    assertThat(connections.areDrained(true)).isTrue();
+    assertThatThrownBy(this::receive).isInstanceOf(SocketException.class);
+  }
+
+  @Test
+  @NeedsRoot
+  void dataThatStallsIsDropped() throws InterruptedException {
+    assertThat(connections.areDrained(false)).isFalse();
+    while (!connections.areDrained(false)) {
+      Thread.sleep(50);
+    }
+    assertThatThrownBy(this::receive).isInstanceOf(SocketException.class);
+  }
+}
