@@ -57,7 +57,8 @@ on_both() {
 
 # --- The storage host and its switches
 
-container_run() { timeout "$patience" "$debian" in "$1" bash -c "$2" </dev/null; }
+# A server that the command starts must not inherit descriptor 8, which is the lock of the lab.
+container_run() { timeout "$patience" "$debian" in "$1" bash -c "$2" </dev/null 8>&-; }
 container_init() { pgrep -o -P "$(cat "$LAB/$1/pid")"; }
 
 start_storage_host() {
