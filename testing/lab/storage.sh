@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: Apache-2.0
 # Plays a refused start, a migration, a power cut and a cut cable on real storage, and judges by the bytes on the disk.
-#   storage.sh rbd|cephfs|gluster|iscsi|drbd|nbd [PACKAGES]
+#   storage.sh rbd|rbd-device|cephfs|gluster|iscsi|drbd|nbd [PACKAGES]
 # PACKAGES is a directory with the Debian packages to test; the default is packaging/target/quick.
 #   SCENES='migration power_cut'   plays only these scenes
 #   ROUNDS=10                      repeats the scenes
@@ -13,7 +13,7 @@ set -u
 here=$(cd "$(dirname "$0")" && pwd)
 storage=${1-}
 case $storage in
-rbd | cephfs | gluster | iscsi | drbd | nbd) ;;
+rbd | rbd-device | cephfs | gluster | iscsi | drbd | nbd) ;;
 *) sed -nE '3,11s/^# ?//p' "$0"; exit 64 ;;
 esac
 packages=${2:-$here/../../packaging/target/quick}

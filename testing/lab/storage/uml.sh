@@ -29,6 +29,7 @@ host_create() {
     flock 9 # both hosts are created at the same time
     [ ! -e "$share/kernel" ] || exit 0
     cp -a "$kernel/usr" "$share/kernel"
+    gcc -O2 -shared -fPIC -o "$share/lab/coarse-clock.so" "$here/storage/coarse-clock.c" || broken 'it needs gcc and libc6-dev'
     # libvirt probes QEMU here, where that is fast, and the hosts inherit its cache.
     must stor 'dpkg -i /mnt/share/lab/*.deb; mkdir -p /dev/net; mknod /dev/net/tun c 10 200
       systemctl start libvirtd; virsh capabilities >/dev/null; systemctl -q stop libvirtd{,.socket,-ro.socket,-admin.socket}'
@@ -41,8 +42,9 @@ host_boot() {
   local number=${1#kvm}
   plug_cable "$1" st
   plug_cable "$1" hb
-  # With soft_panic, the process exits when the watchdog fires.
-  must stor "systemd-run -q --collect -u $1 -p TasksMax=infinity -p KillSignal=9 -p LimitCORE=0 -p StandardOutput=truncate:/mnt/share/$1.console \
+  # With soft_panic, the process exits when the watchdog fires. Each system call in the host is a switch between two
+  # processes, which is much faster if both stay on one processor.
+  must stor "systemd-run -q --collect -u $1 -p CPUAffinity=$((number % $(nproc))) -p TasksMax=infinity -p KillSignal=9 -p LimitCORE=0 -p StandardOutput=truncate:/mnt/share/$1.console \
     -E TMPDIR=/dev/shm -E HOME=/tmp /mnt/share/kernel/bin/linux.uml mem=1200M seccomp=on mitigations=off loglevel=5 con0=null,fd:1 con=null ssl=null \
     root=/dev/root rootfstype=hostfs rootflags=/srv/$1 rw ubd0=/mnt/share/$1.disk softdog.soft_panic=1 systemd.default_timeout_start_sec=300 \
     vec0:transport=tap,ifname=st$number,gro=1,mac=52:54:00:00:07:0$number vec1:transport=tap,ifname=hb$number,gro=1,mac=52:54:00:00:08:0$number \
