@@ -28,7 +28,10 @@ final class LogicalVolumes {
   /** The port to the program {@code lvm}. */
   @FunctionalInterface
   interface Commands {
-    /** Runs a command, and returns its output. Fails with LVM's words, or after a time limit. */
+    /**
+     * Runs a command, and returns its output and its messages. Fails with LVM's words, or after a
+     * time limit.
+     */
     List<String> run(List<String> arguments) throws IOException;
   }
 
@@ -39,7 +42,8 @@ final class LogicalVolumes {
       "vg_uuid,lv_uuid,lv_full_name,lv_path,lv_dm_path,lv_layout,lv_role,lv_attr,vg_lock_type,vg_systemid";
 
   /** Sites set the flag "activation skip" so that a volume is not activated at every boot. */
-  private static final List<String> ACTIVATE = List.of("--activate", "y", "--ignoreactivationskip");
+  private static final List<String> ACTIVATE =
+      List.of("--verbose", "--activate", "y", "--ignoreactivationskip");
 
   /** The most symbolic links that are followed from the path of a disk to its volume. */
   private static final int MOST_LINKS = 8;
@@ -216,20 +220,31 @@ final class LogicalVolumes {
   }
 
   private String ownSystemId() throws IOException {
-    return String.join("", lvm.run(List.of("systemid"))).replace("system ID:", "").strip();
+    return lvm.run(List.of("systemid")).stream()
+        .filter(line -> line.contains("system ID:"))
+        .map(line -> line.replace("system ID:", "").strip())
+        .findFirst()
+        .orElse("");
   }
 
   private void change(DiskIdentity disk, Volume volume, List<String> options) throws IOException {
     List<String> command = new ArrayList<>(List.of("lvchange"));
     command.addAll(options);
     command.addAll(List.of("--", volume.name()));
+    List<String> said;
     try {
-      var _ = lvm.run(command);
+      said = lvm.run(command);
     } catch (IOException e) {
       throw new IOException(
           "%s cannot be activated on this host: %s; see why \"lvm %s\" fails"
               .formatted(disk.path(), Reason.of(e), String.join(" ", command)),
           e);
+    }
+    // lvchange reports success then, and names the cause only with --verbose.
+    if (said.stream().anyMatch(line -> line.contains("does not pass activation filter"))) {
+      throw new IOException(
+          "%s is not active on this host, and volume_list in lvm.conf forbids its activation; add %s to that list"
+              .formatted(disk.path(), volume.name()));
     }
   }
 }

@@ -17,7 +17,6 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.ReentrantLock;
-import java.util.stream.Collectors;
 
 /**
  * Runs the program {@code lvm}, one command at a time. LVM reads every disk of the host, so one
@@ -50,7 +49,10 @@ final class Lvm implements LogicalVolumes.Commands {
       List<String> command = new ArrayList<>(program);
       command.addAll(arguments);
       ProcessBuilder builder =
-          SystemProgram.silent(command).redirectOutput(Redirect.PIPE).redirectError(Redirect.PIPE);
+          SystemProgram.silent(command)
+              .redirectOutput(Redirect.PIPE)
+              .redirectError(Redirect.PIPE)
+              .redirectErrorStream(true);
       builder.environment().put("LC_ALL", "C");
       Process process = builder.start();
       last = Optional.of(process);
@@ -62,18 +64,17 @@ final class Lvm implements LogicalVolumes.Commands {
 
   private List<String> outputOf(Process process) throws IOException {
     Future<String> output = read(process.getInputStream());
-    Future<String> errors = read(process.getErrorStream());
     try {
       if (!process.waitFor(limit)) {
         // SIGKILL could leave a volume suspended. LVM defers SIGTERM until it has resumed it.
         boolean _ = process.toHandle().destroy();
         throw hangs();
       }
+      List<String> lines = output.get(limit.toNanos(), TimeUnit.NANOSECONDS).lines().toList();
       if (process.exitValue() != 0) {
-        String said = errors.get(limit.toNanos(), TimeUnit.NANOSECONDS);
-        throw new IOException("LVM says: " + causeIn(said));
+        throw new IOException("LVM says: " + causeIn(lines));
       }
-      return output.get(limit.toNanos(), TimeUnit.NANOSECONDS).lines().toList();
+      return lines;
     } catch (ExecutionException | TimeoutException e) {
       throw new IOException("the output of LVM cannot be read", e);
     } catch (InterruptedException e) {
@@ -82,12 +83,15 @@ final class Lvm implements LogicalVolumes.Commands {
     }
   }
 
-  /** Joins the lines of LVM's error output, without those that it prints on every such call. */
-  private static String causeIn(String said) {
-    return said.lines()
-        .map(String::strip)
-        .filter(line -> !line.startsWith("TEST MODE") && !line.startsWith("File descriptor"))
-        .collect(Collectors.joining(" "))
+  /** The last two lines of a failed command, without those that LVM prints after every test. */
+  private static String causeIn(List<String> output) {
+    List<String> lines =
+        output.stream()
+            .map(String::strip)
+            .filter(line -> !line.matches("(?i)(test mode|wiping internal|reloading config).*"))
+            .distinct()
+            .toList();
+    return String.join(" ", lines.subList(Math.max(0, lines.size() - 2), lines.size()))
         .replaceFirst("\\.$", "");
   }
 

@@ -27,6 +27,7 @@ class LogicalVolumesTest {
 
   private String kind = "linear|public|-wi-------||";
   private Optional<String> active = Optional.empty();
+  private List<String> said = List.of();
   private String activated = KEY;
   private final LogicalVolumes volumes = new LogicalVolumes(this::lvm, _ -> active);
 
@@ -45,7 +46,7 @@ class LogicalVolumesTest {
       changes.add(String.join(" ", command));
       active = Optional.of(activated);
     }
-    return List.of();
+    return said;
   }
 
   private String obstacle(List<DiskIdentity> disks) {
@@ -66,7 +67,7 @@ class LogicalVolumesTest {
     volumes.activate(WEB);
     assertThat(changes)
         .containsExactly(
-            "lvchange --activate y --ignoreactivationskip -- vg/web",
+            "lvchange --verbose --activate y --ignoreactivationskip -- vg/web",
             "lvchange --refresh -- vg/web");
   }
 
@@ -105,6 +106,12 @@ class LogicalVolumesTest {
 
     activated = "lvm:GG:XX";
     assertThatThrownBy(() -> volumes.activate(WEB)).hasMessageContaining("does not lead to");
+  }
+
+  @Test
+  void aVolumeThatLvmSkipsWithoutAnErrorIsAnObstacle() {
+    said = List.of("  Not activating vg/web since it does not pass activation filter.");
+    assertThat(obstacle(WEB)).contains("volume_list");
   }
 
   @Test
