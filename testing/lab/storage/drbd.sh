@@ -96,12 +96,8 @@ scene_cut_cable() {
   # A failover would begin 8 io timeouts and the watchdog's timeout after DRBD has given up, which takes it up to 20 s.
   ! await $((20 + 8 * io_timeout + fire_timeout + 30)) is_anything_doubled || fail 'a guest runs on both hosts'
   runs $holder web && runs $other bystander || fail 'the split has stopped a guest'
-  for host in kvm1 kvm2; do
-    on $host 'leasehold status' | head -n 1 | grep -i 'NOT PROTECTED.*has split' >"$LAB/alarm" ||
-      fail "$host does not report the split: $(on $host 'leasehold status')"
-    note "$host: $(<"$LAB/alarm")"
-  done
-  on $other 'virsh start web' >/dev/null && fail 'web was started by hand on the second copy'
+  for host in kvm1 kvm2; do expect_words $host 'leasehold status | head -n 1' 'NOT PROTECTED: STORAGE SPLIT'; done
+  expect_words $other 'virsh start web' 'error:.*split'
   write_next_block $holder
 }
 is_anything_doubled() { on $other 'test -e /run/libvirt/qemu/web.pid' || on $holder 'test -e /run/libvirt/qemu/bystander.pid'; }
