@@ -214,8 +214,8 @@ before_fault() {
   fault_time=$SECONDS
 }
 
-# A host that has only just joined would wait for a dead one for as long as an outage is tolerated.
-can_fail_over() { on $holder 'leasehold status' | grep -q "because $other promises"; }
+# In Leasehold's format, a host that has only just joined would wait for a dead one for as long as an outage is tolerated.
+can_fail_over() { [ -z "$setup_options" ] || on $holder 'leasehold status' | grep -q "because $other promises"; }
 
 # Waits until web runs on the other host, which is $holder from then on.
 expect_takeover() {

@@ -14,15 +14,16 @@ import java.util.Optional;
  * outlast the stall. That takes a long io timeout, and rules fast failover out.
  *
  * @param fileSystem the name of the file system, for messages
- * @param seconds the longest stall with the server's default timeouts
+ * @param seconds the usual stall with the server's default timeouts
  * @param ioTimeout the shortest io timeout, in seconds, that outlasts the stall with a margin
  */
 public record DeadHostStall(String fileSystem, int seconds, int ioTimeout) {
   /**
-   * The MDS waits 60 s for a client, and checks that every 5 s. A lease outlasts a stall of 6 io
-   * timeouts, which leaves time for a failover of the MDS, too.
+   * The metadata server waits 60 s for a client, and checks that every 5 s. On an overloaded
+   * machine it has waited twice as long. A lease outlasts a stall of 6 io timeouts, which covers
+   * that.
    */
-  private static final DeadHostStall CEPHFS = new DeadHostStall("CephFS", 65, 20);
+  private static final DeadHostStall CEPHFS = new DeadHostStall("CephFS", 65, 25);
 
   /** The stall on a type of file system, such as {@code ceph}; empty if none is known. */
   public static Optional<DeadHostStall> ofType(String type) {
@@ -34,7 +35,7 @@ public record DeadHostStall(String fileSystem, int seconds, int ioTimeout) {
 
   /** Says what happens, as a clause for messages. */
   public String words() {
-    return "on %s the death of one host stalls the renewals of all other hosts for up to %d s"
+    return "on %s the death of one host stalls the renewals of all other hosts for about %d s"
         .formatted(fileSystem, seconds);
   }
 

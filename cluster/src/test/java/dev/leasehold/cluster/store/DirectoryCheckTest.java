@@ -69,13 +69,13 @@ class DirectoryCheckTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"ceph, 10, WARNING", "fuse.ceph-fuse, 19, WARNING", "ceph, 20, OK"})
+  @CsvSource({"ceph, 10, WARNING", "fuse.ceph-fuse, 24, WARNING", "ceph, 25, OK"})
   void onCephFsTheIoTimeoutMustOutlastTheDeathOfAnotherHost(
       String type, int ioTimeout, Level level) {
     DeadHostStall stall = DeadHostStall.ofType(type).orElseThrow();
     assertThat(stall.judge(ioTimeout).level()).isEqualTo(level);
     // The last renewal may be two of the lease's eight io timeouts old when the stall begins.
-    assertThat(6 * stall.ioTimeout()).isGreaterThan(stall.seconds() * 3 / 2);
+    assertThat(6 * stall.ioTimeout()).isGreaterThan(2 * stall.seconds());
     assertThat(DeadHostStall.ofType("nfs4")).isEmpty();
   }
 
