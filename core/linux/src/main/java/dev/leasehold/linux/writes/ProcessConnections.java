@@ -19,11 +19,12 @@ import java.util.Set;
  * method waits.
  */
 final class ProcessConnections {
-  /** FIN-WAIT-1, LAST-ACK and CLOSING, the states of a closed connection that may still send. */
-  private static final int CLOSED = (1 << 4) | (1 << 9) | (1 << 11);
-
-  /** ESTABLISHED and CLOSE-WAIT, the states in which a process can write to a connection. */
-  private static final int OPEN = (1 << 1) | (1 << 8);
+  /**
+   * The states of a connection that may yet send data: SYN-SENT, ESTABLISHED and CLOSE-WAIT while
+   * it is open, and FIN-WAIT-1, LAST-ACK and CLOSING once it is closed.
+   */
+  private static final int MAY_SEND =
+      (1 << 2) | (1 << 1) | (1 << 8) | (1 << 4) | (1 << 9) | (1 << 11);
 
   /** For how many nanoseconds a connection may be without progress while the leases are valid. */
   private static final long STALL = 2_000_000_000L;
@@ -42,7 +43,7 @@ final class ProcessConnections {
       return;
     }
     List<Connection> all = new ArrayList<>();
-    int _ = ConnectionCalls.list(OPEN | CLOSED, all); // A kernel without IPv6 lists the rest.
+    int _ = ConnectionCalls.list(MAY_SEND, all); // A kernel without IPv6 lists the rest.
     sockets = open;
     Map<Long, Backlog> own = new HashMap<>();
     for (Connection connection : all) {
@@ -57,22 +58,25 @@ final class ProcessConnections {
    * Whether the process, which has exited, has left no data that the kernel is going to send. A
    * connection that cannot be destroyed counts until the kernel gives it up.
    *
+   * <p>A connection can stay open after the exit: for a moment if io_uring has polled it, and for
+   * longer if another process shares it. It is then destroyed only if the leases are lost.
+   *
    * @param isLost whether the leases are lost, so that no connection is waited for
    */
   synchronized boolean areDrained(boolean isLost) {
     if (known.isEmpty()) {
       return true;
     }
-    List<Connection> closed = new ArrayList<>();
-    int _ = ConnectionCalls.list(CLOSED, closed);
+    List<Connection> all = new ArrayList<>();
+    int _ = ConnectionCalls.list(MAY_SEND, all);
     long now = System.nanoTime();
     Map<Long, Backlog> sending = new HashMap<>();
-    for (Connection connection : closed) {
+    for (Connection connection : all) {
       Backlog before = known.get(connection.cookie());
-      long bytes = connection.unacknowledged() - 1; // The FIN is no data.
+      long bytes = connection.unacknowledged() - 1; // A FIN or SYN is no data.
       if (before != null && bytes > 0) {
         Backlog backlog = before.bytes() == bytes ? before : new Backlog(bytes, now);
-        boolean isToGo = isLost || now - backlog.since() > STALL;
+        boolean isToGo = isLost || (connection.inode() == 0 && now - backlog.since() > STALL);
         if (!isToGo || ConnectionCalls.destroy(connection) < 0) {
           sending.put(connection.cookie(), backlog);
         }

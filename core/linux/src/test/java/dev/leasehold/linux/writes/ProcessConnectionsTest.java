@@ -37,16 +37,26 @@ class ProcessConnectionsTest {
     try (SocketChannel client =
         SocketChannel.open(
             new InetSocketAddress(listener.getInetAddress(), listener.getLocalPort()))) {
-      Set<Long> own = new HashSet<>(sockets());
-      own.removeAll(others);
-      connections.note(own);
+      connections.note(socketsBeside(others));
       server = listener.accept();
-      client.configureBlocking(false);
-      for (int bytes = 1; bytes > 0; sent += bytes) {
-        bytes = client.write(ByteBuffer.allocate(1 << 16));
-      }
+      sent = fill(client);
     }
     connections.note(Set.of()); // QEMU closes a connection by itself when it reconnects.
+  }
+
+  private static long fill(SocketChannel client) throws IOException {
+    client.configureBlocking(false);
+    long total = 0;
+    for (int bytes = 1; bytes > 0; total += bytes) {
+      bytes = client.write(ByteBuffer.allocate(1 << 16));
+    }
+    return total;
+  }
+
+  private static Set<Long> socketsBeside(Set<Long> others) throws IOException {
+    Set<Long> own = new HashSet<>(sockets());
+    own.removeAll(others);
+    return own;
   }
 
   private static Set<Long> sockets() throws IOException {
@@ -72,6 +82,37 @@ class ProcessConnectionsTest {
     assertThat(receive()).isEqualTo(sent);
     while (!connections.areDrained(false)) {
       Thread.onSpinWait();
+    }
+  }
+
+  @Test
+  void dataInAConnectionThatOutlivesItsProcessIsWaitedFor() throws IOException {
+    ProcessConnections open = new ProcessConnections();
+    Set<Long> others = sockets();
+    try (SocketChannel client = SocketChannel.open(listener.getLocalSocketAddress())) {
+      open.note(socketsBeside(others));
+      long _ = fill(client);
+      assertThat(open.areDrained(false)).isFalse();
+    }
+  }
+
+  @Test
+  void aConnectionThatIsStillBeingMadeIsWatchedToo() throws IOException {
+    ProcessConnections slow = new ProcessConnections();
+    // Two connections fill the listener's queue, so that it ignores the third one for now.
+    try (SocketChannel _ = SocketChannel.open(listener.getLocalSocketAddress());
+        SocketChannel _ = SocketChannel.open(listener.getLocalSocketAddress())) {
+      Set<Long> others = sockets();
+      try (SocketChannel client = SocketChannel.open()) {
+        client.configureBlocking(false);
+        assertThat(client.connect(listener.getLocalSocketAddress())).isFalse();
+        slow.note(socketsBeside(others));
+        listener.accept().close();
+        client.configureBlocking(true);
+        assertThat(client.finishConnect()).isTrue();
+        long _ = fill(client);
+      }
+      assertThat(slow.areDrained(false)).isFalse();
     }
   }
 
