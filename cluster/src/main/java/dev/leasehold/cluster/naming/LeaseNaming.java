@@ -30,7 +30,7 @@ public record LeaseNaming(LeaseIdentity identity, LocalDisks localDisks) {
    */
   public List<String> keys(String path) throws UnsafeIdentityException {
     if (NetworkDisks.is(path)) {
-      return NetworkDisks.keys(path);
+      return NetworkDisks.keys(localDisks.key(path));
     }
     String reason;
     String remedy;

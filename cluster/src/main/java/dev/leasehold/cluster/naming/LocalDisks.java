@@ -44,7 +44,8 @@ public record LocalDisks(String host, List<String> directories, DiskFacts facts)
 
   /** Returns {@code HOST:PATH} for a local disk, and the unchanged path for any other disk. */
   String key(String path) {
-    return isLocal(path) ? scoped(host, path) : path;
+    boolean local = NetworkDisks.socket(path).map(this::declares).orElseGet(() -> isLocal(path));
+    return local ? scoped(host, path) : path;
   }
 
   /**

@@ -4,6 +4,7 @@ package dev.leasehold.cluster.naming;
 import java.util.Collection;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -30,13 +31,48 @@ public final class NetworkDisks {
 
   private static final String ON_SOCKET = "+unix:";
   private static final Pattern ANY =
-      Pattern.compile("(rbd:|iscsi:|[a-z]+://|[a-z]+\\+unix:).*", Pattern.DOTALL);
+      Pattern.compile("(rbd:|iscsi:|[a-z]+(\\+tcp)?://|[a-z]+\\+unix:).*", Pattern.DOTALL);
+
+  /** A disk on servers as QEMU's tools take it, perhaps with a user and a port. */
+  private static final Pattern URL =
+      Pattern.compile(
+          "(?<protocol>[a-z]+)(\\+tcp)?://([^/]*@)?(?<servers>[^/]*?)(:(?<port>\\d+))?(/(?<file>.*))?");
+
+  /** A disk behind a Unix socket as QEMU's tools take it. */
+  private static final Pattern SOCKET_URL =
+      Pattern.compile("(?<protocol>[a-z]+)\\+unix:///?(?<file>.*)\\?socket=(?<socket>.+)");
 
   private NetworkDisks() {}
 
   /** Whether a disk is a network disk, or the {@link GuestLease} that stands for such disks. */
   public static boolean is(String disk) {
     return !disk.startsWith("/") && (ANY.matcher(disk).matches() || GuestLease.is(disk));
+  }
+
+  /**
+   * Returns the name of a network disk that a person has typed. One disk has many spellings, such
+   * as those that {@code qemu-img} takes, and each would otherwise get a lease of its own.
+   */
+  public static String ofTyped(String disk) {
+    Matcher socket = SOCKET_URL.matcher(disk);
+    if (socket.matches()) {
+      return onSocket(socket.group("protocol"), socket.group("socket"), socket.group("file"));
+    }
+    Matcher url = URL.matcher(disk);
+    if (url.matches()) {
+      String servers = url.group("servers");
+      String file = Objects.requireNonNullElse(url.group("file"), "");
+      return switch (url.group("protocol")) {
+        case "nbd" -> nbd(servers, Objects.requireNonNullElse(url.group("port"), ""), file);
+        case "iscsi" -> iscsi(file);
+        default -> onServers(url.group("protocol"), List.of(servers.split(",", -1)), file);
+      };
+    }
+    if (disk.startsWith(ISCSI)) {
+      return iscsi(disk.substring(ISCSI.length()));
+    }
+    // QEMU's options follow the image, as in rbd:vms/web1:id=libvirt.
+    return rbdImage(disk).map(it -> rbd(it.replaceFirst(":\\w+=.*", ""), "")).orElse(disk);
   }
 
   /**
@@ -93,6 +129,22 @@ public final class NetworkDisks {
   /** Returns the {@code POOL/IMAGE} or {@code POOL/NAMESPACE/IMAGE} of an RBD image's name. */
   public static Optional<String> rbdImage(String disk) {
     return Optional.of(disk).filter(it -> it.startsWith(RBD)).map(it -> it.substring(RBD.length()));
+  }
+
+  /** Returns the path of the Unix socket that a disk is behind, if it is behind one. */
+  static Optional<String> socket(String disk) {
+    return Optional.of(disk)
+        .filter(it -> it.matches("[a-z]+\\+unix:/.*"))
+        .map(it -> it.substring(it.indexOf('/')).replaceFirst("\\?.*", ""));
+  }
+
+  /**
+   * Whether a disk is an export of an NBD server on the guest's own host. On another host the same
+   * name leads to another server. That does not hold for Gluster, whose servers all offer the same
+   * volumes.
+   */
+  public static boolean isOfOwnHost(String disk) {
+    return disk.startsWith("nbd") && !isShared(disk);
   }
 
   /**

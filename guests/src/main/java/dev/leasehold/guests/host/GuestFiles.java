@@ -5,6 +5,7 @@ import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.naming.DiskFacts;
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.control.GuestProcess;
@@ -189,6 +190,14 @@ public record GuestFiles(String name, DomainStatus status) {
     }
     if (domain().has(Feature.EXTERNAL_VIRTIOFS)) {
       return "a directory from a virtiofsd that libvirt does not run";
+    }
+    Optional<String> servedHere =
+        Stream.concat(
+                disks().stream().filter(NetworkDisks::isOfOwnHost),
+                domain().unidentifiedDisks().stream().filter(config.localDisks()::declares))
+            .findFirst();
+    if (servedHere.isPresent()) {
+      return "the local disk " + servedHere.get();
     }
     boolean isCluster =
         isDevice(config.diskLeaseDir()) || Sharing.ofFile(config.diskLeaseDir()) != Sharing.LOCAL;

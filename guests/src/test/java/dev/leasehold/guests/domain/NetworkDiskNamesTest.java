@@ -3,13 +3,18 @@ package dev.leasehold.guests.domain;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.config.ConfFile;
+import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.naming.DiskFacts;
 import dev.leasehold.cluster.naming.GuestLease;
 import dev.leasehold.cluster.naming.LeaseIdentity;
 import dev.leasehold.cluster.naming.LeaseNaming;
 import dev.leasehold.cluster.naming.LocalDisks;
+import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.guests.GuestDisks;
+import dev.leasehold.guests.host.GuestFiles;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -58,6 +63,37 @@ class NetworkDiskNamesTest {
         withDevices(disk("protocol='%s' name='%s'".formatted(protocol, name), children));
     assertThat(GuestDisks.exclusive(domain)).containsExactly(expected);
     assertThat(domain.disks().getFirst().isOnNetwork()).isTrue();
+    assertThat(NetworkDisks.ofTyped(expected)).isEqualTo(expected);
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          nbd://NAS|nbd://nas:10809/
+          nbd://nas:10810|nbd://nas:10810/
+          nbd+tcp://nas/a|nbd://nas:10809/a
+          nbd://[fd00::1]/a|nbd://[fd00::1]:10809/a
+          nbd+unix:///a?socket=/run/a.sock|nbd+unix:/run/a.sock?a
+          nbd+unix://?socket=/run/a.sock|nbd+unix:/run/a.sock
+          rbd:vms/a:id=libvirt:conf=/etc/ceph/ceph.conf|rbd:vms/a
+          iscsi://me%secret@portal:3260/iqn.2026-01.org:SAN/1|iscsi:iqn.2026-01.org:san/1
+          iscsi:iqn.2026-01.org:SAN|iscsi:iqn.2026-01.org:san/0
+          gluster+tcp://s1:24007/gv//a|gluster://s1/gv/a
+          """)
+  void theSpellingsOfQemusToolsLeadToTheSameName(String typed, String expected) {
+    assertThat(NetworkDisks.is(typed)).isTrue();
+    assertThat(NetworkDisks.ofTyped(typed)).isEqualTo(expected);
+  }
+
+  @Test
+  void aDiskBehindASocketInALocalDirectoryIsLeasedForThisHostAlone() throws Exception {
+    LeaseNaming naming =
+        new LeaseNaming(
+            LeaseIdentity.PATH, new LocalDisks("kvm1", List.of("/run/own"), new DiskFacts()));
+    assertThat(naming.keys("nbd+unix:/run/own/a?b")).containsExactly("kvm1:nbd+unix:/run/own/a?b");
+    assertThat(naming.keys("nbd+unix:/run/a")).containsExactly("nbd+unix:/run/a");
   }
 
   @ParameterizedTest
@@ -81,6 +117,29 @@ class NetworkDiskNamesTest {
         withDevices("<disk type='volume'><source pool='pool' %s/></disk>".formatted(volume));
     assertThat(GuestDisks.exclusive(domain)).containsExactly(expected);
     assertThat(domain.unresolvedVolumes()).isEmpty();
+  }
+
+  private String bound(String devices) throws Exception {
+    String xml =
+        "<domstatus state='running'"
+            + " pid='1'><domain><uuid>%s</uuid><devices>%s</devices></domain></domstatus>";
+    DomainStatus status =
+        DomainStatus.parse(xml.formatted(GUEST, devices), libvirt.resolve("qemu")).orElseThrow();
+    byte[] conf = "local_directories = '/run/own'".getBytes(StandardCharsets.UTF_8);
+    return new GuestFiles("web", status)
+        .bound(ConfigFiles.of(ConfFile.parse("ours", conf), ConfFile.empty("theirs")).config());
+  }
+
+  @Test
+  void aDiskThatTheHostItselfServesBindsTheGuestToIt() throws Exception {
+    assertThat(bound(disk("protocol='nbd'", "<host name='localhost'/>")))
+        .isEqualTo("the local disk nbd://localhost:10809/");
+    assertThat(bound(disk("protocol='nbd'", "<host transport='unix' socket='/run/a'/>")))
+        .isEqualTo("the local disk nbd+unix:/run/a");
+    assertThat(bound("<disk type='vhostuser'><source type='unix' path='/run/own/a'/></disk>"))
+        .isEqualTo("the local disk /run/own/a");
+    assertThat(bound(disk("protocol='nbd'", "<host name='nas'/>"))).isEmpty();
+    assertThat(bound(disk("protocol='gluster' name='gv/a'", "<host name='localhost'/>"))).isEmpty();
   }
 
   @Test

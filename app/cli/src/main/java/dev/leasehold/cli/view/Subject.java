@@ -72,7 +72,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     String operand = arguments.operands().getFirst();
     LeaseDirectory named = LeaseDirectories.toInspect(arguments, DaemonInquiry::uses);
     if (NetworkDisks.is(operand)) {
-      return List.of(ofDisk(named, operand, operand));
+      return List.of(ofDisk(named, operand, NetworkDisks.ofTyped(operand)));
     }
     List<String> names = DiskArguments.allNames(OPERAND, operand);
     String path = names.getFirst();
@@ -171,7 +171,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
 
   /** Whether the subject is a disk that does not exist. */
   boolean isMissing() {
-    return disk.isPresent() && Files.notExists(Path.of(disk.get()));
+    return disk.filter(it -> !NetworkDisks.is(it) && Files.notExists(Path.of(it))).isPresent();
   }
 
   private static boolean hasLockspace(String directory) {

@@ -121,7 +121,7 @@ public record DiskArguments(Path directory, DiskNames names) {
   private Disk disk(String option, String path, DiskMode mode) throws Failure {
     String absolute = absolute(option, path);
     if (NetworkDisks.is(absolute)) {
-      return new Disk(absolute, mode, Optional.empty());
+      return new Disk(NetworkDisks.ofTyped(absolute), mode, Optional.empty());
     }
     return path.startsWith("/")
         ? names.disk(absolute, mode)
