@@ -57,8 +57,15 @@ class SplitStorageRuns {
   private static void nothingIsStarted(LibvirtLab lab) {
     assertAlarm(lab);
     assertThat(lab.start("b", "db").failed().output()).contains("has split");
-    assertThat(lab.leasehold("b", "fenced", "--yes", "laba").failed().output())
-        .contains("is alive: it answers over the network");
+    // At first the command is refused because the last heartbeat on the storage is recent.
+    lab.await(
+        "b",
+        "the refusal to fence a host that answers",
+        () ->
+            lab.leasehold("b", "fenced", "--yes", "laba")
+                .failed()
+                .output()
+                .contains("is alive: it answers over the network"));
     assertThat(lab.state("a", "web")).isEqualTo("running");
   }
 
@@ -78,7 +85,7 @@ class SplitStorageRuns {
 
   private static void theOtherHostIsFenced(LibvirtLab lab) {
     assertThat(lab.log("b")).doesNotContain("event=host_dead", "event=guest_restarted");
-    lab.leasehold("b", "fenced", "--yes", "laba").succeeded();
+    lab.await("b", "the fencing", () -> lab.leasehold("b", "fenced", "--yes", "laba").code() == 0);
     lab.awaitEvent("b", "storage_split_ended");
     lab.awaitEvent("b", "guest_restarted");
     lab.start("b", "db").succeeded();
