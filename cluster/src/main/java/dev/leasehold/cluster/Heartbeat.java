@@ -36,10 +36,15 @@ public record Heartbeat(Mark mark, Duration age, boolean wasSeen, Timing timing,
 
     /** The mark of a delta lease. */
     public static Mark of(LeaderRecord record) {
+      return of(record, false);
+    }
+
+    /** The mark of a delta lease on storage that may have split, where no lease expires by time. */
+    public static Mark of(LeaderRecord record, boolean isStorageSplit) {
       return of(
           record.isFree(),
           record.hasFlag(LeaderRecord.DECLARED_DEAD),
-          record.hasFlag(LeaderRecord.NO_TIMEOUT));
+          record.hasFlag(LeaderRecord.NO_TIMEOUT) || isStorageSplit);
     }
 
     private static Mark of(boolean isFree, boolean isFenced, boolean neverExpires) {
@@ -72,7 +77,10 @@ public record Heartbeat(Mark mark, Duration age, boolean wasSeen, Timing timing,
       age = deadAfter(timing, respite);
     }
     return new Heartbeat(
-        Mark.of(host.state() == HostState.FREE, host.declaredDead(), host.neverExpires()),
+        Mark.of(
+            host.state() == HostState.FREE,
+            host.declaredDead(),
+            host.neverExpires() || host.respite().isSplit()),
         age.isNegative() ? Duration.ZERO : age,
         host.state() == HostState.LIVE || host.lastLive() > host.firstCheck(),
         timing,

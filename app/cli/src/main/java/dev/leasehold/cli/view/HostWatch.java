@@ -52,6 +52,7 @@ final class HostWatch {
     Known known = isOwn ? Known.EXACTLY : now.known();
     return SeenHost.of(
         slot,
+        Heartbeat.Mark.of(slot.record(), daemon.filter(DaemonReport::isStorageSplit).isPresent()),
         unchanged,
         known,
         Math.max(fireTimeout, published),

@@ -3,6 +3,7 @@ package dev.leasehold.console.hostdaemon;
 
 import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.lease.Member;
 import java.time.Instant;
@@ -57,6 +58,13 @@ public record DaemonReport(
   /** The problems that the daemon reports, the worst first. */
   public List<Problem> problems() {
     return report.map(Report::problems).orElse(List.of());
+  }
+
+  /** Whether the storage of the store that the daemon was asked about has split. */
+  public boolean isStorageSplit() {
+    return problems().stream()
+        .filter(problem -> problem.kind() == ProblemKind.STORAGE_SPLIT)
+        .anyMatch(split -> (askedPath + "/").startsWith(split.get(Problem.Field.STORE) + "/"));
   }
 
   /**

@@ -273,6 +273,12 @@ public record Report(
       if (problems.stream().anyMatch(problem -> problem.kind() == ProblemKind.LEASES_HIDDEN)) {
         unprotected.addAll(active);
       }
+      if (problems.stream().anyMatch(problem -> problem.kind() == ProblemKind.STORAGE_SPLIT)) {
+        unprotected.addAll(active);
+        guests.stream()
+            .filter(guest -> guest.state() != Guest.State.STOPPED)
+            .forEach(guest -> unprotected.add(guest.name()));
+      }
       Set<String> unrecorded = new HashSet<>(active);
       unrecorded.addAll(unprotected);
       // A stopped guest may have left its name to a new one.

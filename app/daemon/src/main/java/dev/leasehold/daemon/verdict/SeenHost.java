@@ -68,17 +68,15 @@ public record SeenHost(
    * @param now the wall clock at which {@code unchanged} was measured
    */
   public static SeenHost of(
-      Slot slot, Duration unchanged, Known known, int fireTimeout, Duration respite, Instant now) {
+      Slot slot,
+      Heartbeat.Mark mark,
+      Duration unchanged,
+      Known known,
+      int fireTimeout,
+      Duration respite,
+      Instant now) {
     LeaderRecord record = slot.record();
-    HostAge age =
-        HostAge.of(
-            Heartbeat.Mark.of(record),
-            unchanged,
-            known,
-            record.ioTimeout(),
-            fireTimeout,
-            respite,
-            now);
+    HostAge age = HostAge.of(mark, unchanged, known, record.ioTimeout(), fireTimeout, respite, now);
     return new SeenHost(
         slot.hostId(),
         record.resourceName().toString(),

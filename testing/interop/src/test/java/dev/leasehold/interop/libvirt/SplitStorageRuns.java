@@ -71,7 +71,8 @@ class SplitStorageRuns {
 
   private static void assertAlarm(LibvirtLab lab) {
     assertThat(lab.leasehold("b", "status").failed().output())
-        .startsWith("NOT PROTECTED: STORAGE SPLIT: host laba");
+        .startsWith("NOT PROTECTED: STORAGE SPLIT: host laba")
+        .doesNotContain("are free since", " protected  ");
   }
 
   private static void theAlarmOutlastsARestart(LibvirtLab lab) {
@@ -84,6 +85,13 @@ class SplitStorageRuns {
   }
 
   private static void theOtherHostIsFenced(LibvirtLab lab) {
+    lab.await(
+        "b",
+        "that laba is unresponsive for longer than a dead host",
+        () ->
+            lab.leasehold("b", "hosts").output().matches("(?s).*\\b([3-9][0-9]|[0-9]{3}) s ago.*"));
+    assertAlarm(lab);
+    System.out.println(lab.leasehold("b", "status").output()); // DEBUG
     assertThat(lab.log("b")).doesNotContain("event=host_dead", "event=guest_restarted");
     lab.await("b", "the fencing", () -> lab.leasehold("b", "fenced", "--yes", "laba").code() == 0);
     lab.awaitEvent("b", "storage_split_ended");

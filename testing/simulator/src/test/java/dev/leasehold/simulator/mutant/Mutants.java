@@ -569,6 +569,7 @@ final class Mutants {
                 "lockspace.ConfirmedRenewals",
                 " && renewals.getFirst().at() < started",
                 "")
+            .from(4)
             .with(SPLIT_WATCH, SLOW_IO)
             .causing("false-alarm"),
         Mutant.of("outage: a lease is prolonged without promises")

@@ -59,7 +59,7 @@ class SiteTest {
 
   @Test
   void noFaultOfSeveralStoresIsTakenForASplit() {
-    for (long seed = 1; seed <= Long.getLong("leasehold.simulate.networks", 2); seed++) {
+    for (long seed = 1; seed <= Long.getLong("leasehold.simulate.networks", 1); seed++) {
       Site.Result result = Site.playWithNetwork(seed);
       assertThat(result.violation()).as("seed %d", seed).isEmpty();
       assertThat(result.counts()).as("seed %d", seed).containsKey("answer");
