@@ -16,7 +16,6 @@ import dev.leasehold.engine.outage.OutagePort;
 import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.outage.Outages;
 import dev.leasehold.engine.outage.PromiseMessage;
-import dev.leasehold.engine.outage.SplitPort;
 import dev.leasehold.engine.outage.WitnessNotes;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.HostNames;
@@ -29,7 +28,6 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -41,16 +39,15 @@ import java.util.UUID;
  * Gives the engine what it needs to keep the leases of one store through an outage
  * (docs/internals/outage-design.md): the administrator's policy, the network to the witnesses, and
  * local storage for the engine's witness notes. The detection of split storage uses the same
- * network and disk. The other hosts' addresses are kept on this host's own disk, too, because a
- * daemon that is restarted during an outage cannot read them from the store.
+ * network. The other hosts' addresses are kept on this host's own disk, too, because a daemon that
+ * is restarted during an outage cannot read them from the store.
  *
  * <p>Thread-safe. Only {@link #refresh} touches the store, and one task calls it.
  */
-final class StoreOutagePort implements OutagePort, SplitPort {
-  private static final String TOPIC = "witnesses";
+final class StoreOutagePort implements OutagePort {
+  static final String TOPIC = "witnesses";
   private static final RecordKind NOTES = new RecordKind("witness-notes", 1);
   private static final RecordKind CONTACTS = new RecordKind("witness-contacts", 1);
-  private static final RecordKind SPLIT = new RecordKind("storage-split", 1);
 
   /** The addresses of a witness that answers are read again after this time. */
   private static final Duration ADDRESS_AGE = Duration.ofMinutes(1);
@@ -137,7 +134,7 @@ final class StoreOutagePort implements OutagePort, SplitPort {
   }
 
   @Override
-  public void send(PromiseMessage.RenewalQuestion question) {
+  public void sendRenewalQuestion(PromiseMessage.RenewalQuestion question) {
     sendTo(question.witness(), question);
   }
 
@@ -212,55 +209,11 @@ final class StoreOutagePort implements OutagePort, SplitPort {
                     .put("short_time", terms.shortTime())
                     .put("long_time", terms.longTime())
                     .putAll("witness", terms.witnesses()));
-    save(name, NOTES, fields);
-  }
-
-  private void save(String file, RecordKind kind, Fields fields) throws IOException {
     try {
-      memory.replace(file, kind.encode(fields));
+      memory.replace(name, NOTES.encode(fields));
     } catch (IOException e) {
-      throw new IOException(memory.describe(file) + " cannot be written: " + Reason.of(e), e);
+      throw new IOException(memory.describe(name) + " cannot be written: " + Reason.of(e), e);
     }
-  }
-
-  @Override
-  public Optional<SplitPort> splits() {
-    return services.network().equals(PromiseNetwork.NONE) ? Optional.empty() : Optional.of(this);
-  }
-
-  private String splitName() {
-    return name + "-split";
-  }
-
-  @Override
-  public Set<StaleRecord> loadStale() {
-    try {
-      Set<StaleRecord> records = new HashSet<>();
-      for (Fields item : memory.read(splitName(), SPLIT).orElseGet(Fields::new).items("host")) {
-        records.add(
-            new StaleRecord(
-                item.get("host_id", Long::parseLong),
-                item.get("generation", Long::parseUnsignedLong),
-                item.get("timestamp", Long::parseUnsignedLong)));
-      }
-      return records;
-    } catch (IOException e) {
-      return Set.of(); // A split is detected again, if the other host still answers.
-    }
-  }
-
-  @Override
-  public void saveStale(Set<StaleRecord> records) throws IOException {
-    List<Fields> items =
-        records.stream()
-            .map(
-                record ->
-                    new Fields()
-                        .put("host_id", record.hostId())
-                        .put("generation", Long.toUnsignedString(record.generation()))
-                        .put("timestamp", Long.toUnsignedString(record.timestamp())))
-            .toList();
-    save(splitName(), SPLIT, new Fields().putItems("host", items));
   }
 
   // ---- for the cluster ----

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon;
 
+import dev.leasehold.cluster.StoreSplitNotes;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LastStart;
+import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.Problem.Field;
 import dev.leasehold.console.report.ProblemKind;
@@ -216,6 +218,8 @@ final class Daemon {
           ports.engine(engineConfig(restart.hostName()), watchdog, guard.beside(restart.journal()));
       manager.addListener(new LogListener(log));
       events.follow(manager);
+      StoreSplitNotes.install(
+          manager, new LinuxHost(ports.storage(), ports.clock(), environment.stateDirectory()));
       restart.recover(manager);
       guard.follow(manager, restart, ports.tasks());
       HeapTrimmer.start(ports.tasks());

@@ -2,7 +2,7 @@
 package dev.leasehold.engine.lockspace;
 
 import dev.leasehold.engine.outage.PromiseMessage.RenewalAnswer;
-import dev.leasehold.engine.outage.SplitPort.StaleRecord;
+import dev.leasehold.engine.outage.SplitNotes.StaleRecord;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.HostSighting;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -49,7 +49,7 @@ final class ConfirmedRenewals {
     this.clock = clock;
   }
 
-  /** Keeps all hosts from being found dead until {@link #recall} is called, and a little longer. */
+  /** Keeps all hosts from being found dead until {@link #recall} is called. */
   synchronized void awaitRecall() {
     uninformedUntil = Long.MAX_VALUE;
   }
@@ -57,6 +57,11 @@ final class ConfirmedRenewals {
   /** Adds the stale records that an earlier daemon has saved. */
   synchronized void recall(Set<StaleRecord> saved) {
     saved.forEach(record -> stale.putIfAbsent(record.hostId(), record));
+    awaitFirstAnswers();
+  }
+
+  /** Keeps all hosts from being found dead until they have had the time to answer. */
+  synchronized void awaitFirstAnswers() {
     uninformedUntil = clock.bootNanos() + FIRST_ANSWERS.toNanos();
   }
 

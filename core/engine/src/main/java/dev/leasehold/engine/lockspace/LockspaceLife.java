@@ -208,6 +208,7 @@ final class LockspaceLife {
     Geometry geometry =
         patiently(timeout -> DeltaRecords.probe(store, spec.offset(), spec.hostId(), timeout));
     HostStatusTable seen = hostsOf(geometry);
+    lockspace.outages().splits().start();
     lockspace.setSeenHosts(seen);
     LeaseArea area = new LeaseArea(store, spec.offset(), geometry);
     WatchdogGuard watchdog = connectWatchdog();

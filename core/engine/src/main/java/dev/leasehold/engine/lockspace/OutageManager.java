@@ -1,22 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.engine.lockspace;
 
+import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.outage.OutagePort;
 import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.outage.Outages;
 import dev.leasehold.engine.outage.PeerView;
 import dev.leasehold.engine.outage.PromiseMessage;
+import dev.leasehold.engine.outage.SplitNotes;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.Name;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Function;
 
 /** Forwards each call about outages to the lockspace that it concerns. Thread-safe. */
 record OutageManager(Services services, LockspaceTable table) implements Outages {
   @Override
   public void use(Name lockspace, String path, OutagePort port) {
     services.outagePorts().set(lockspace, path, port);
-    keeper(lockspace).ifPresent(keeper -> keeper.splits().start());
+  }
+
+  @Override
+  public void detectSplits(Function<LockspaceSpec, Optional<SplitNotes>> notes) {
+    services.outagePorts().setSplitNotes(notes);
   }
 
   @Override

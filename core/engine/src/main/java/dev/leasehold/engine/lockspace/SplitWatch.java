@@ -7,8 +7,8 @@ import dev.leasehold.engine.outage.OutagePort;
 import dev.leasehold.engine.outage.PeerView;
 import dev.leasehold.engine.outage.PromiseMessage.RenewalAnswer;
 import dev.leasehold.engine.outage.PromiseMessage.RenewalQuestion;
-import dev.leasehold.engine.outage.SplitPort;
-import dev.leasehold.engine.outage.SplitPort.StaleRecord;
+import dev.leasehold.engine.outage.SplitNotes;
+import dev.leasehold.engine.outage.SplitNotes.StaleRecord;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.lease.Pause;
 import dev.leasehold.ondisk.ErrorCode;
@@ -21,13 +21,13 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedDeque;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 
 /**
- * Connects the {@link ConfirmedRenewals} of one lockspace to the {@link SplitPort}. Its task asks
- * the other hosts for their last renewals, and saves a detected split on the local disk. The task
- * never touches the shared storage, and runs from the first read of a join. Thread-safe.
+ * Connects the {@link ConfirmedRenewals} of one lockspace to the {@link OutagePort} and the {@link
+ * SplitNotes}. Its task asks the other hosts for their last renewals, and saves a detected split on
+ * the local disk. The task never touches the shared storage, and also runs during a join.
+ * Thread-safe.
  */
 final class SplitWatch {
   /** The pause between two rounds of questions. */
@@ -47,8 +47,8 @@ final class SplitWatch {
   /** Raised when the saved records are loaded, and when the stale records have changed. */
   private final Tasks.Signal changed;
 
-  private final AtomicBoolean isStarted = new AtomicBoolean();
   private final Deque<Long> nonces = new ConcurrentLinkedDeque<>();
+  private volatile boolean isStarted;
   private volatile boolean hasRecalled;
 
   // Only the task uses these fields.
@@ -67,19 +67,18 @@ final class SplitWatch {
     this.changed = services.tasks().newSignal();
   }
 
-  /** Starts the task if the lockspace has a port, unless the task is running. */
+  /** Starts the task if the lockspace is to be watched. Call this once, before the first read. */
   void start() {
-    Optional<SplitPort> port =
-        services.outagePorts().of(lockspace.spec()).flatMap(OutagePort::splits);
-    if (port.isPresent() && isStarted.compareAndSet(false, true)) {
+    Optional<SplitNotes> notes = services.outagePorts().splitNotesOf(lockspace.spec());
+    if (notes.isPresent()) {
+      isStarted = true;
       renewals.awaitRecall();
-      services.tasks().startVital("splits of " + lockspace.spec().name(), () -> run(port.get()));
+      services.tasks().startVital("splits of " + lockspace.spec().name(), () -> run(notes.get()));
     }
   }
 
   /** Called when the table of hosts has evaluated a read of the area. */
   void scanned() {
-    start();
     Set<StaleRecord> before = renewals.stale();
     lockspace.seenHosts().ifPresent(this::check);
     if (!renewals.stale().equals(before)) {
@@ -101,9 +100,8 @@ final class SplitWatch {
 
   /** See {@link dev.leasehold.engine.spi.MemberLockspace#ensureNotSplit}. */
   void ensureNotSplit() throws LeaseException {
-    start();
     long seen = changed.version();
-    if (isStarted.get() && !hasRecalled && !changed.await(seen, lockspace.timing().io())) {
+    if (isStarted && !hasRecalled && !changed.await(seen, lockspace.timing().io())) {
       throw ErrorCode.AIO_TIMEOUT.fault(
           "this host's own disk does not say whether the storage of %s has split; check that disk"
               .formatted(lockspace.spec().path()));
@@ -118,8 +116,8 @@ final class SplitWatch {
 
   // ---- the task ----
 
-  private void run(SplitPort port) {
-    saved = port.loadStale();
+  private void run(SplitNotes notes) {
+    saved = notes.load();
     renewals.recall(saved);
     lockspace.seenHosts().ifPresent(this::check);
     hasRecalled = true;
@@ -127,8 +125,13 @@ final class SplitWatch {
     while (!life.calledOff()) {
       long seen = changed.version();
       try {
-        ask(port);
-        publish(port, renewals.stale());
+        Set<StaleRecord> stale = renewals.stale();
+        save(notes, stale);
+        Optional<OutagePort> port = services.outagePorts().of(lockspace.spec());
+        if (port.isPresent()) {
+          ask(port.get());
+          tell(stale);
+        }
       } catch (RuntimeException e) {
         services.note("internal error in the watch of " + lockspace.spec().name() + ": " + e);
       }
@@ -136,19 +139,22 @@ final class SplitWatch {
     }
   }
 
-  private void ask(SplitPort port) {
+  private void ask(OutagePort port) {
+    if (nonces.isEmpty()) {
+      renewals.awaitFirstAnswers(); // A restarted daemon provides the port some seconds late.
+    }
     long nonce = services.ports().random().nextLong();
     nonces.addLast(nonce);
     if (nonces.size() > OPEN_ROUNDS) {
       nonces.removeFirst();
     }
-    asked().forEach(hostId -> port.send(new RenewalQuestion(hostId, nonce)));
+    asked().forEach(hostId -> port.sendRenewalQuestion(new RenewalQuestion(hostId, nonce)));
   }
 
   /** The hosts that may hold leases. A {@code leasehold run} with its own engine never answers. */
   private Stream<Long> asked() {
     return lockspace.seenHosts().stream()
-        .filter(_ -> isStarted.get())
+        .filter(_ -> isStarted)
         .flatMap(hosts -> hosts.views(services.clock().bootNanos()).stream())
         .filter(host -> host.hostId() != lockspace.spec().hostId())
         .filter(host -> host.state() != HostState.FREE && !host.declaredDead())
@@ -157,11 +163,10 @@ final class SplitWatch {
         .map(HostView::hostId);
   }
 
-  /** Saves the stale records if they have changed, and then tells the listeners. */
-  private void publish(SplitPort port, Set<StaleRecord> stale) {
+  private void save(SplitNotes notes, Set<StaleRecord> stale) {
     if (savingFails || !stale.equals(saved)) {
       try {
-        port.saveStale(stale);
+        notes.save(stale);
         saved = stale;
         savingFails = false;
       } catch (IOException e) {
@@ -172,6 +177,9 @@ final class SplitWatch {
         savingFails = true;
       }
     }
+  }
+
+  private void tell(Set<StaleRecord> stale) {
     if (lockspace.membership().isPresent() && !told.equals(Optional.of(stale))) {
       told = Optional.of(stale);
       services.tell(listener -> listener.splitChanged(lockspace.spec().name()));

@@ -18,6 +18,9 @@ public interface OutagePort {
    */
   void send(PromiseMessage.Question question);
 
+  /** Sends a question for a renewal in the same way. A port that drops it detects no split. */
+  default void sendRenewalQuestion(PromiseMessage.RenewalQuestion question) {}
+
   /**
    * Reads the notes that this machine has saved last.
    *
@@ -32,9 +35,4 @@ public interface OutagePort {
    *     anyway
    */
   void saveNotes(WitnessNotes notes) throws IOException;
-
-  /** The port for the detection of split storage; empty if this host takes no part in that. */
-  default Optional<SplitPort> splits() {
-    return Optional.empty();
-  }
 }

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.engine.outage;
 
+import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.Name;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Function;
 
 /**
  * Keeping leases through an outage of the storage (docs/internals/outage-design.md). Thread-safe.
@@ -15,6 +17,14 @@ public interface Outages {
    * before or after this call. A lockspace without a port states no new terms, and is no witness.
    */
   void use(Name lockspace, String path, OutagePort port);
+
+  /**
+   * Makes this engine detect split storage (docs/internals/split-storage.md). Call this before any
+   * lockspace is joined or resumed, so that a known split takes effect before the ports are there.
+   *
+   * @param notes gives the notes of a lockspace, without I/O; empty if it is not to be watched
+   */
+  void detectSplits(Function<LockspaceSpec, Optional<SplitNotes>> notes);
 
   /**
    * Handles a message from another host. Does no I/O.

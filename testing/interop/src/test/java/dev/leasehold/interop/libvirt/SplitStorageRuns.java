@@ -91,7 +91,6 @@ class SplitStorageRuns {
         () ->
             lab.leasehold("b", "hosts").output().matches("(?s).*\\b([3-9][0-9]|[0-9]{3}) s ago.*"));
     assertAlarm(lab);
-    System.out.println(lab.leasehold("b", "status").output()); // DEBUG
     assertThat(lab.log("b")).doesNotContain("event=host_dead", "event=guest_restarted");
     lab.await("b", "the fencing", () -> lab.leasehold("b", "fenced", "--yes", "laba").code() == 0);
     lab.awaitEvent("b", "storage_split_ended");

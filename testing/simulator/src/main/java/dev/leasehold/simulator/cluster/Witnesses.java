@@ -9,8 +9,8 @@ import dev.leasehold.engine.outage.OutagePort;
 import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.outage.Outages;
 import dev.leasehold.engine.outage.PromiseMessage;
-import dev.leasehold.engine.outage.SplitPort;
-import dev.leasehold.engine.outage.SplitPort.StaleRecord;
+import dev.leasehold.engine.outage.SplitNotes;
+import dev.leasehold.engine.outage.SplitNotes.StaleRecord;
 import dev.leasehold.engine.outage.WitnessNotes;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.lease.Member;
@@ -77,7 +77,11 @@ final class Witnesses {
     }
     Endpoint endpoint = new Endpoint(seat.lane(), seat, manager.outages());
     endpoints.put(seat.lane(), endpoint);
-    manager.outages().use(SPACE, Node.AREA, new Port(endpoint));
+    Port port = new Port(endpoint);
+    manager.outages().use(SPACE, Node.AREA, port);
+    if (world.plan().has(Fault.SPLIT_WATCH)) {
+      manager.outages().detectSplits(_ -> Optional.of(port));
+    }
     manager.addListener(
         new LeaseListener() {
           @Override
@@ -186,7 +190,7 @@ final class Witnesses {
     world.scheduler().trace().line(world.scheduler().now(), 0, 7004, () -> text);
   }
 
-  private final class Port implements OutagePort, SplitPort {
+  private final class Port implements OutagePort, SplitNotes {
     private final Endpoint own;
 
     Port(Endpoint own) {
@@ -210,7 +214,7 @@ final class Witnesses {
     }
 
     @Override
-    public void send(PromiseMessage.RenewalQuestion question) {
+    public void sendRenewalQuestion(PromiseMessage.RenewalQuestion question) {
       sendTo(question.witness(), question);
     }
 
@@ -231,19 +235,14 @@ final class Witnesses {
     }
 
     @Override
-    public Optional<SplitPort> splits() {
-      return world.plan().has(Fault.SPLIT_WATCH) ? Optional.of(this) : Optional.empty();
-    }
-
-    @Override
-    public Set<StaleRecord> loadStale() {
+    public Set<StaleRecord> load() {
       new SimTasks(own.seat()).sleep(Duration.ofNanos(dice.around(SECOND / 10)));
       return stale.getOrDefault(own.lane(), Set.of());
     }
 
     /** Fails the run at a false alarm. A sector that comes back is a lost write, like a split. */
     @Override
-    public void saveStale(Set<StaleRecord> records) {
+    public void save(Set<StaleRecord> records) {
       say("h" + own.lane() + " has these stale records: " + records);
       if (!records.isEmpty() && !world.disk().isSplit() && !world.plan().has(Fault.STALE_SECTOR)) {
         world

@@ -3,6 +3,7 @@ package dev.leasehold.simulator.stores;
 
 import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.HostFacts;
+import dev.leasehold.cluster.StoreSplitNotes;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfFile;
@@ -187,6 +188,7 @@ final class SiteHost {
             SealedHaSetting.NONE,
             (_, line) -> site.say(number, line));
     if (site.hasNetwork()) {
+      StoreSplitNotes.install(manager, system);
       manager.addListener(
           new LeaseListener() {
             @Override

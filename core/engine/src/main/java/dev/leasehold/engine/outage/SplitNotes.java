@@ -5,26 +5,23 @@ import java.io.IOException;
 import java.util.Set;
 
 /**
- * What the engine needs to detect that the storage of one lockspace has split
- * (docs/internals/split-storage.md). Thread-safe. No method may wait for the shared storage.
+ * What a host keeps on its own disk about a split of the storage of one lockspace
+ * (docs/internals/split-storage.md). Thread-safe.
  */
-public interface SplitPort {
+public interface SplitNotes {
   /**
    * The delta lease of a host whose renewals no longer arrive, as this host reads it. It lacks a
    * renewal that its host has confirmed over the network.
    */
   record StaleRecord(long hostId, long generation, long timestamp) {}
 
-  /** Sends a question as {@link OutagePort#send} does. */
-  void send(PromiseMessage.RenewalQuestion question);
-
   /** Reads the records that were saved last; none if they are missing or damaged. */
-  Set<StaleRecord> loadStale();
+  Set<StaleRecord> load();
 
   /**
    * Replaces the saved records, and returns when they would outlast a reboot.
    *
    * @throws IOException with a message for an administrator
    */
-  void saveStale(Set<StaleRecord> records) throws IOException;
+  void save(Set<StaleRecord> records) throws IOException;
 }
