@@ -199,7 +199,7 @@ scene_cut_cable() {
     boot_again $other
   else
     on $other 'pgrep -f "[g]uest=web,"' >/dev/null && fail "web has a QEMU on both hosts"
-    note "$other has ended its QEMU, and was not reset. Its kernel has yet to send $(unsent_bytes $other) bytes to the storage"
+    note "$other has ended its QEMU, and was not reset. Ended processes have left $(unsent_bytes $other fin-wait-1) bytes in its sockets"
     plug_cable $other st
     await 240 has_sent_everything $other || broken "$other does not send what it has queued"
     note "the cable is back after $((SECONDS - fault_time)) s, and the queues of $other are empty"
@@ -238,5 +238,6 @@ boot_again() {
   note "$1 is back"
 }
 
-unsent_bytes() { on "$1" 'ss -Htn dst 10.7.0.9' | awk '{ sum += $3 } END { print sum + 0 }'; }
+# unsent_bytes HOST [STATE]: what a host has yet to send to the storage, over all TCP connections or those in one state.
+unsent_bytes() { on "$1" 'ss -Htn dst 10.7.0.9' | awk -v state="${2-}" 'state == "" || tolower($1) == state { sum += $3 } END { print sum + 0 }'; }
 has_sent_everything() { [ "$(unsent_bytes "$1")" = 0 ]; }

@@ -58,7 +58,8 @@ scene_cut_cable_with_ghost() {
   pull_cable kvm3 st
   must stor 'for image in fenced unfenced; do echo "write -P 0xa3 0 64k" >/tmp/$image; done'
   await "$patience" ghost_has_pending_writes 2 || broken 'the ghost leaves no writes pending'
-  must stor 'systemctl kill --signal KILL ghost-fenced ghost-unfenced'
+  # They are frozen and not killed, because an OSD may discard a write if the end of its connection follows at once.
+  must stor 'systemctl kill --signal STOP ghost-fenced ghost-unfenced'
 
   scene_cut_cable
 
@@ -67,9 +68,9 @@ scene_cut_cable_with_ghost() {
   plug_cable kvm3 st
   await 240 ghost_has_pending_writes 0 || broken 'the ghost does not send its writes'
   await 30 image_has_mark unfenced 0xa3 || broken "the ghost's write has not landed on the image without the exclusive lock"
-  note "without Leasehold and without the exclusive lock, a dead QEMU's write has landed after the takeover"
+  note "without Leasehold and without the exclusive lock, a frozen QEMU's write has landed after the takeover"
   sleep 5 # for the other write, which was sent at the same time
-  image_has_mark fenced 0xa9 || fail "a dead QEMU's write has landed in spite of the exclusive lock"
+  image_has_mark fenced 0xa9 >/dev/null || fail "a frozen QEMU's write has landed in spite of the exclusive lock"
   note 'with the exclusive lock, the kernel has sent that write too, and Ceph has refused it'
 }
 
