@@ -33,6 +33,8 @@ storage_attach() {
     await "$patience" is_in_sync "$1" || broken "DRBD on $1 does not catch up: $(on "$1" 'cat /proc/drbd')"
     must "$1" 'drbdadm primary r0; vgchange -ay vg'
   else
+    # LVM must see the volume group only through DRBD, and not on the disk below it.
+    must "$1" 'echo "devices { global_filter = [ \"a|/dev/drbd|\", \"r|.|\" ] }" >/etc/lvm/lvmlocal.conf'
     must "$1" 'modprobe drbd; drbdmeta --force 0 v08 /dev/ubda internal create-md'
     configure_drbd "$1" dont-care
   fi

@@ -7,7 +7,7 @@
 . "$here/storage/uml.sh"
 
 store=/dev/vg/leases
-scenes='no_real_time refused_start_with_volume migration snapshot drain power_cut cut_cable'
+scenes='no_real_time refused_start_with_volume snapshot drain power_cut cut_cable' # the drains migrate there and back
 target=iqn.2026-12.lab:san
 lun=/dev/mapper/360000000000000000e00000000010001
 
