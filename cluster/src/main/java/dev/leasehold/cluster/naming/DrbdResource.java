@@ -8,7 +8,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * The settings that are in effect for one resource of DRBD 8.4 or 9 (docs/spec/drbd.md).
+ * The settings that are in effect for one resource of DRBD 8.4 or 9 (docs/spec/block-storage.md).
  *
  * @param settings the resource's part of the output of {@code drbdsetup show}, which leaves out
  *     every setting that has its default value

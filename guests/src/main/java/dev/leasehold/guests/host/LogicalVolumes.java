@@ -16,10 +16,10 @@ import java.util.stream.Stream;
 
 /**
  * Activates the logical volumes of a guest on this host, before a failover or a drain brings the
- * guest here (docs/guide/devices.md). Only <i>plain</i> volumes are activated: linear or striped
- * ones, in a volume group that neither lvmlockd nor another system ID guards. Activating such a
- * volume writes nothing to the storage, so it does no harm while another host has the volume
- * active. For the same reason no volume is ever deactivated.
+ * guest here (docs/guide/devices.md; docs/spec/block-storage.md). Only <i>plain</i> volumes are
+ * activated: linear or striped ones, in a volume group that neither lvmlockd nor another system ID
+ * guards. Activating such a volume writes nothing to the storage, so it does no harm while another
+ * host has the volume active. For the same reason no volume is ever deactivated.
  *
  * <p>A volume is found by the UUID in the guest's record. The names on a command line come from LVM
  * itself, never from a record. The methods block for as long as LVM does. Thread-safe.
@@ -99,16 +99,13 @@ final class LogicalVolumes {
     this.keyOf = keyOf;
   }
 
-  /**
-   * Says why {@link #activate} would fail. This changes nothing, and asks LVM only if a volume is
-   * inactive.
-   */
+  /** Says why {@link #activate} would fail. Changes nothing. */
   Optional<FailoverObstacle> obstacle(List<DiskIdentity> disks) {
-    List<DiskIdentity> inactive = volumesAmong(disks).filter(this::isInactive).toList();
+    List<DiskIdentity> volumes = volumesAmong(disks);
     try {
-      if (!inactive.isEmpty()) {
-        List<Volume> all = list();
-        for (DiskIdentity disk : inactive) {
+      List<Volume> all = volumes.isEmpty() ? List.of() : list();
+      for (DiskIdentity disk : volumes) {
+        if (isInactive(disk)) {
           change(
               disk,
               plainVolumeOf(disk, all),
@@ -128,7 +125,7 @@ final class LogicalVolumes {
    * @throws IOException unless each path now leads to the volume that the guest had
    */
   void activate(List<DiskIdentity> disks) throws IOException {
-    List<DiskIdentity> volumes = volumesAmong(disks).toList();
+    List<DiskIdentity> volumes = volumesAmong(disks);
     List<Volume> all = volumes.isEmpty() ? List.of() : list();
     for (DiskIdentity disk : volumes) {
       if (isInactive(disk)) {
@@ -147,8 +144,8 @@ final class LogicalVolumes {
     }
   }
 
-  private static Stream<DiskIdentity> volumesAmong(List<DiskIdentity> disks) {
-    return disks.stream().filter(DiskIdentity::isLogicalVolume);
+  private static List<DiskIdentity> volumesAmong(List<DiskIdentity> disks) {
+    return disks.stream().filter(DiskIdentity::isLogicalVolume).toList();
   }
 
   private boolean isInactive(DiskIdentity disk) {
