@@ -1,7 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.domain;
 
+import dev.leasehold.cluster.naming.GuestLease;
 import dev.leasehold.cluster.naming.NetworkDisks;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -37,6 +41,21 @@ public record DomainDisk(String path, Access access, List<String> dataFiles, Lis
   /** The files on which the top image depends: its data file and its backing files. */
   public List<String> below() {
     return Stream.concat(dataFiles.stream(), backing.stream()).toList();
+  }
+
+  /**
+   * Whether an image is not known to be gone. Nobody asks the server of a network disk, so such a
+   * disk always may exist. Blocks for as long as the storage of a file does.
+   */
+  public static boolean mayExist(String image) {
+    if (NetworkDisks.is(image)) {
+      return !GuestLease.is(image); // A guest's lease element has no data.
+    }
+    try {
+      return !Files.notExists(Path.of(image));
+    } catch (InvalidPathException e) {
+      return true; // This locale cannot encode the path.
+    }
   }
 
   /** Whether QEMU reaches the top image by itself. libvirt never asks for the lease of one. */

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.host;
 
-import dev.leasehold.cluster.naming.GuestLease;
-import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainDisk;
@@ -11,9 +9,6 @@ import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestRecord.RecordedLease;
 import dev.leasehold.guests.record.Unfit;
 import dev.leasehold.ondisk.ShellWord;
-import java.nio.file.Files;
-import java.nio.file.InvalidPathException;
-import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -48,7 +43,7 @@ public record DiskSuccession(GuestRecord record) {
     List<String> leased = record.leases().stream().map(RecordedLease::disk).toList();
     return leased.stream()
         .filter(disk -> leased.containsAll(disks) && !disks.contains(disk))
-        .filter(DiskSuccession::mayExist)
+        .filter(DomainDisk::mayExist)
         .toList();
   }
 
@@ -82,7 +77,7 @@ public record DiskSuccession(GuestRecord record) {
                 GuestDisks.belowExclusive(domain),
                 written)
             .stream()
-            .filter(disk -> record.guest().unleased().contains(disk) || mayExist(disk))
+            .filter(disk -> record.guest().unleased().contains(disk) || DomainDisk.mayExist(disk))
             .toList();
     return newer.isEmpty()
         ? Optional.empty()
@@ -170,16 +165,5 @@ public record DiskSuccession(GuestRecord record) {
     Instant lastEdit = record.guest().definition().edited();
     return written.isBefore(record.run().noted())
         && (lastEdit.equals(Instant.EPOCH) || written.isBefore(lastEdit));
-  }
-
-  private static boolean mayExist(String disk) {
-    if (NetworkDisks.is(disk)) {
-      return !GuestLease.is(disk); // A guest's lease element has no data.
-    }
-    try {
-      return !Files.notExists(Path.of(disk));
-    } catch (InvalidPathException e) {
-      return true; // this locale cannot encode the path
-    }
   }
 }

@@ -8,14 +8,12 @@ import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.guests.domain.DomainDisk;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.ShellWord;
-import java.nio.file.Files;
-import java.nio.file.InvalidPathException;
-import java.nio.file.Path;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.format.DateTimeFormatter;
@@ -84,7 +82,8 @@ final class DiskHistory {
         last.filter(writer -> writer.guest().equals(guest.uuid()))
             .map(LastWriter::overlay)
             .orElse("");
-    if (!overlay.isEmpty() && services.files().get("disk " + overlay, () -> exists(overlay))) {
+    if (!overlay.isEmpty()
+        && services.files().get("disk " + overlay, () -> DomainDisk.mayExist(overlay))) {
       throw LeaseFailure.unavailable(
           ("the definition of guest %1$s on this host is older than its disks: it names %2$s, but"
                   + " the guest has switched to %3$s, which is based on that image and would be"
@@ -98,14 +97,6 @@ final class DiskHistory {
                   NetworkDisks.is(overlay)
                       ? "remove the leases that nobody holds: leasehold cleanup --older-than 0"
                       : "remove or rename that file instead"));
-    }
-  }
-
-  private static boolean exists(String image) {
-    try {
-      return NetworkDisks.is(image) || !Files.notExists(Path.of(image));
-    } catch (InvalidPathException e) {
-      return true; // this locale cannot encode the path
     }
   }
 

@@ -143,6 +143,13 @@ class NetworkDiskNamesTest {
   }
 
   @Test
+  void aNetworkDiskIsNeverTakenForAMissingFile() {
+    assertThat(DomainDisk.mayExist("rbd:vms/a")).isTrue();
+    assertThat(DomainDisk.mayExist(new GuestLease(GUEST).disk())).isFalse();
+    assertThat(DomainDisk.mayExist(libvirt.resolve("gone").toString())).isFalse();
+  }
+
+  @Test
   void aLunThatIsPassedThroughIsADisk() {
     Domain domain =
         withDevices(

@@ -11,8 +11,6 @@ import dev.leasehold.guests.domain.DomainDisk;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.ShellWord;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
@@ -57,7 +55,7 @@ final class NewerImage {
     return leases.stream()
         .flatMap(lease -> lease.lastNoteOf(below.holderName()).stream())
         .filter(note -> !note.shared() && !paths.contains(note.diskPath()))
-        .filter(note -> !Files.notExists(Path.of(note.diskPath())))
+        .filter(note -> DomainDisk.mayExist(note.diskPath()))
         .min(Comparator.comparingLong(note -> Math.abs(note.acquiredAt() - below.acquiredAt())));
   }
 
