@@ -22,4 +22,5 @@ storage_attach() {
 
 disk_create() { must kvm1 "cp /mnt/share/empty.raw /srv/shared/$1.raw; sync /srv/shared/$1.raw"; }
 disk_xml() { file_disk_xml "/srv/shared/$1.raw"; }
-disk_copy() { must stor "cp /mnt/share/brick1/$1.raw /mnt/share/found.raw"; }
+# With sharding, the file on the brick ends with its last written block.
+disk_copy() { must stor "cp /mnt/share/brick1/$1.raw /mnt/share/found.raw; truncate -s '>16M' /mnt/share/found.raw"; }
