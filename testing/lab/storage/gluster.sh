@@ -4,6 +4,7 @@
 # for virtual machines. With VOLUME=plain it has one brick and Gluster's defaults, with which clients cache much more.
 
 store=/srv/shared/leases
+io_timeout=5 # with replicas, the death of a host can stall the other one for 21 s
 
 storage_start() {
   must stor 'systemctl start glusterd; until gluster pool list; do sleep 1; done'

@@ -25,17 +25,24 @@ public record DeadHostStall(String fileSystem, int seconds, int ioTimeout) {
    */
   private static final DeadHostStall CEPHFS = new DeadHostStall("CephFS", 65, 25);
 
+  /**
+   * The bricks of a replicated volume keep the write lock of a dead client for 42 s. A client
+   * cannot tell from its mount whether the volume is replicated.
+   */
+  private static final DeadHostStall GLUSTERFS = new DeadHostStall("GlusterFS", 42, 10);
+
   /** The stall on a type of file system, such as {@code ceph}; empty if none is known. */
   public static Optional<DeadHostStall> ofType(String type) {
     return switch (type) {
       case "ceph", "fuse.ceph-fuse" -> Optional.of(CEPHFS);
+      case "fuse.glusterfs" -> Optional.of(GLUSTERFS);
       default -> Optional.empty();
     };
   }
 
   /** Says what happens, as a clause for messages. */
   public String words() {
-    return "on %s the death of one host stalls the renewals of all other hosts for about %d s"
+    return "on %s the death of one host can stall the renewals of all other hosts for about %d s"
         .formatted(fileSystem, seconds);
   }
 

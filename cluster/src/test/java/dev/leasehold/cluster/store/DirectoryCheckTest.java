@@ -76,6 +76,8 @@ class DirectoryCheckTest {
     assertThat(stall.judge(ioTimeout).level()).isEqualTo(level);
     // The last renewal may be two of the lease's eight io timeouts old when the stall begins.
     assertThat(6 * stall.ioTimeout()).isGreaterThan(2 * stall.seconds());
+    assertThat(DeadHostStall.ofType("fuse.glusterfs").orElseThrow().judge(10).level())
+        .isEqualTo(Level.OK);
     assertThat(DeadHostStall.ofType("nfs4")).isEmpty();
   }
 
