@@ -38,6 +38,7 @@ public final class ConnectionCalls {
   private static final int COOKIE = 40;
 
   // Offsets in struct inet_diag_msg.
+  private static final int REPEATS = 3;
   private static final int ID_IN_ANSWER = 4;
   private static final int SEND_QUEUE = 60;
   private static final int INODE = 68;
@@ -71,6 +72,11 @@ public final class ConnectionCalls {
     /** The bytes that the other end has not acknowledged. The FIN of a close counts as one byte. */
     public long unacknowledged() {
       return unsigned(SEND_QUEUE);
+    }
+
+    /** How many retransmissions or window probes in a row the other end has not answered. */
+    public int unanswered() {
+      return Byte.toUnsignedInt(bytes[REPEATS]);
     }
 
     private long unsigned(int offset) {

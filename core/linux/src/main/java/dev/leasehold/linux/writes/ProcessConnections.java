@@ -4,9 +4,8 @@ package dev.leasehold.linux.writes;
 import dev.leasehold.linux.ffi.ConnectionCalls;
 import dev.leasehold.linux.ffi.ConnectionCalls.Connection;
 import java.util.ArrayList;
-import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 
 /**
@@ -14,9 +13,10 @@ import java.util.Set;
  * exits, the kernel closes them, but keeps trying to send their data for about 100 s. A server that
  * comes back within that time carries the writes out (docs/spec/late-writes.md 9).
  *
- * <p>So a closed connection is waited for while it makes progress, and is destroyed when it stalls.
- * Nothing says which connections lead to a disk, so this holds for all of them. Thread-safe; no
- * method waits.
+ * <p>So a closed connection is waited for while its server answers, and is destroyed otherwise.
+ * Nothing says which connections lead to a disk, so this holds for all of them. That is why a
+ * server that merely reads slowly is waited for: it may be receiving the end of a backup.
+ * Thread-safe; no method waits.
  */
 final class ProcessConnections {
   /**
@@ -26,16 +26,13 @@ final class ProcessConnections {
   private static final int MAY_SEND =
       (1 << 2) | (1 << 1) | (1 << 8) | (1 << 4) | (1 << 9) | (1 << 11);
 
-  /** For how many nanoseconds a connection may be without progress while the leases are valid. */
-  private static final long STALL = 2_000_000_000L;
-
-  /** How many bytes a connection has had to send, and since when, by {@link System#nanoTime}. */
-  private record Backlog(long bytes, long since) {}
+  /** After so many unanswered repeats, which take 3 s in a LAN, a server counts as unreachable. */
+  private static final int UNREACHABLE = 4;
 
   private Set<Long> sockets = Set.of();
 
-  /** The connections by their cookies, with those that the process has closed by now. */
-  private Map<Long, Backlog> known = new HashMap<>();
+  /** The cookies of the connections, with those that the process has closed by now. */
+  private Set<Long> known = Set.of();
 
   /** Records the sockets that the process has open now, by their inodes. */
   synchronized void note(Set<Long> open) {
@@ -45,10 +42,10 @@ final class ProcessConnections {
     List<Connection> all = new ArrayList<>();
     int _ = ConnectionCalls.list(MAY_SEND, all); // A kernel without IPv6 lists the rest.
     sockets = open;
-    Map<Long, Backlog> own = new HashMap<>();
+    Set<Long> own = new HashSet<>();
     for (Connection connection : all) {
-      if (open.contains(connection.inode()) || known.containsKey(connection.cookie())) {
-        own.put(connection.cookie(), new Backlog(0, 0));
+      if (open.contains(connection.inode()) || known.contains(connection.cookie())) {
+        own.add(connection.cookie());
       }
     }
     known = own;
@@ -69,16 +66,14 @@ final class ProcessConnections {
     }
     List<Connection> all = new ArrayList<>();
     int _ = ConnectionCalls.list(MAY_SEND, all);
-    long now = System.nanoTime();
-    Map<Long, Backlog> sending = new HashMap<>();
+    Set<Long> sending = new HashSet<>();
     for (Connection connection : all) {
-      Backlog before = known.get(connection.cookie());
-      long bytes = connection.unacknowledged() - 1; // A FIN or SYN is no data.
-      if (before != null && bytes > 0) {
-        Backlog backlog = before.bytes() == bytes ? before : new Backlog(bytes, now);
-        boolean isToGo = isLost || (connection.inode() == 0 && now - backlog.since() > STALL);
+      // A FIN or SYN counts as one byte, and is no data.
+      if (known.contains(connection.cookie()) && connection.unacknowledged() > 1) {
+        boolean isToGo =
+            isLost || (connection.inode() == 0 && connection.unanswered() >= UNREACHABLE);
         if (!isToGo || ConnectionCalls.destroy(connection) < 0) {
-          sending.put(connection.cookie(), backlog);
+          sending.add(connection.cookie());
         }
       }
     }

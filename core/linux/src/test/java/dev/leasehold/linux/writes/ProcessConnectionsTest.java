@@ -22,7 +22,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 
-/** A server that does not read stands for one that cannot be reached: the client's data waits. */
+/**
+ * The server does not read, so the client's data waits. A server that cannot be reached is in the
+ * scene cut_cable of the storage lab.
+ */
 @Isolated // The sockets that appear in this process must be the test's own.
 class ProcessConnectionsTest {
   private final ProcessConnections connections = new ProcessConnections();
@@ -124,12 +127,12 @@ class ProcessConnectionsTest {
   }
 
   @Test
-  @NeedsRoot
-  void dataThatStallsIsDropped() throws InterruptedException {
-    assertThat(connections.areDrained(false)).isFalse();
-    while (!connections.areDrained(false)) {
-      Thread.sleep(50);
+  void dataForASlowServerIsNotDropped() throws Exception {
+    // Nothing may happen, also not after the 3 s in which an unreachable server is given up.
+    for (int poll = 0; poll < 35; poll++) {
+      assertThat(connections.areDrained(false)).isFalse();
+      Thread.sleep(100);
     }
-    assertThatThrownBy(this::receive).isInstanceOf(SocketException.class);
+    assertThat(receive()).isEqualTo(sent);
   }
 }
