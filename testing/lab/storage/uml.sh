@@ -42,6 +42,9 @@ host_boot() {
   local number=${1#kvm}
   plug_cable "$1" st
   plug_cable "$1" hb
+  # The play restarts the daemon once the storage is attached. On a busy machine, a restart can outlast the short timeouts
+  # of the lab, and the watchdog would reset the host. So the daemon does not start at the boot.
+  must stor "rm -f /srv/$1/etc/systemd/system/multi-user.target.wants/leasehold.service"
   # With soft_panic, the process exits when the watchdog fires. Each system call in the host is a switch between two
   # processes, which is much faster if both stay on one processor.
   must stor "systemd-run -q --collect -u $1 -p CPUAffinity=$((number % $(nproc))) -p TasksMax=infinity -p KillSignal=9 -p LimitCORE=0 -p StandardOutput=truncate:/mnt/share/$1.console \
