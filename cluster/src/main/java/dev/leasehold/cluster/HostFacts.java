@@ -11,15 +11,32 @@ import java.util.List;
  * @param room the memory that it has for further guests, in MiB
  * @param addresses where it answers as a witness, each as {@code ADDRESS:PORT}
  * @param isUnprotected whether its libvirt starts guests without leases
+ * @param leasesNetworkDisks false for version 0.2.0, which starts guests on network disks without
+ *     their leases
  */
 public record HostFacts(
-    String version, boolean hasWatchdog, long room, List<String> addresses, boolean isUnprotected) {
+    String version,
+    boolean hasWatchdog,
+    long room,
+    List<String> addresses,
+    boolean isUnprotected,
+    boolean leasesNetworkDisks) {
   /** The most addresses that a host publishes, or accepts from another host. */
   public static final int MOST_ADDRESSES = 8;
 
   /** Keeps only the first {@link #MOST_ADDRESSES} addresses. */
   public HostFacts {
     addresses = addresses.stream().limit(MOST_ADDRESSES).toList();
+  }
+
+  /** The facts of a daemon of this version. */
+  public HostFacts(
+      String version,
+      boolean hasWatchdog,
+      long room,
+      List<String> addresses,
+      boolean isUnprotected) {
+    this(version, hasWatchdog, room, addresses, isUnprotected, true);
   }
 
   /** The facts of a protected host that does not answer as a witness. */

@@ -96,7 +96,8 @@ public record HostRecord(
             fields.get("watchdog", Boolean::parseBoolean),
             fields.get("room", Long::parseLong),
             fields.all("address"),
-            fields.find("unprotected", Boolean::parseBoolean).orElse(false)),
+            fields.find("unprotected", Boolean::parseBoolean).orElse(false),
+            fields.find("network_leases", Boolean::parseBoolean).orElse(false)),
         Math.clamp(fields.get("fire_timeout", Integer::parseInt), 0, LONGEST_FIRE_TIMEOUT),
         new ClusterSettings(settings),
         fields.all("dead", ExpiredRenewal::parse));
@@ -115,6 +116,9 @@ public record HostRecord(
             .putAll("dead", dead.stream().map(ExpiredRenewal::text).toList());
     if (facts.isUnprotected()) {
       fields.put("unprotected", true);
+    }
+    if (facts.leasesNetworkDisks()) {
+      fields.put("network_leases", true);
     }
     settings.values().forEach((key, value) -> fields.put(key.text(), value));
     records.replace(nameOf(member.hostId()), KIND.encode(fields));
@@ -135,7 +139,12 @@ public record HostRecord(
         member,
         name,
         new HostFacts(
-            facts.version(), facts.hasWatchdog(), 0, facts.addresses(), facts.isUnprotected()),
+            facts.version(),
+            facts.hasWatchdog(),
+            0,
+            facts.addresses(),
+            facts.isUnprotected(),
+            facts.leasesNetworkDisks()),
         fireTimeout,
         settings,
         dead);

@@ -251,7 +251,8 @@ final class HostRegistry implements HostPublications {
             told.hasWatchdog(),
             told.room(),
             List.of(),
-            told.isUnprotected()),
+            told.isUnprotected(),
+            told.leasesNetworkDisks()),
         record.fireTimeout(),
         record.settings());
   }

@@ -299,8 +299,9 @@ public final class LibvirtService implements Service {
   }
 
   /**
-   * Reports the other hosts whose libvirt starts guests without leases. A record outlives its host,
-   * so it counts only while the host that has written it renews its lease.
+   * Reports the other hosts that start guests without leases, or without those of network disks. A
+   * record outlives its host, so it counts only while the host that has written it renews its
+   * lease.
    */
   private void reportUnprotectedHosts(Report.Builder report) {
     Name lockspace = Name.of(LeaseholdConfig.LOCKSPACE);
@@ -316,6 +317,20 @@ public final class LibvirtService implements Service {
         report.addProblem(ProblemKind.HOST_UNPROTECTED.problem().with(Field.HOST, host.name()));
       }
     }
+    cluster.hosts().stream()
+        .filter(host -> !host.facts().leasesNetworkDisks() && others.contains(host.member()))
+        .findFirst()
+        .ifPresent(
+            host ->
+                leases
+                    .guestsThatNeedNetworkLeases()
+                    .forEach(
+                        guest ->
+                            report.addProblem(
+                                ProblemKind.HOST_IGNORES_LEASE
+                                    .problem()
+                                    .with(Field.GUEST, guest)
+                                    .with(Field.HOST, host.name()))));
   }
 
   /**

@@ -23,6 +23,9 @@ record DiskSources(Path pools) {
   private static final Set<String> IN_DIRECTORY =
       Set.of("dir", "fs", "netfs", "logical", "disk", "zfs", "vstorage");
 
+  /** Where the kernel shows the adapter that libvirt calls {@code scsi_host3} as {@code host3}. */
+  private static final String SCSI_HOSTS = "/sys/class/scsi_host/";
+
   /**
    * The disk that an element describes; empty if its top image has neither a path nor a name on the
    * network.
@@ -106,8 +109,8 @@ record DiskSources(Path pools) {
 
   /**
    * Describes a disk that libvirt asks no lease for, and whose source does not say which storage it
-   * is: the socket of a vhost-user disk, the device of a vDPA disk, or a volume of an iSCSI pool
-   * whose definition cannot be read.
+   * is: the socket of a vhost-user disk, the device of a vDPA disk, the adapter of a SCSI {@code
+   * <hostdev>}, or a volume of an iSCSI pool whose definition cannot be read.
    */
   Optional<String> unidentified(XmlElement disk) {
     return disk.first("source")
@@ -116,6 +119,10 @@ record DiskSources(Path pools) {
                 switch (disk.attribute("type")) {
                   case "vhostuser" -> Optional.of(source.attribute("path"));
                   case "vhostvdpa" -> Optional.of(source.attribute("dev"));
+                  case "scsi" ->
+                      source
+                          .first("adapter")
+                          .map(it -> SCSI_HOSTS + it.attribute("name").replace("scsi_", ""));
                   default ->
                       DomainXml.volume(disk).filter(_ -> isDirect(source) && name(disk).isEmpty());
                 });

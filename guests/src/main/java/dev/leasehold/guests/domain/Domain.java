@@ -119,19 +119,22 @@ public record Domain(
   static Optional<Domain> of(XmlElement domain, DiskSources sources) {
     List<XmlElement> disks = domain.all("devices", "disk").toList();
     List<XmlElement> writable = disks.stream().filter(disk -> !disk.has("readonly")).toList();
-    Stream<XmlElement> luns =
-        domain.all("devices", "hostdev").filter(it -> it.attribute("type").equals("scsi"));
+    List<XmlElement> luns =
+        domain.all("devices", "hostdev").filter(it -> it.attribute("type").equals("scsi")).toList();
     try {
       return Optional.of(
           new Domain(
               UUID.fromString(domain.textOf("uuid").strip()),
               domain.textOf("name"),
-              Stream.concat(disks.stream(), luns)
+              Stream.concat(disks.stream(), luns.stream())
                   .flatMap(it -> sources.disk(it, access(it, sources)).stream())
                   .toList(),
               disks.stream().flatMap(disk -> mirror(disk, sources).stream()).toList(),
               writable.stream().flatMap(disk -> olderNetworkName(disk).stream()).toList(),
-              writable.stream().flatMap(disk -> sources.unidentified(disk).stream()).toList(),
+              Stream.concat(disks.stream(), luns.stream())
+                  .filter(disk -> !disk.has("readonly") && !disk.has("shareable"))
+                  .flatMap(disk -> sources.unidentified(disk).stream())
+                  .toList(),
               writable.stream().flatMap(disk -> sources.unresolved(disk).stream()).toList(),
               domain.all("devices", "lease").map(Domain::lease).toList(),
               domain.first("memory").map(it -> Long.parseLong(it.text().strip())).orElse(0L),

@@ -7,9 +7,12 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.TimedCalls;
 import dev.leasehold.cluster.naming.LeaseNaming;
+import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.resource.GrantedLease;
+import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.domain.DirectoryScan;
+import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.DomainStatus.Operation;
 import dev.leasehold.guests.domain.LibvirtFiles;
@@ -333,6 +336,20 @@ public final class DiskLeases implements AutoCloseable {
       /** The guest has its leases only while its CPUs run. */
       LIMITED
     }
+  }
+
+  /**
+   * The names of the guests that a host of version 0.2.0 could start a second time, because they
+   * have a network disk and no lease element. Does not block on storage.
+   */
+  public List<String> guestsThatNeedNetworkLeases() {
+    return guests().stream()
+        .filter(GuestHolder::alive)
+        .flatMap(holder -> holder.status().stream().map(DomainStatus::domain))
+        .filter(domain -> domain.leases().isEmpty())
+        .filter(domain -> GuestDisks.exclusive(domain).stream().anyMatch(NetworkDisks::is))
+        .map(Domain::name)
+        .toList();
   }
 
   /** The current problems with the leases of guests. */

@@ -159,6 +159,16 @@ class NetworkDiskNamesTest {
   }
 
   @Test
+  void aLunOnAnAdapterOfTheHostCanHaveNoLease() {
+    Domain domain =
+        withDevices(
+            "<hostdev mode='subsystem' type='scsi'><source><adapter"
+                + " name='scsi_host3'/></source></hostdev>");
+    assertThat(GuestDisks.unprotected(domain, _ -> false))
+        .containsExactly("/sys/class/scsi_host/host3");
+  }
+
+  @Test
   void definitionsWithOneServerInCommonShareALease() throws Exception {
     LeaseNaming naming =
         new LeaseNaming(

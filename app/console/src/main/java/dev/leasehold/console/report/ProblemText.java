@@ -91,6 +91,9 @@ public final class ProblemText {
           ("libvirt on host %s starts guests without leases, even guests that run on other hosts;"
                   + " start no guest there, and fix what \"leasehold check\" finds there")
               .formatted(problem.get(Field.HOST));
+      case HOST_IGNORES_LEASE ->
+          "guest %s has a network disk, and host %s could start it a second time, because its Leasehold takes no leases for such disks; upgrade that host"
+              .formatted(guest, problem.get(Field.HOST));
       case SPLIT_BRAIN ->
           ("SPLIT BRAIN: guest %s runs on this host, but %s. Both may be writing to the disk:"
                   + " end one of them now (here: kill -9 %s), then check the disk")

@@ -193,6 +193,7 @@ public record Report(
         EnumSet.of(
             ProblemKind.GUEST_WITHOUT_LEASES,
             ProblemKind.DISK_WITHOUT_LEASE,
+            ProblemKind.HOST_IGNORES_LEASE,
             ProblemKind.SPLIT_BRAIN,
             ProblemKind.GUEST_LACKS_LEASE);
 

@@ -345,8 +345,11 @@ public final class EventLog implements LeaseListener {
     if (words.isPresent()) {
       addNews(EventName.STORAGE_SPLIT, lockspace, Map.of(), words.get());
     } else if (isKnownBad(DaemonEvent.split(lockspace.toString()))) {
-      String ended = "the split of the storage has ended; leases%s are granted again";
-      add(EventName.STORAGE_SPLIT_ENDED, lockspace, ended.formatted(inFileOf(lockspace)));
+      add(
+          EventName.STORAGE_SPLIT_ENDED,
+          lockspace,
+          "the split of the storage has ended; leases%s are granted again"
+              .formatted(inFileOf(lockspace)));
     }
   }
 

@@ -510,6 +510,7 @@ class LeasesOfProcessesTest {
   @Test
   void aSecondStartOnANetworkDiskIsRefusedBeforeQemuIsExecuted() throws Exception {
     Qemu first = Qemu.on(one, "ceph").bootFromNetwork("rbd:vms/ceph rbd:vms/template");
+    assertThat(one.leases.guestsThatNeedNetworkLeases()).contains("ceph");
     assertThat(first.lastWriter("rbd:vms/ceph")).isEqualTo(first.process().pid());
     assertThat(start(two, "ceph", "rbd:vms/ceph"))
         .contains("disk rbd:vms/ceph is in use by guest ceph");
