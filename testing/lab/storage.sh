@@ -4,7 +4,7 @@
 #   storage.sh rbd|rbd-device|cephfs|gluster|iscsi|drbd|nbd [PACKAGES]
 # PACKAGES is a directory with the Debian packages to test; the default is packaging/target/quick.
 #   SCENES='migration power_cut'   plays only these scenes
-#   ROUNDS=10                      repeats the scenes
+#   ROUNDS=3                       repeats the scenes; HA restarts a guest only three times within an hour
 #   IO_TIMEOUT=2 FIRE_TIMEOUT=10   replaces the timeouts that the lab has for this storage
 #   LAB=DIRECTORY                  keeps the hosts and the logs there; labs with different directories can run side by side
 #   KEEP=1                         leaves the hosts running; "storage.sh STORAGE end" ends them
