@@ -42,6 +42,7 @@ scene_hotplug() {
   await "$patience" on $holder "leasehold who --no-wait $disk | grep 'guest web'" || fail "web has got no lease for $disk"
   define_guest $other extra 3
   output=$(on $other 'virsh start extra') && fail "two guests write to $disk"
+  output=$(with_cause "$output" extra)
   grep -q "disk $disk is in use by guest web" <<<"$output" || fail "no lease has refused the start of extra: $output"
   note "$other: $(tail -n 1 <<<"$output")"
 }

@@ -145,9 +145,15 @@ judge_disk() {
 
 # --- The scenes
 
+# with_cause ERROR GUEST: libvirt reads the cause of a refusal from the guest's log on $other, and is sometimes too early for it.
+with_cause() {
+  if grep -q 'resource busy' <<<"$1"; then echo "$1"; else echo "$1"; on $other "grep 'resource busy' /var/log/libvirt/qemu/$2.log | tail -n 1"; fi
+}
+
 scene_refused_start() {
   local output
   output=$(on $other 'virsh start web') && fail "web runs on both hosts"
+  output=$(with_cause "$output" web)
   # QEMU's own image lock may refuse the start too, which would prove nothing.
   grep -q "guest web.*$holder" <<<"$output" || fail "the start on $other failed, but no lease has refused it: $output"
   note "$other: $(tail -n 1 <<<"$output")"

@@ -26,6 +26,9 @@ record DiskSources(Path pools) {
   /** Where the kernel shows the adapter that libvirt calls {@code scsi_host3} as {@code host3}. */
   private static final String SCSI_HOSTS = "/sys/class/scsi_host/";
 
+  /** Where the kernel shows the targets of vhost-scsi. */
+  private static final String VHOST_TARGETS = "/sys/kernel/config/target/vhost/";
+
   /**
    * The disk that an element describes; empty if its top image has neither a path nor a name on the
    * network.
@@ -64,6 +67,7 @@ record DiskSources(Path pools) {
           Optional.of(
               NetworkDisks.rbd(
                   name, source.first("snapshot").map(it -> it.attribute("name")).orElse("")));
+      case "vhost" -> Optional.empty(); // This is a target in the host's own kernel.
       case "iscsi" -> Optional.of(NetworkDisks.iscsi(name));
       default -> Optional.of(onServers(protocol, hosts, name)).filter(NetworkDisks::is);
     };
@@ -119,6 +123,7 @@ record DiskSources(Path pools) {
                 switch (disk.attribute("type")) {
                   case "vhostuser" -> Optional.of(source.attribute("path"));
                   case "vhostvdpa" -> Optional.of(source.attribute("dev"));
+                  case "scsi_host" -> Optional.of(VHOST_TARGETS + source.attribute("wwpn"));
                   case "scsi" ->
                       source
                           .first("adapter")

@@ -120,7 +120,10 @@ public record Domain(
     List<XmlElement> disks = domain.all("devices", "disk").toList();
     List<XmlElement> writable = disks.stream().filter(disk -> !disk.has("readonly")).toList();
     List<XmlElement> luns =
-        domain.all("devices", "hostdev").filter(it -> it.attribute("type").equals("scsi")).toList();
+        domain
+            .all("devices", "hostdev")
+            .filter(it -> it.attribute("type").startsWith("scsi"))
+            .toList();
     try {
       return Optional.of(
           new Domain(

@@ -20,6 +20,7 @@ import dev.leasehold.guests.libvirt.Availability;
 import dev.leasehold.guests.libvirt.GuestWatch;
 import dev.leasehold.guests.libvirt.Libvirt;
 import dev.leasehold.guests.libvirt.LibvirtException;
+import dev.leasehold.guests.record.DiskIdentity;
 import dev.leasehold.guests.record.FailoverObstacle;
 import dev.leasehold.guests.record.GuestArchive;
 import dev.leasehold.guests.record.GuestRecord;
@@ -136,7 +137,12 @@ public record GuestStarter(
     if (obstacle.isPresent()) {
       throw new IOException(obstacle.get().words());
     }
-    LogicalVolumes.HOST.activate(DiskIdentities.recordedData(record, plan.domain()));
+    List<DiskIdentity> data = DiskIdentities.recordedData(record, plan.domain());
+    if (isHome) {
+      LogicalVolumes.HOST.activateAtHome(data);
+    } else {
+      LogicalVolumes.HOST.activate(data);
+    }
     refreshPools(kept); // A pool of logical volumes lists only the active ones.
     if (!isHome) {
       if (inventory

@@ -76,6 +76,10 @@ final class LogicalVolumes {
       return Optional.of(new Volume(key, it[2], paths, it[5], it[6], it[7], it[8], it[9]));
     }
 
+    boolean hasLockManager() {
+      return !List.of("", "none").contains(lockType);
+    }
+
     /** Whether a path will lead to this volume once the volume is active. */
     boolean willBeAt(String path) throws IOException {
       Path next = Path.of(path).normalize();
@@ -90,8 +94,6 @@ final class LogicalVolumes {
   private final Function<String, Optional<String>> keyOf;
 
   /**
-   * Asks nothing yet.
-   *
    * @param keyOf gives the {@link DiskFacts#key} of the device at a path
    */
   LogicalVolumes(Commands lvm, Function<String, Optional<String>> keyOf) {
@@ -110,6 +112,8 @@ final class LogicalVolumes {
               disk,
               plainVolumeOf(disk, all),
               Stream.concat(Stream.of("--test"), ACTIVATE.stream()).toList());
+        } else {
+          Optional<Volume> _ = toRefresh(disk, all);
         }
       }
       return Optional.empty();
@@ -131,8 +135,8 @@ final class LogicalVolumes {
       if (isInactive(disk)) {
         change(disk, plainVolumeOf(disk, all), ACTIVATE);
       } else {
-        Optional<Volume> volume = find(disk, all);
-        if (volume.isPresent() && whyNotPlain(volume.get()).isEmpty()) {
+        Optional<Volume> volume = toRefresh(disk, all);
+        if (volume.isPresent()) {
           change(disk, volume.get(), List.of("--refresh"));
         }
       }
@@ -142,6 +146,34 @@ final class LogicalVolumes {
                 .formatted(disk.path(), disk.id()));
       }
     }
+  }
+
+  /**
+   * Like {@link #activate}, for a guest that has last run on this host. Its active volumes are as
+   * it has left them, so LVM is not asked about those.
+   */
+  void activateAtHome(List<DiskIdentity> disks) throws IOException {
+    activate(volumesAmong(disks).stream().filter(this::isInactive).toList());
+  }
+
+  /**
+   * Returns the volume of an active disk; empty if lvmlockd keeps its mapping up to date. Fails if
+   * the volume is not plain. This host may then still have the mapping from before a snapshot or a
+   * move, through which the guest would damage the volume.
+   */
+  private Optional<Volume> toRefresh(DiskIdentity disk, List<Volume> all) throws IOException {
+    Optional<Volume> volume = find(disk, all);
+    if (volume.filter(Volume::hasLockManager).isPresent()) {
+      return Optional.empty();
+    }
+    Optional<String> cause =
+        volume.isPresent() ? whyNotPlain(volume.get()) : Optional.of("LVM does not list it");
+    if (cause.isPresent()) {
+      throw new IOException(
+          "%s is active on this host, but its mapping may be outdated, and Leasehold does not refresh it, because %s; deactivate it on this host, and use a linear or striped volume"
+              .formatted(disk.path(), cause.get()));
+    }
+    return volume;
   }
 
   private static List<DiskIdentity> volumesAmong(List<DiskIdentity> disks) {
@@ -194,7 +226,7 @@ final class LogicalVolumes {
   }
 
   private Optional<String> whyNotPlain(Volume volume) throws IOException {
-    if (!List.of("", "none").contains(volume.lockType())) {
+    if (volume.hasLockManager()) {
       return Optional.of("lvmlockd manages its volume group");
     }
     if (!volume.systemId().isEmpty() && !volume.systemId().equals(ownSystemId())) {
@@ -237,7 +269,7 @@ final class LogicalVolumes {
               .formatted(disk.path(), Reason.of(e), String.join(" ", command)),
           e);
     }
-    // lvchange reports success then, and names the cause only with --verbose.
+    // If volume_list forbids a volume, lvchange reports success, and says why only with --verbose.
     if (said.stream().anyMatch(line -> line.contains("does not pass activation filter"))) {
       throw new IOException(
           "%s is not active on this host, and volume_list in lvm.conf forbids its activation; add %s to that list"

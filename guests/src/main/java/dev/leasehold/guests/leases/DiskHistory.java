@@ -95,7 +95,9 @@ final class DiskHistory {
                   overlay,
                   ShellWord.of(guest.name()),
                   NetworkDisks.is(overlay)
-                      ? "remove the leases that nobody holds: leasehold cleanup --older-than 0"
+                      ? "run \"leasehold cleanup --older-than 0\". That removes the leases of all"
+                          + " stopped guests, whose outdated definitions and saved memory are"
+                          + " then not refused any more"
                       : "remove or rename that file instead"));
     }
   }

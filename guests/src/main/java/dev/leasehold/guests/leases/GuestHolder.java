@@ -342,8 +342,9 @@ final class GuestHolder {
    *
    * <p>libvirt opens a connection before it starts the guest's CPUs, even if it has no disk to ask
    * for. It also opens one when it has stopped them, and when it plugs a device in or out, and the
-   * call does not say why (docs/spec/libvirt-lockd.md 8.1). So each connection counts as a start of
-   * the CPUs, except where that cannot be or would change nothing. Does not block on storage.
+   * call does not say why (docs/spec/libvirt-lockd.md 8.1). So a connection counts as a start of
+   * the CPUs, unless they run, or the guest is being sent to another host, or it is paused and has
+   * the lease anyway. Does not block on storage.
    */
   List<Wanted> unannouncedDisks() throws LeaseFailure {
     Optional<DomainStatus> status = status();

@@ -166,6 +166,10 @@ class NetworkDiskNamesTest {
                 + " name='scsi_host3'/></source></hostdev>");
     assertThat(GuestDisks.unprotected(domain, _ -> false))
         .containsExactly("/sys/class/scsi_host/host3");
+    Domain vhost =
+        withDevices("<hostdev type='scsi_host'><source protocol='vhost' wwpn='naa.1'/></hostdev>");
+    assertThat(vhost.disks()).isEmpty();
+    assertThat(vhost.unidentifiedDisks()).containsExactly("/sys/kernel/config/target/vhost/naa.1");
   }
 
   @Test

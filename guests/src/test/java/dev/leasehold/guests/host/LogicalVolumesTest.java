@@ -89,9 +89,15 @@ class LogicalVolumesTest {
     kind = other;
     assertThat(obstacle(WEB)).contains(cause);
     assertThatThrownBy(() -> volumes.activate(WEB)).hasMessageContaining(cause);
-    active = Optional.of(KEY); // An administrator has activated it.
-    assertThat(obstacle(WEB)).isEmpty();
-    volumes.activate(WEB);
+    active = Optional.of(KEY); // It was activated while it was still a plain volume.
+    if (cause.equals("lvmlockd")) {
+      assertThat(obstacle(WEB)).isEmpty();
+      volumes.activate(WEB);
+    } else {
+      assertThat(obstacle(WEB)).contains("may be outdated", cause);
+      assertThatThrownBy(() -> volumes.activate(WEB)).hasMessageContaining(cause);
+    }
+    volumes.activateAtHome(WEB);
     assertThat(changes).isEmpty();
   }
 

@@ -272,8 +272,8 @@ public final class FencedCommand implements Command {
           throw new Failure(
               ExitCode.LEASE_BUSY,
               ("%s is alive: it answers over the network, and renews its lease on another replica"
-                      + " of the storage%nNothing was changed. Power it off, wait for 10 s, and run"
-                      + " this again.")
+                   + " of the storage%nNothing was changed. Its guests have written data that only"
+                   + " its replica has, so first follow storage_split in the runbook.")
                   .formatted(described(host)));
         }
         Duration promised =

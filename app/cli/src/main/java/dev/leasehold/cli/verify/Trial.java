@@ -163,7 +163,7 @@ record Trial(
     String verdict =
         hosts == 1
             ? "No problem was found, as far as one host can see. Run it on two hosts at the same"
-                  + " time, with --hosts 2, before you rely on it."
+                + " time, with --hosts 2, before you rely on it."
             : "Safe for leases, as far as " + hosts + " hosts could see.";
     return verdict + results.stall.map(Trial::caveat).orElse("");
   }

@@ -76,10 +76,11 @@ public final class ProblemText {
     return switch (problem.kind()) {
       case STORAGE_SPLIT ->
           ("STORAGE SPLIT: host %s has renewed its lease in %s, but this host does not see that:"
-                  + " the two write to different replicas. Guests keep running, but none is started"
-                  + " and no host is fenced. Repair the replication, or power that host off and"
-                  + " run: leasehold fenced %s")
-              .formatted(problem.get(Field.HOST), store, ShellWord.of(problem.get(Field.HOST)));
+               + " the two write to different replicas. Guests keep running, but none is started"
+               + " and no host is fenced. Do not resynchronize the storage or fence that host yet,"
+               + " because either discards the writes of one host; follow storage_split in the"
+               + " runbook")
+              .formatted(problem.get(Field.HOST), store);
       case GUEST_WITHOUT_LEASES -> withoutLeases(List.of(problem));
       case DISK_WITHOUT_LEASE ->
           ("guest %s writes to the disk behind %s, which can have no lease, because nothing says"

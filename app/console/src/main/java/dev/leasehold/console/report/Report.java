@@ -268,10 +268,17 @@ public record Report(
     private List<Guest> allGuests() {
       Set<String> unprotected =
           problems.stream()
-              .filter(problem -> UNPROTECTED.contains(problem.kind()))
+              .filter(
+                  problem ->
+                      UNPROTECTED.contains(problem.kind())
+                          || isCritical(problem, ProblemKind.GUEST_LEASES_LIMITED))
               .map(problem -> problem.get(Field.GUEST))
               .collect(Collectors.toCollection(HashSet::new));
-      if (problems.stream().anyMatch(problem -> problem.kind() == ProblemKind.LEASES_HIDDEN)) {
+      if (problems.stream()
+          .anyMatch(
+              problem ->
+                  problem.kind() == ProblemKind.LEASES_HIDDEN
+                      || isCritical(problem, ProblemKind.STORAGE_UNSUITABLE))) {
         unprotected.addAll(active);
       }
       if (problems.stream().anyMatch(problem -> problem.kind() == ProblemKind.STORAGE_SPLIT)) {
@@ -290,6 +297,10 @@ public record Report(
           .map(guest -> unprotected.contains(guest.name()) ? guest.unprotected() : guest)
           .sorted(Comparator.comparing(Guest::name))
           .toList();
+    }
+
+    private static boolean isCritical(Problem problem, ProblemKind kind) {
+      return problem.kind() == kind && problem.severity() == Problem.Severity.CRITICAL;
     }
 
     private Guest withoutRecord(String name) {

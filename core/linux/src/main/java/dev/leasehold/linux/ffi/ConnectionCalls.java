@@ -38,6 +38,7 @@ public final class ConnectionCalls {
   private static final int COOKIE = 40;
 
   // Offsets in struct inet_diag_msg.
+  private static final int STATE = 1;
   private static final int REPEATS = 3;
   private static final int ID_IN_ANSWER = 4;
   private static final int SEND_QUEUE = 60;
@@ -48,6 +49,9 @@ public final class ConnectionCalls {
 
   /** A mask with one bit for each state of TCP. */
   public static final int ALL_STATES = 0xFFF;
+
+  /** The state of a socket that accepts connections. */
+  public static final int LISTEN = 10;
 
   private ConnectionCalls() {}
 
@@ -62,6 +66,16 @@ public final class ConnectionCalls {
     /** The kernel's number for the connection, which is never reused. */
     public long cookie() {
       return ByteBuffer.wrap(bytes).getLong(ID_IN_ANSWER + COOKIE);
+    }
+
+    /** Its state of TCP, such as {@link #LISTEN}. */
+    public int state() {
+      return bytes[STATE];
+    }
+
+    /** Its port on this host. */
+    public int ownPort() {
+      return Short.toUnsignedInt(ByteBuffer.wrap(bytes).getShort(ID_IN_ANSWER));
     }
 
     /** The inode of its socket, as in {@code /proc/PID/fd}; 0 once the socket is closed. */
@@ -129,9 +143,9 @@ public final class ConnectionCalls {
    * @return zero, or the negative errno if the list may be incomplete
    */
   public static int list(int states, List<Connection> found) {
-    return Math.min(
-        ask(request(BY_FAMILY, REQUEST_ALL, AF_INET, states, new byte[ID]), found),
-        ask(request(BY_FAMILY, REQUEST_ALL, AF_INET6, states, new byte[ID]), found));
+    int ofIpv4 = ask(request(BY_FAMILY, REQUEST_ALL, AF_INET, states, new byte[ID]), found);
+    int ofIpv6 = ask(request(BY_FAMILY, REQUEST_ALL, AF_INET6, states, new byte[ID]), found);
+    return ofIpv6 == -Errno.ENOENT ? ofIpv4 : Math.min(ofIpv4, ofIpv6); // A kernel may lack IPv6.
   }
 
   /**

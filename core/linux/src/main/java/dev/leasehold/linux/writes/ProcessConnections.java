@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Collectors;
 
 /**
  * The TCP connections of one process, over which QEMU writes to its network disks. When the process
@@ -14,9 +15,9 @@ import java.util.Set;
  * comes back within that time carries the writes out (docs/spec/late-writes.md 9).
  *
  * <p>So a closed connection is waited for while its server answers, and is destroyed otherwise.
- * Nothing says which connections lead to a disk, so this holds for all of them. That is why a
- * server that merely reads slowly is waited for: it may be receiving the end of a backup.
- * Thread-safe; no method waits.
+ * Nothing says which connections lead to a disk, so this holds for all that the process has made
+ * itself. That is why a server that merely reads slowly is waited for: it may be receiving the end
+ * of a backup. Thread-safe; no method waits.
  */
 final class ProcessConnections {
   /**
@@ -26,8 +27,8 @@ final class ProcessConnections {
   private static final int MAY_SEND =
       (1 << 2) | (1 << 1) | (1 << 8) | (1 << 4) | (1 << 9) | (1 << 11);
 
-  /** After so many unanswered repeats, which take 3 s in a LAN, a server counts as unreachable. */
-  private static final int UNREACHABLE = 4;
+  /** After so many unanswered repeats, which take 25 s in a LAN, a server counts as unreachable. */
+  private static final int UNREACHABLE = 7;
 
   private Set<Long> sockets = Set.of();
 
@@ -40,11 +41,21 @@ final class ProcessConnections {
       return;
     }
     List<Connection> all = new ArrayList<>();
-    int _ = ConnectionCalls.list(MAY_SEND, all); // A kernel without IPv6 lists the rest.
+    if (ConnectionCalls.list(MAY_SEND | (1 << ConnectionCalls.LISTEN), all) < 0) {
+      return; // The next scan tries again.
+    }
     sockets = open;
+    // A connection that the process has accepted, such as that of a VNC viewer, leads to no disk.
+    Set<Integer> listening =
+        all.stream()
+            .filter(it -> it.state() == ConnectionCalls.LISTEN)
+            .map(Connection::ownPort)
+            .collect(Collectors.toSet());
     Set<Long> own = new HashSet<>();
     for (Connection connection : all) {
-      if (open.contains(connection.inode()) || known.contains(connection.cookie())) {
+      boolean isOutgoing =
+          open.contains(connection.inode()) && !listening.contains(connection.ownPort());
+      if (isOutgoing || known.contains(connection.cookie())) {
         own.add(connection.cookie());
       }
     }
@@ -65,7 +76,9 @@ final class ProcessConnections {
       return true;
     }
     List<Connection> all = new ArrayList<>();
-    int _ = ConnectionCalls.list(MAY_SEND, all);
+    if (ConnectionCalls.list(MAY_SEND, all) < 0) {
+      return false;
+    }
     Set<Long> sending = new HashSet<>();
     for (Connection connection : all) {
       // A FIN or SYN counts as one byte, and is no data.

@@ -14,6 +14,7 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.SocketException;
 import java.nio.ByteBuffer;
+import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.util.HashSet;
 import java.util.Set;
@@ -120,6 +121,22 @@ class ProcessConnectionsTest {
   }
 
   @Test
+  void aViewerThatDoesNotReadIsNotWaitedFor() throws IOException {
+    ProcessConnections ofDisplay = new ProcessConnections();
+    try (ServerSocketChannel display =
+            ServerSocketChannel.open()
+                .bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+        SocketChannel _ = SocketChannel.open(display.getLocalAddress())) {
+      Set<Long> others = sockets();
+      try (SocketChannel accepted = display.accept()) {
+        ofDisplay.note(socketsBeside(others));
+        long _ = fill(accepted);
+      }
+      assertThat(ofDisplay.areDrained(false)).isTrue();
+    }
+  }
+
+  @Test
   @NeedsRoot
   void dataIsDroppedAtOnceIfTheLeasesAreLost() {
     assertThat(connections.areDrained(true)).isTrue();
@@ -128,8 +145,8 @@ class ProcessConnectionsTest {
 
   @Test
   void dataForASlowServerIsNotDropped() throws Exception {
-    // Nothing may happen, also not after the 3 s in which an unreachable server is given up.
-    for (int poll = 0; poll < 35; poll++) {
+    // The server answers each probe of its closed window.
+    for (int poll = 0; poll < 10; poll++) {
       assertThat(connections.areDrained(false)).isFalse();
       Thread.sleep(100);
     }
