@@ -4,7 +4,7 @@ package dev.leasehold.packaging;
 import static dev.leasehold.packaging.PatternGuest.PLAIN;
 import static org.assertj.core.api.Assertions.assertThat;
 
-/** The steps that {@link LibvirtServiceTest} and {@link LibvirtServiceRuns} share. */
+/** The steps that {@link LibvirtBootRuns} and {@link LibvirtServiceRuns} share. */
 final class LibvirtService {
   private LibvirtService() {}
 

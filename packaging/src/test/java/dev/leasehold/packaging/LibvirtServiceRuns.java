@@ -20,7 +20,7 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
 
 /**
- * The variants of {@link LibvirtServiceTest} for which CI has no time. Run by name only.
+ * Rarer variants of {@link LibvirtBootRuns}. Run by name only.
  *
  * <p>The reboots have {@code auto_shutdown_restore = 0}, so only Leasehold starts the guests again.
  */

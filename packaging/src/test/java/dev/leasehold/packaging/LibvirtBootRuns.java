@@ -18,22 +18,16 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.parallel.ExecutionMode;
-import org.junit.jupiter.api.parallel.ResourceLock;
 
 /**
  * Leasehold beside libvirt 11 under systemd: a libvirtd that root has stopped, and the guests that
  * libvirt itself stops at a shutdown and starts at a boot. All tests share one {@link HostPair}.
+ * Run by name only.
  */
 @NeedsRoot
-@Order(2) // This class takes long, so it begins early.
-@Execution(ExecutionMode.CONCURRENT)
-@ResourceLock(
-    "libvirt-service") // The class runs beside other classes, but its methods run in turn.
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
-class LibvirtServiceTest {
+class LibvirtBootRuns {
   private HostPair hosts;
   private DebianHost kvm1;
   private DebianHost kvm2;
