@@ -61,7 +61,10 @@ final class StoreOutagePort implements OutagePort {
       Optional<StoreFormat> format, Optional<AnnouncedOutage> outage, boolean failsOverFast) {}
 
   private record Contact(String name, List<String> addresses) {
-    /** No host name or address is longer. Whoever can write to the store can fill a host record. */
+    /**
+     * The most characters of a host name or an address that are kept. Real ones are no longer, but
+     * whoever can write to the store can put longer ones into a host record.
+     */
     private static final int LONGEST = 64;
 
     static Contact of(HostRecord record) {
@@ -222,7 +225,8 @@ final class StoreOutagePort implements OutagePort {
   Optional<PromiseMessage> receive(UUID about, PromiseMessage message) {
     return contacts
         .filter(known -> known.store().equals(about))
-        // The contacts may still be those of a lockspace that this one has replaced.
+        // If the store was created anew, the saved contacts still have the identity of the old
+        // lockspace. So the identity that the engine has read must match, too.
         .filter(_ -> identity().orElse(about).equals(about))
         .flatMap(_ -> outages().receive(lockspace, message));
   }

@@ -59,7 +59,7 @@ record DrbdResource(String name, String settings) {
       return has("allow-two-primaries yes");
     }
     // DRBD 8.4 forgets its network settings when it stands alone, as it does after a split brain.
-    // A dry run shows those of the configuration file.
+    // A dry run of "drbdadm connect" prints the network settings of the configuration file instead.
     return programs
         .run("drbdadm", "--dry-run", "connect", name)
         .map(lines -> String.join(" ", lines).matches(".*--allow-two-primaries(=yes)?( .*)?"))

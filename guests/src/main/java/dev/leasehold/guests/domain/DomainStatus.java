@@ -276,7 +276,9 @@ public record DomainStatus(
     return is(Operation.START) && reason.equals("migration");
   }
 
-  /** Whether an outgoing migration has not yet sent all of the guest's state to the destination. */
+  /**
+   * Whether the guest migrates away, and libvirt has yet to send all its state to the destination.
+   */
   public boolean isBeingSent() {
     return is(Operation.MIGRATION_OUT) && !job.phase().matches("perform\\d_done|confirm.*");
   }

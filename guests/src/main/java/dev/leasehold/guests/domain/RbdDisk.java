@@ -30,7 +30,10 @@ public record RbdDisk(String guest, String image, Client client) {
     }
   }
 
-  /** Returns such disks of all guests in one of libvirt's directories of definitions. */
+  /**
+   * Returns the RBD disks that are neither read-only nor shareable, of all guests that are defined
+   * in a directory.
+   */
   public static List<RbdDisk> allIn(Path guests) {
     DiskSources sources = new DiskSources(LibvirtFiles.poolsBeside(guests));
     return LibvirtFiles.names(guests).stream()
@@ -51,6 +54,8 @@ public record RbdDisk(String guest, String image, Client client) {
   }
 
   /**
+   * Returns how QEMU logs in to Ceph for a disk.
+   *
    * @param described the disk itself or its pool, whose {@code <source>} says how to log in
    */
   private static Client clientOf(XmlElement disk, XmlElement described) {

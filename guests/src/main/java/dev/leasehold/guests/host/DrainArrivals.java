@@ -22,7 +22,11 @@ public final class DrainArrivals {
   private final String machine;
   private Map<UUID, String> answers = Map.of();
 
-  /** Serves the requests that name the host with this machine id. */
+  /**
+   * Creates the service for one host.
+   *
+   * @param machine the id of this host, by which a drain names it as the destination of a guest
+   */
   public DrainArrivals(String machine) {
     this.machine = machine;
   }

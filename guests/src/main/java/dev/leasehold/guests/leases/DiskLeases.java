@@ -257,7 +257,10 @@ public final class DiskLeases implements AutoCloseable {
     }
   }
 
-  /** False for a new process, which gets its leases in {@link #beforeExec} and is not QEMU yet. */
+  /**
+   * Whether the guest's process is a QEMU with a network disk. A new process is not QEMU yet, and
+   * gets its leases in {@link #beforeExec}.
+   */
   private boolean hasNetworkDisk(Guest guest) {
     return DomainStatus.isQemuOf(guest.uuid(), guest.pid())
         && DomainStatus.read(world.guests(), guest.name())

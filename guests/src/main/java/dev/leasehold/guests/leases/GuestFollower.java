@@ -257,7 +257,7 @@ final class GuestFollower implements AutoCloseable {
     }
 
     private DiskLeases.Trouble limited(String why) {
-      // Without a status file, nothing shows whether the guest has network disks.
+      // Without a status file, the guest may have network disks that got no lease.
       boolean isUrgent = why.equals(GuestNeeds.NO_STATUS);
       return new DiskLeases.Trouble(DiskLeases.Trouble.Kind.LIMITED, holder.guest(), why, isUrgent);
     }

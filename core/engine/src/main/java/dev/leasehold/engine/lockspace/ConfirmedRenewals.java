@@ -138,7 +138,11 @@ final class ConfirmedRenewals {
     return !stale.isEmpty();
   }
 
-  /** See {@link dev.leasehold.lease.Promises#mayRenewUnseen}. */
+  /**
+   * Whether a host must not count as dead yet, because it may be renewing on another replica: the
+   * storage has split, no read has looked for its last confirmed renewal, or it has had no time to
+   * answer.
+   */
   synchronized boolean mayRenewUnseen(long hostId) {
     return isSplit() || unchecked.containsKey(hostId) || clock.bootNanos() < uninformedUntil;
   }

@@ -68,7 +68,7 @@ public final class ConnectionCalls {
       return ByteBuffer.wrap(bytes).getLong(ID_IN_ANSWER + COOKIE);
     }
 
-    /** Its state of TCP, such as {@link #LISTEN}. */
+    /** The kernel's number for the TCP state of the connection, such as {@link #LISTEN}. */
     public int state() {
       return bytes[STATE];
     }
