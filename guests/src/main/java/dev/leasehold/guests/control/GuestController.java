@@ -420,6 +420,9 @@ final class GuestController {
     if (!busy.isStart()) {
       starter.expireRestart();
     }
+    if (busy == Action.NONE && process.isEmpty()) {
+      runs.heldFirmware().releaseUnlessNeeded(uuid, record());
+    }
     List<Object> inputs = inputsOfRecord(snapshot, definitions);
     GuestView view =
         view(here, snapshot, busy, comparison(inputs, here), queue.turnOf(this, snapshot));

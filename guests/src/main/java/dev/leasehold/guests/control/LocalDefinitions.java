@@ -2,6 +2,7 @@
 package dev.leasehold.guests.control;
 
 import dev.leasehold.guests.record.Definition;
+import dev.leasehold.guests.record.FirmwareKind;
 import dev.leasehold.guests.record.GuestArchive;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestStore.Kept;
@@ -9,6 +10,7 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 
 /** The port to what this host has of guests that need not run. Thread-safe. */
@@ -46,6 +48,26 @@ public interface LocalDefinitions {
 
   /** Returns this host's files for the firmware state of the recorded run. */
   FirmwareFiles firmware(Kept recorded) throws IOException;
+
+  /**
+   * Opens the local files with the firmware state of a running guest. A file that cannot be opened
+   * is left out. May block if the files are on shared storage, although those are left out too.
+   *
+   * @param packed the archive that has just been made of the guest's process
+   */
+  OpenFirmware openFirmware(GuestArchive packed) throws IOException;
+
+  /**
+   * The firmware state of one process, which stays readable after libvirt has deleted its files.
+   */
+  interface OpenFirmware {
+
+    /** Returns an archive in which the open ones of these files have replaced their content. */
+    GuestArchive save(GuestArchive archive, Set<FirmwareKind> kinds) throws IOException;
+
+    /** Closes the files. The content of a deleted file is then gone. */
+    void close();
+  }
 
   /** Returns what an administrator has chosen for the next start of a guest on this host. */
   Optional<FirmwareChoice> firmwareChoice(UUID guest);

@@ -8,6 +8,7 @@ import dev.leasehold.guests.libvirt.Halt;
 import dev.leasehold.guests.record.Definition;
 import dev.leasehold.guests.record.FirmwareKind;
 import dev.leasehold.guests.record.FirmwareVersion;
+import dev.leasehold.guests.record.GuestArchive;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestRecord.RecordedLease;
@@ -41,6 +42,7 @@ final class RunRecorder {
   private final GuestLedger ledger;
   private final ClusterReader cluster;
   private final PackingSlots slots;
+  private final HeldFirmware heldFirmware;
   private final PackingPause pause = new PackingPause();
 
   private volatile Optional<Birth> birth = Optional.empty();
@@ -89,6 +91,12 @@ final class RunRecorder {
     this.ledger = ledger;
     this.cluster = cluster;
     this.slots = slots;
+    this.heldFirmware = new HeldFirmware(ports);
+  }
+
+  /** Returns the firmware files of the last process that this daemon has recorded. */
+  HeldFirmware heldFirmware() {
+    return heldFirmware;
   }
 
   /** Notes that this daemon has checked the start of a process. */
@@ -443,8 +451,7 @@ final class RunRecorder {
                 files.fault(),
                 files.leftOut(),
                 files.unfit());
-        // The files may already be the empty ones that libvirt has made for the guest's next start.
-        if (process.hasFirmware() && ports.processes().find(guest).isEmpty()) {
+        if (process.hasFirmware() && !holdFirmware(files.archive(), withFirmware)) {
           return Optional.empty();
         }
         if (!next.leftOut().isEmpty()
@@ -471,6 +478,23 @@ final class RunRecorder {
       } finally {
         pause.packed(begunAt, ports.nanos());
       }
+    }
+
+    /**
+     * Holds the firmware files that were just packed open.
+     *
+     * @return false if the process has exited. The files may then already be the empty ones that
+     *     libvirt has made for the guest's next start
+     */
+    private boolean holdFirmware(GuestArchive packed, boolean isOwn) throws IOException {
+      Optional<LocalDefinitions.OpenFirmware> files =
+          isOwn ? Optional.of(ports.definitions().openFirmware(packed)) : Optional.empty();
+      if (ports.processes().find(guest).isEmpty()) {
+        files.ifPresent(LocalDefinitions.OpenFirmware::close);
+        return false;
+      }
+      files.ifPresent(it -> heldFirmware.hold(guest.pid(), it));
+      return true;
     }
   }
 

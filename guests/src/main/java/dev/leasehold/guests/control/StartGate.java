@@ -289,7 +289,12 @@ public final class StartGate {
       switch (rules(guest, record, file == Examination.RecordFile.REFUSED, writer, files, choice)
           .judge()) {
         case FirmwareRules.Start start -> {
-          files.restore(kept.map(Kept::archive).orElse(GuestArchive.EMPTY), start.fromRecord());
+          // If the guest has only just ended here, the record may still lack its last state.
+          GuestArchive newest =
+              kept.isPresent()
+                  ? runs.heldFirmware().save(kept.get(), start.fromRecord())
+                  : GuestArchive.EMPTY;
+          files.restore(newest, start.fromRecord());
           return;
         }
         case FirmwareRules.Refusal refusal -> {

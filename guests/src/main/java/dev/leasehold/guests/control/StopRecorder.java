@@ -20,9 +20,11 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.EnumMap;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 
 /**
@@ -394,9 +396,12 @@ final class StopRecorder {
         changed.put(copy.kind(), written);
       }
     }
+    Set<FirmwareKind> deleted = EnumSet.allOf(FirmwareKind.class);
+    own.forEach(copy -> deleted.remove(copy.kind()));
     try {
+      GuestArchive withDeleted = runs.heldFirmware().save(kept, deleted);
       GuestArchive archive =
-          changed.isEmpty() ? kept.archive() : files.save(kept.archive(), changed.keySet());
+          changed.isEmpty() ? withDeleted : files.save(withDeleted, changed.keySet());
       // Files that have outlived an edit of the definition were not removed with that definition.
       Instant until = definedAt.filter(_ -> own.size() == copies.size()).orElse(version.until());
       return new Kept(

@@ -5,12 +5,16 @@ import static java.nio.file.StandardWatchEventKinds.ENTRY_CREATE;
 import static java.nio.file.StandardWatchEventKinds.ENTRY_DELETE;
 import static java.nio.file.StandardWatchEventKinds.ENTRY_MODIFY;
 
+import dev.leasehold.linux.Threads;
+import java.io.Closeable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.WatchKey;
 import java.nio.file.WatchService;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
@@ -32,6 +36,7 @@ public final class DirectoryChanges {
   private static final DirectoryChanges OF_PROCESS = new DirectoryChanges();
 
   private final Map<Path, Watched> watched = new HashMap<>();
+  private final Map<WatchKey, List<Runnable>> listeners = new HashMap<>();
   private Optional<WatchService> service = Optional.empty();
 
   private DirectoryChanges() {}
@@ -45,6 +50,51 @@ public final class DirectoryChanges {
    */
   public static long versionOf(Path directory) {
     return OF_PROCESS.version(directory);
+  }
+
+  /**
+   * Runs a listener at once whenever an entry of a directory has changed, until the result is
+   * closed or the directory is deleted. All listeners share one thread, so none may block.
+   *
+   * @param directory must not be one that {@link #versionOf} is called with
+   * @throws IOException if the directory is missing, or the kernel refuses the watch
+   */
+  public static Closeable onChange(Path directory, Runnable listener) throws IOException {
+    return OF_PROCESS.listen(directory, listener);
+  }
+
+  private synchronized Closeable listen(Path directory, Runnable listener) throws IOException {
+    WatchKey key = register(directory); // A directory that is watched already keeps its key.
+    listeners.computeIfAbsent(key, _ -> new ArrayList<>()).add(listener);
+    return () -> stopListening(key, listener);
+  }
+
+  private synchronized void stopListening(WatchKey key, Runnable listener) {
+    List<Runnable> ofKey = listeners.get(key);
+    if (ofKey != null && ofKey.remove(listener) && ofKey.isEmpty()) {
+      listeners.remove(key);
+      key.cancel();
+    }
+  }
+
+  private void callListeners(WatchService changes) {
+    while (true) {
+      try {
+        listenersOf(changes.take()).forEach(Runnable::run);
+      } catch (InterruptedException e) {
+        return;
+      }
+    }
+  }
+
+  /** Returns the listeners of a key that has changes, and lets that key report further ones. */
+  private synchronized List<Runnable> listenersOf(WatchKey key) {
+    List<Runnable> ofKey = List.copyOf(listeners.getOrDefault(key, List.of()));
+    if (!ofKey.isEmpty()) {
+      key.pollEvents();
+      key.reset();
+    }
+    return ofKey;
   }
 
   private synchronized long version(Path directory) {
@@ -64,16 +114,21 @@ public final class DirectoryChanges {
     return it.version;
   }
 
-  /** The key is never reset, because it collects events all the same, and nobody waits for it. */
+  /** The key is never reset, because it collects events all the same, and has no listener. */
   private Optional<WatchKey> watch(Path directory) {
     try {
-      if (service.isEmpty()) {
-        service = Optional.of(directory.getFileSystem().newWatchService());
-      }
-      return Optional.of(
-          directory.register(service.get(), ENTRY_CREATE, ENTRY_DELETE, ENTRY_MODIFY));
+      return Optional.of(register(directory));
     } catch (IOException e) {
       return Optional.empty(); // The host has reached its limit of watches.
     }
+  }
+
+  private WatchKey register(Path directory) throws IOException {
+    if (service.isEmpty()) {
+      WatchService changes = directory.getFileSystem().newWatchService();
+      service = Optional.of(changes);
+      Threads.start("directory changes", () -> callListeners(changes));
+    }
+    return directory.register(service.get(), ENTRY_CREATE, ENTRY_DELETE, ENTRY_MODIFY);
   }
 }

@@ -174,14 +174,20 @@ public final class DefinitionFiles implements LocalDefinitions {
 
   @Override
   public FirmwareFiles firmware(Kept recorded) throws IOException {
-    Domain ran =
-        recorded
-            .archive()
-            .xml(GuestArchive.RUNNING)
-            .flatMap(GuestFiles::parse)
-            .orElseThrow(
-                () -> new IOException("its saved definition is damaged; start it by hand"));
-    return new FirmwareState(ran, Optional.of(recorded), leases, log);
+    return new FirmwareState(ranIn(recorded.archive()), Optional.of(recorded), leases, log);
+  }
+
+  @Override
+  public OpenFirmware openFirmware(GuestArchive packed) throws IOException {
+    // The archive has the vetted definition. The status file could name another guest's files.
+    return new OpenFirmwareFiles(FirmwareFile.of(ranIn(packed)));
+  }
+
+  private static Domain ranIn(GuestArchive archive) throws IOException {
+    return archive
+        .xml(GuestArchive.RUNNING)
+        .flatMap(GuestFiles::parse)
+        .orElseThrow(() -> new IOException("its saved definition is damaged; start it by hand"));
   }
 
   @Override

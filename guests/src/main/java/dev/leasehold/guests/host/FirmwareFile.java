@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.security.DigestOutputStream;
 import java.security.MessageDigest;
@@ -93,7 +94,7 @@ record FirmwareFile(FirmwareKind kind, Path file, OptionalInt ownUser) {
 
   /** Describes the file; empty if it is missing or out of reach. */
   Optional<DirectoryEntry> describe() {
-    try (OpenDirectory directory = openDirectory(false)) {
+    try (OpenDirectory directory = openDirectory()) {
       return directory.find(name());
     } catch (IOException e) {
       return Optional.empty();
@@ -120,19 +121,19 @@ record FirmwareFile(FirmwareKind kind, Path file, OptionalInt ownUser) {
    * @throws IOException also if it is a link, or too long for an archive
    */
   InputStream open() throws IOException {
-    try (OpenDirectory directory = openDirectory(false)) {
-      return open(directory);
+    try (OpenDirectory directory = openDirectory()) {
+      return Channels.newInputStream(open(directory));
     }
   }
 
-  private InputStream open(OpenDirectory directory) throws IOException {
+  /** Like {@link #open()}, in the result of {@link #openDirectory()}. */
+  FileChannel open(OpenDirectory directory) throws IOException {
     if (directory.find(name()).filter(it -> it.size() > GuestArchive.MOST_PART_BYTES).isPresent()) {
       throw new IOException("it has more than " + (GuestArchive.MOST_PART_BYTES >> 20) + " MiB");
     }
-    return Channels.newInputStream(
-        ownUser.isPresent()
-            ? directory.readAlsoAs(name(), ownUser.getAsInt())
-            : directory.read(name()));
+    return ownUser.isPresent()
+        ? directory.readAlsoAs(name(), ownUser.getAsInt())
+        : directory.read(name());
   }
 
   /**
@@ -174,7 +175,7 @@ record FirmwareFile(FirmwareKind kind, Path file, OptionalInt ownUser) {
     DigestOutputStream kept = digesting();
     DigestOutputStream here = digesting();
     unpack(archive, kept);
-    try (InputStream in = open(directory)) {
+    try (InputStream in = Channels.newInputStream(open(directory))) {
       GuestArchive.copy(in, here, GuestArchive.MOST_PART_BYTES, () -> false);
     } catch (IOException e) {
       return false; // A file that cannot be read is put aside.
@@ -197,6 +198,11 @@ record FirmwareFile(FirmwareKind kind, Path file, OptionalInt ownUser) {
 
   private String name() {
     return nameOf(file);
+  }
+
+  /** Opens the file's directory, with the rights of that directory's owner. */
+  OpenDirectory openDirectory() throws IOException {
+    return openDirectory(false);
   }
 
   private OpenDirectory openDirectory(boolean creates) throws IOException {

@@ -212,6 +212,7 @@ final class Walls {
           "SealedFiles",
           "FirmwareFile",
           "FirmwareState",
+          "OpenFirmwareFiles",
           "LibvirtFiles",
           "StatusFile",
           "SnapshotList",

@@ -42,7 +42,7 @@ class FirmwareStateTest {
     }
   }
 
-  /** libvirt deletes the TPM of a transient guest when that guest ends. */
+  /** libvirt deletes the TPM of a transient guest at its end, just after the guest's last write. */
   private void itEndsAsATransientGuestAndIsDefinedThere() throws IOException {
     lab.run("migrate", "a", GUEST).succeeded();
     checkAndWrite("b");

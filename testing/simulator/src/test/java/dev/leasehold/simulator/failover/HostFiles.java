@@ -159,6 +159,36 @@ final class HostFiles implements LocalDefinitions {
         started, SimArchive.of(recorded.map(Kept::archive).orElse(GuestArchive.EMPTY), world));
   }
 
+  /** The map of a guest's files outlives their removal, as open files do. */
+  @Override
+  public OpenFirmware openFirmware(GuestArchive packed) {
+    Vm guest = SimArchive.of(packed, world).running().orElseThrow().guest();
+    boolean isReadable = !guest.has(Vm.Trait.UNREADABLE_FIRMWARE);
+    Map<FirmwareKind, FirmwareFile> files = isReadable ? firmwareOf(guest.uuid()) : Map.of();
+    if (isReadable) {
+      guest.opensFirmwareOn(host);
+    }
+    return new OpenFirmware() {
+      @Override
+      public GuestArchive save(GuestArchive archive, Set<FirmwareKind> kinds) {
+        return withFiles(archive, files, kinds);
+      }
+
+      @Override
+      public void close() {}
+    };
+  }
+
+  private GuestArchive withFiles(
+      GuestArchive archive, Map<FirmwareKind, FirmwareFile> files, Set<FirmwareKind> kinds) {
+    SimArchive content = SimArchive.of(archive, world);
+    kinds.forEach(
+        kind ->
+            Optional.ofNullable(files.get(kind))
+                .ifPresent(it -> content.firmware().put(kind, it.value())));
+    return content.packed();
+  }
+
   @Override
   public Optional<FirmwareChoice> firmwareChoice(UUID guest) {
     return Optional.ofNullable(choices.get(guest));
@@ -210,12 +240,7 @@ final class HostFiles implements LocalDefinitions {
       if (started.guest().has(Vm.Trait.UNREADABLE_FIRMWARE)) {
         throw new IOException("UEFI variables that cannot be copied");
       }
-      SimArchive content = SimArchive.of(archive, world);
-      kinds.forEach(
-          kind ->
-              Optional.ofNullable(files().get(kind))
-                  .ifPresent(it -> content.firmware().put(kind, it.value())));
-      return content.packed();
+      return withFiles(archive, files(), kinds);
     }
 
     @Override

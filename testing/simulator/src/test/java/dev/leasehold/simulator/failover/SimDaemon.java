@@ -203,6 +203,7 @@ final class SimDaemon {
     }
     host.say("its daemon is restarted");
     controllers.end();
+    world.guests().forEach(guest -> guest.closesFirmwareOn(host));
     spawn(
         "restart of the daemon",
         () -> {

@@ -105,8 +105,11 @@ final class Vm {
 
   private int writes;
 
-  /** Whether libvirt has removed the only copy of the newest state. */
+  /** Whether libvirt has removed the files with the newest state. */
   private boolean isNewestRemoved;
+
+  /** The run whose firmware files a daemon has opened, unless that daemon was restarted since. */
+  private Optional<Qemu> withOpenFirmware = Optional.empty();
 
   private boolean hasLostRecord;
   private final Set<Qemu> namedAsWriter = new HashSet<>();
@@ -224,6 +227,18 @@ final class Vm {
     isNewestRemoved |= last.filter(it -> it.host().equals(host)).isPresent();
   }
 
+  /** The daemon of a host opens the guest's files, so that their removal loses nothing. */
+  void opensFirmwareOn(FailoverHost host) {
+    running()
+        .filter(it -> it.host().equals(host))
+        .ifPresent(it -> withOpenFirmware = Optional.of(it));
+  }
+
+  /** The daemon of a host ends, and so closes its files. */
+  void closesFirmwareOn(FailoverHost host) {
+    withOpenFirmware = withOpenFirmware.filter(it -> !it.host().equals(host));
+  }
+
   /** An administrator has chosen the state that a host has, or was warned of it. */
   void acceptsFirmwareOf(FailoverHost host) {
     for (FirmwareKind kind : firmwareKinds) {
@@ -267,8 +282,12 @@ final class Vm {
     // No host can know of a run that has left neither a record nor its name in the leases.
     boolean isTraceless =
         !namedAsWriter.contains(before) && stored().filter(before::isOf).isEmpty();
+    boolean isRescued =
+        withOpenFirmware.equals(last) && !hasLostRecord && !world.records().wasSetBack(uuid);
     return isLastRecorded
-        && (isNewestRemoved || isTraceless || before.host().mayHaveDiedSince(writtenAt));
+        && ((isNewestRemoved && !isRescued)
+            || isTraceless
+            || before.host().mayHaveDiedSince(writtenAt));
   }
 
   // ---- runs ----

@@ -63,7 +63,15 @@ final class Mutants {
                 "!record.run().watchdog() && !loss.isHostOff()",
                 "false")
             .inScenario("fencing/a-host-without-a-watchdog-freezes.txt")
-            .causing("runs-twice"));
+            .causing("runs-twice"),
+        Mutant.of("guests: the files of a transient guest are not held open")
+            .patch(
+                "guests",
+                "control.HeldFirmware",
+                "return isAwaitedBy(kept.record())",
+                "return false")
+            .inScenario("firmware/a-transient-guest-writes-as-it-shuts-down.txt")
+            .causing("old-firmware"));
   }
 
   private static List<Mutant> ofGuests() {
@@ -82,8 +90,8 @@ final class Mutants {
             .patch(
                 "guests",
                 "control.StopRecorder",
-                "changed.isEmpty() ? kept.archive() :",
-                "true ? kept.archive() :")
+                "changed.isEmpty() ? withDeleted :",
+                "true ? withDeleted :")
             .causing("old-firmware"),
         Mutant.of("guests: a stop on purpose is taken for a crash")
             .patch(

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.control;
+
+import dev.leasehold.guests.record.FirmwareKind;
+import dev.leasehold.guests.record.FirmwareVersion;
+import dev.leasehold.guests.record.GuestArchive;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestStore.Kept;
+import java.io.IOException;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+
+/**
+ * Keeps the firmware state of a guest's last process on this host readable until the guest's record
+ * has it. libvirt deletes the TPM state of a transient guest as soon as that guest has ended, and
+ * guests write to their TPM while they shut down. The files are therefore held open, because an
+ * open file outlives its deletion. Thread-safe, and never waits for shared storage.
+ */
+final class HeldFirmware {
+  private final Ports ports;
+  private Optional<Held> held = Optional.empty();
+
+  private record Held(int pid, LocalDefinitions.OpenFirmware files) {}
+
+  HeldFirmware(Ports ports) {
+    this.ports = ports;
+  }
+
+  /** Holds the files of a process that was alive when they were opened, and closes earlier ones. */
+  synchronized void hold(int pid, LocalDefinitions.OpenFirmware files) {
+    held.ifPresent(it -> it.files().close());
+    held = Optional.of(new Held(pid, files));
+  }
+
+  /**
+   * Returns the guest's archive with the last state that the recorded process has written to these
+   * files. The archive is unchanged if it has that state already, or if the files are not held.
+   */
+  synchronized GuestArchive save(Kept kept, Set<FirmwareKind> kinds) throws IOException {
+    return isAwaitedBy(kept.record())
+        ? held.orElseThrow().files().save(kept.archive(), kinds)
+        : kept.archive();
+  }
+
+  /** Closes the files once their process has exited, unless the guest's record still needs them. */
+  synchronized void releaseUnlessNeeded(UUID guest, Optional<GuestRecord> record) {
+    if (held.isPresent()
+        && record.filter(this::isAwaitedBy).isEmpty()
+        && !ports.processes().isAlive(guest, held.get().pid())) {
+      held.get().files().close();
+      held = Optional.empty();
+    }
+  }
+
+  /** Whether a record has the firmware state of the held process, but maybe not its last state. */
+  private boolean isAwaitedBy(GuestRecord record) {
+    Optional<FirmwareVersion> version = record.firmware().filter(it -> !it.isFinal());
+    return held.isPresent()
+        && version.isPresent()
+        && version.get().isOf(ports.settings().machine(), held.get().pid());
+  }
+}

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.host;
+
+import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.guests.control.LocalDefinitions;
+import dev.leasehold.guests.domain.DirectoryChanges;
+import dev.leasehold.guests.record.FirmwareKind;
+import dev.leasehold.guests.record.GuestArchive;
+import dev.leasehold.linux.OpenDirectory;
+import java.io.Closeable;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.file.NoSuchFileException;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * The open files with the firmware state of one running guest. QEMU changes the UEFI variables in
+ * place, so their file is opened once. swtpm replaces its file at each change, so that file is
+ * opened again whenever the kernel reports a change. It is looked up in the directory that the
+ * guest had, because libvirt puts an empty TPM for a later start into a new directory.
+ *
+ * <p>Files on shared storage are not held: NFS does not let libvirt delete a directory that has an
+ * open file. Thread-safe.
+ */
+final class OpenFirmwareFiles implements LocalDefinitions.OpenFirmware {
+  private final Map<FirmwareKind, FileChannel> channels = new EnumMap<>(FirmwareKind.class);
+
+  /** The open directories, and the watch of the TPM's directory. */
+  private final List<Closeable> others = new ArrayList<>();
+
+  private boolean isClosed;
+
+  /** Opens those of the files that are local and can be read. */
+  OpenFirmwareFiles(List<FirmwareFile> files) {
+    files.forEach(this::hold);
+  }
+
+  private synchronized void hold(FirmwareFile file) {
+    try {
+      OpenDirectory directory = file.openDirectory();
+      others.add(directory);
+      if (Sharing.of(directory.fileSystemType()) != Sharing.LOCAL) {
+        others.removeLast().close();
+        return;
+      }
+      if (file.kind() == FirmwareKind.TPM_STATE) {
+        others.add(DirectoryChanges.onChange(directory.path(), () -> reopen(file, directory)));
+      }
+      reopen(file, directory);
+    } catch (IOException e) {
+      // The record still follows this file. Only a change just before its deletion can be lost.
+    }
+  }
+
+  private synchronized void reopen(FirmwareFile file, OpenDirectory directory) {
+    if (isClosed) {
+      return;
+    }
+    try {
+      Optional.ofNullable(channels.put(file.kind(), file.open(directory)))
+          .ifPresent(OpenFirmwareFiles::closeQuietly);
+    } catch (NoSuchFileException e) {
+      // libvirt has deleted the file, so the open one has the guest's last state.
+    } catch (IOException e) {
+      // The open file is outdated, and must not replace newer state in the record.
+      Optional.ofNullable(channels.remove(file.kind())).ifPresent(OpenFirmwareFiles::closeQuietly);
+    }
+  }
+
+  @Override
+  public synchronized GuestArchive save(GuestArchive archive, Set<FirmwareKind> kinds)
+      throws IOException {
+    Map<String, InputStream> parts = new HashMap<>();
+    for (Map.Entry<FirmwareKind, FileChannel> open : channels.entrySet()) {
+      if (kinds.contains(open.getKey()) && open.getValue().size() > 0) {
+        parts.put(open.getKey().part(), Channels.newInputStream(open.getValue().position(0)));
+      }
+    }
+    return parts.isEmpty() ? archive : archive.with(parts);
+  }
+
+  @Override
+  public synchronized void close() {
+    isClosed = true;
+    others.forEach(OpenFirmwareFiles::closeQuietly);
+    others.clear();
+    channels.values().forEach(OpenFirmwareFiles::closeQuietly);
+    channels.clear();
+  }
+
+  private static void closeQuietly(Closeable open) {
+    try {
+      open.close();
+    } catch (IOException e) {
+      // Nothing was written through it, so nothing is lost.
+    }
+  }
+}
