@@ -11,8 +11,8 @@ import java.util.List;
  * @param room the memory that it has for further guests, in MiB
  * @param addresses where it answers as a witness, each as {@code ADDRESS:PORT}
  * @param isUnprotected whether its libvirt starts guests without leases
- * @param leasesNetworkDisks false for version 0.2.0, which starts guests on network disks without
- *     their leases
+ * @param leasesNetworkDisks false if the host starts guests on network disks without their leases,
+ *     because it runs version 0.2.0 or uses libvirt's sanlock plugin
  */
 public record HostFacts(
     String version,

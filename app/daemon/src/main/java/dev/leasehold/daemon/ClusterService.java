@@ -58,7 +58,8 @@ public final class ClusterService implements Service {
                 ThisMachine.free(List.of(), context.clock().wallTime())
                     - config.restarts().reserve(),
                 witnesses.addresses(),
-                unprotected.isConfirmed());
+                unprotected.isConfirmed(),
+                unprotected.leasesNetworkDisks());
     SealedHaSetting sealed = GuestStore.of(host, state, config.diskLeaseDir()).haSetting();
     this.cluster =
         new Cluster(

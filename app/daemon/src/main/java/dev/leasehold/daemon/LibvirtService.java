@@ -19,6 +19,7 @@ import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.engine.HostState;
+import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.resource.ResourceSnapshot;
@@ -306,20 +307,21 @@ public final class LibvirtService implements Service {
   private void reportUnprotectedHosts(Report.Builder report) {
     Name lockspace = Name.of(LeaseholdConfig.LOCKSPACE);
     Optional<LockspaceView> joined = context.manager().lockspaces().find(lockspace);
-    Set<Member> others =
+    List<HostView> others =
         context.manager().lockspaces().hostsIfKnown(lockspace).stream()
             .filter(host -> host.state() == HostState.LIVE || host.state() == HostState.UNKNOWN)
             .filter(host -> joined.filter(own -> own.spec().hostId() != host.hostId()).isPresent())
-            .map(host -> new Member(host.hostId(), host.generation()))
-            .collect(Collectors.toSet());
-    for (HostRecord host : cluster.hosts()) {
-      if (host.facts().isUnprotected() && others.contains(host.member())) {
+            .toList();
+    List<HostRecord> records =
+        cluster.hosts().stream()
+            .filter(record -> others.stream().anyMatch(host -> isOf(record, host)))
+            .toList();
+    for (HostRecord host : records) {
+      if (host.facts().isUnprotected()) {
         report.addProblem(ProblemKind.HOST_UNPROTECTED.problem().with(Field.HOST, host.name()));
       }
     }
-    cluster.hosts().stream()
-        .filter(host -> !host.facts().leasesNetworkDisks() && others.contains(host.member()))
-        .findFirst()
+    hostWithoutNetworkLeases(others, records)
         .ifPresent(
             host ->
                 leases
@@ -330,7 +332,32 @@ public final class LibvirtService implements Service {
                                 ProblemKind.HOST_IGNORES_LEASE
                                     .problem()
                                     .with(Field.GUEST, guest)
-                                    .with(Field.HOST, host.name()))));
+                                    .with(Field.HOST, host))));
+  }
+
+  /**
+   * Names a host that starts guests on network disks without their leases. Our daemon says so in
+   * its record. sanlock's daemon writes no record. Its owner name distinguishes it from a {@code
+   * leasehold run}, and from a daemon of ours whose record has not been read yet.
+   *
+   * @param others the other hosts that may be alive
+   * @param records the records of those hosts
+   */
+  static Optional<String> hostWithoutNetworkLeases(
+      List<HostView> others, List<HostRecord> records) {
+    Stream<String> withRecord =
+        records.stream().filter(it -> !it.facts().leasesNetworkDisks()).map(HostRecord::name);
+    Stream<Name> withSanlock =
+        others.stream()
+            .filter(host -> host.state() == HostState.LIVE)
+            .filter(host -> records.stream().noneMatch(record -> isOf(record, host)))
+            .map(HostView::ownerName)
+            .filter(name -> !HostNames.isOfOurs(name) && !HostNames.isRun(name.toString()));
+    return Stream.concat(withRecord, HostNames.ofCluster(withSanlock).stream()).findFirst();
+  }
+
+  private static boolean isOf(HostRecord record, HostView host) {
+    return record.member().equals(new Member(host.hostId(), host.generation()));
   }
 
   /**

@@ -18,6 +18,7 @@ final class UnprotectedLibvirt {
   private final LeaseholdConfig config;
   private boolean wasFound;
   private volatile boolean isConfirmed;
+  private volatile boolean usesSanlockPlugin;
 
   UnprotectedLibvirt(DaemonContext context, LeaseholdConfig config) {
     this.context = context;
@@ -46,6 +47,7 @@ final class UnprotectedLibvirt {
    * because {@code leasehold setup} starts the daemon a moment before it configures libvirt.
    */
   void poll() {
+    usesSanlockPlugin = LockSocket.usesSanlockPlugin();
     Optional<Problem> found = problem();
     isConfirmed = wasFound && found.isPresent();
     wasFound = found.isPresent();
@@ -54,6 +56,11 @@ final class UnprotectedLibvirt {
     } else if (isConfirmed) {
       context.events().libvirtUnprotected(ProblemText.sentence(found.get()));
     }
+  }
+
+  /** Whether network disks get leases, which sanlock's plugin never asks for. Does not block. */
+  boolean leasesNetworkDisks() {
+    return !usesSanlockPlugin;
   }
 
   /** Whether the last two polls have found the problem. Does not block. */

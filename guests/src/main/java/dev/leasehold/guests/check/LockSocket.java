@@ -120,6 +120,11 @@ public final class LockSocket {
     return manager().filter("lockd"::equals).isPresent();
   }
 
+  /** Whether libvirt's configuration on this host says {@code lock_manager = "sanlock"}. */
+  public static boolean usesSanlockPlugin() {
+    return manager().filter("sanlock"::equals).isPresent();
+  }
+
   /** The lock_manager of qemu.conf; empty if the file is missing or cannot be read. */
   private static Optional<String> manager() {
     try {

@@ -420,7 +420,7 @@ final class GuestController {
     if (!busy.isStart()) {
       starter.expireRestart();
     }
-    if (busy == Action.NONE && process.isEmpty()) {
+    if (process.isEmpty()) {
       runs.heldFirmware().releaseUnlessNeeded(uuid, record());
     }
     List<Object> inputs = inputsOfRecord(snapshot, definitions);

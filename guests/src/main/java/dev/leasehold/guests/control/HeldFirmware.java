@@ -27,10 +27,16 @@ final class HeldFirmware {
     this.ports = ports;
   }
 
-  /** Holds the files of a process that was alive when they were opened, and closes earlier ones. */
-  synchronized void hold(int pid, LocalDefinitions.OpenFirmware files) {
-    held.ifPresent(it -> it.files().close());
+  /**
+   * Holds the firmware files of a process, which must have been alive when they were opened.
+   *
+   * @return the files that were held until now, which the caller must close
+   */
+  synchronized Optional<LocalDefinitions.OpenFirmware> replace(
+      int pid, LocalDefinitions.OpenFirmware files) {
+    Optional<LocalDefinitions.OpenFirmware> before = held.map(Held::files);
     held = Optional.of(new Held(pid, files));
+    return before;
   }
 
   /**
@@ -53,7 +59,9 @@ final class HeldFirmware {
     }
   }
 
-  /** Whether a record has the firmware state of the held process, but maybe not its last state. */
+  /**
+   * Whether the record's firmware state is that of the held files, and may lack their last change.
+   */
   private boolean isAwaitedBy(GuestRecord record) {
     Optional<FirmwareVersion> version = record.firmware().filter(it -> !it.isFinal());
     return held.isPresent()

@@ -50,8 +50,9 @@ public interface LocalDefinitions {
   FirmwareFiles firmware(Kept recorded) throws IOException;
 
   /**
-   * Opens the local files with the firmware state of a running guest. A file that cannot be opened
-   * is left out. May block if the files are on shared storage, although those are left out too.
+   * Opens the local files with the firmware state of a running guest. Files on shared storage, and
+   * files that cannot be opened, are left out. Finding out where a file is blocks while its storage
+   * hangs.
    *
    * @param packed the archive that has just been made of the guest's process
    */
@@ -62,7 +63,7 @@ public interface LocalDefinitions {
    */
   interface OpenFirmware {
 
-    /** Returns an archive in which the open ones of these files have replaced their content. */
+    /** Returns the archive with the content of the open files of these kinds. */
     GuestArchive save(GuestArchive archive, Set<FirmwareKind> kinds) throws IOException;
 
     /** Closes the files. The content of a deleted file is then gone. */

@@ -8,7 +8,6 @@ import dev.leasehold.guests.libvirt.Halt;
 import dev.leasehold.guests.record.Definition;
 import dev.leasehold.guests.record.FirmwareKind;
 import dev.leasehold.guests.record.FirmwareVersion;
-import dev.leasehold.guests.record.GuestArchive;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestRecord.RecordedLease;
@@ -440,6 +439,7 @@ final class RunRecorder {
         List<Object> version, boolean withFirmware, Function<Packing, GuestRecord> recordOf)
         throws IOException {
       long begunAt = ports.nanos();
+      Optional<LocalDefinitions.OpenFirmware> opened = Optional.empty();
       try {
         GuestProcess.Packed files = process.pack(ledger.archive(), withFirmware);
         Packing next =
@@ -451,7 +451,11 @@ final class RunRecorder {
                 files.fault(),
                 files.leftOut(),
                 files.unfit());
-        if (process.hasFirmware() && !holdFirmware(files.archive(), withFirmware)) {
+        if (process.hasFirmware() && withFirmware) {
+          opened = Optional.of(ports.definitions().openFirmware(files.archive()));
+        }
+        // The files may already be the empty ones that libvirt has made for the guest's next start.
+        if (process.hasFirmware() && ports.processes().find(guest).isEmpty()) {
           return Optional.empty();
         }
         if (!next.leftOut().isEmpty()
@@ -473,28 +477,14 @@ final class RunRecorder {
           }
           ledger.write(record, files.archive());
         }
+        // Until this record is written, the files of the guest's previous process may be needed.
+        opened = opened.flatMap(it -> heldFirmware.replace(guest.pid(), it));
         packing = Optional.of(next);
         return packing;
       } finally {
+        opened.ifPresent(LocalDefinitions.OpenFirmware::close);
         pause.packed(begunAt, ports.nanos());
       }
-    }
-
-    /**
-     * Holds the firmware files that were just packed open.
-     *
-     * @return false if the process has exited. The files may then already be the empty ones that
-     *     libvirt has made for the guest's next start
-     */
-    private boolean holdFirmware(GuestArchive packed, boolean isOwn) throws IOException {
-      Optional<LocalDefinitions.OpenFirmware> files =
-          isOwn ? Optional.of(ports.definitions().openFirmware(packed)) : Optional.empty();
-      if (ports.processes().find(guest).isEmpty()) {
-        files.ifPresent(LocalDefinitions.OpenFirmware::close);
-        return false;
-      }
-      files.ifPresent(it -> heldFirmware.hold(guest.pid(), it));
-      return true;
     }
   }
 

@@ -291,9 +291,9 @@ public final class StartGate {
         case FirmwareRules.Start start -> {
           // If the guest has only just ended here, the record may still lack its last state.
           GuestArchive newest =
-              kept.isPresent()
+              kept.isPresent() && choice.isEmpty()
                   ? runs.heldFirmware().save(kept.get(), start.fromRecord())
-                  : GuestArchive.EMPTY;
+                  : kept.map(Kept::archive).orElse(GuestArchive.EMPTY);
           files.restore(newest, start.fromRecord());
           return;
         }

@@ -396,6 +396,7 @@ final class StopRecorder {
         changed.put(copy.kind(), written);
       }
     }
+    // libvirt has deleted the run's other files, and may have made empty ones in their place.
     Set<FirmwareKind> deleted = EnumSet.allOf(FirmwareKind.class);
     own.forEach(copy -> deleted.remove(copy.kind()));
     try {

@@ -54,9 +54,10 @@ public final class DirectoryChanges {
 
   /**
    * Runs a listener at once whenever an entry of a directory has changed, until the result is
-   * closed or the directory is deleted. All listeners share one thread, so none may block.
+   * closed or the directory is deleted. All listeners share one thread, so none may block or throw.
    *
-   * @param directory must not be one that {@link #versionOf} is called with
+   * @param directory must not be passed to {@link #versionOf} too, which would miss the changes
+   *     that the listener has got
    * @throws IOException if the directory is missing, or the kernel refuses the watch
    */
   public static Closeable onChange(Path directory, Runnable listener) throws IOException {

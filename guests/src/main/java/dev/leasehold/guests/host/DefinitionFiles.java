@@ -52,7 +52,8 @@ public final class DefinitionFiles implements LocalDefinitions {
    * Reads nothing yet.
    *
    * @param state this host's state directory
-   * @param log is told of each file of a guest's firmware state that is replaced
+   * @param log is told of each file of a guest's firmware state that is replaced, or that cannot be
+   *     watched
    */
   public DefinitionFiles(LeaseholdConfig config, Path state, Clock clock, Consumer<String> log) {
     this.leases = Path.of(config.diskLeaseDir());
@@ -180,7 +181,7 @@ public final class DefinitionFiles implements LocalDefinitions {
   @Override
   public OpenFirmware openFirmware(GuestArchive packed) throws IOException {
     // The archive has the vetted definition. The status file could name another guest's files.
-    return new OpenFirmwareFiles(FirmwareFile.of(ranIn(packed)));
+    return new OpenFirmwareFiles(FirmwareFile.of(ranIn(packed)), log);
   }
 
   private static Domain ranIn(GuestArchive archive) throws IOException {

@@ -7,6 +7,7 @@ import dev.leasehold.guests.domain.DirectoryChanges;
 import dev.leasehold.guests.record.FirmwareKind;
 import dev.leasehold.guests.record.GuestArchive;
 import dev.leasehold.linux.OpenDirectory;
+import dev.leasehold.storage.Reason;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -20,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Consumer;
 
 /**
  * The open files with the firmware state of one running guest. QEMU changes the UEFI variables in
@@ -36,10 +38,16 @@ final class OpenFirmwareFiles implements LocalDefinitions.OpenFirmware {
   /** The open directories, and the watch of the TPM's directory. */
   private final List<Closeable> others = new ArrayList<>();
 
+  private final Consumer<String> log;
   private boolean isClosed;
 
-  /** Opens those of the files that are local and can be read. */
-  OpenFirmwareFiles(List<FirmwareFile> files) {
+  /**
+   * Opens those of the files that are local and can be read.
+   *
+   * @param log is told if the kernel refuses to watch the TPM's directory
+   */
+  OpenFirmwareFiles(List<FirmwareFile> files, Consumer<String> log) {
+    this.log = log;
     files.forEach(this::hold);
   }
 
@@ -51,12 +59,27 @@ final class OpenFirmwareFiles implements LocalDefinitions.OpenFirmware {
         others.removeLast().close();
         return;
       }
-      if (file.kind() == FirmwareKind.TPM_STATE) {
-        others.add(DirectoryChanges.onChange(directory.path(), () -> reopen(file, directory)));
+      if (file.kind() != FirmwareKind.TPM_STATE || watch(file, directory)) {
+        reopen(file, directory);
       }
-      reopen(file, directory);
     } catch (IOException e) {
-      // The record still follows this file. Only a change just before its deletion can be lost.
+      // The file cannot be copied into the record either, and that failure is reported.
+    }
+  }
+
+  /** Has the file opened again after each change. Returns false if the kernel refuses that. */
+  private synchronized boolean watch(FirmwareFile file, OpenDirectory directory) {
+    try {
+      others.add(DirectoryChanges.onChange(directory.path(), () -> reopen(file, directory)));
+      return true;
+    } catch (NoSuchFileException e) {
+      return false; // The guest has ended meanwhile.
+    } catch (IOException e) {
+      log.accept(
+          ("%s cannot be watched: %s. If its guest is transient, it may lose its last change of the"
+                  + " TPM; raise the limits in /proc/sys/fs/inotify")
+              .formatted(directory.path(), Reason.of(e)));
+      return false;
     }
   }
 
@@ -68,8 +91,8 @@ final class OpenFirmwareFiles implements LocalDefinitions.OpenFirmware {
       Optional.ofNullable(channels.put(file.kind(), file.open(directory)))
           .ifPresent(OpenFirmwareFiles::closeQuietly);
     } catch (NoSuchFileException e) {
-      // libvirt has deleted the file, so the open one has the guest's last state.
-    } catch (IOException e) {
+      // libvirt has deleted the file, and the open one is the newest that is left.
+    } catch (IOException | IllegalStateException e) {
       // The open file is outdated, and must not replace newer state in the record.
       Optional.ofNullable(channels.remove(file.kind())).ifPresent(OpenFirmwareFiles::closeQuietly);
     }

@@ -37,7 +37,8 @@ class OpenFirmwareFilesTest {
   }
 
   private static OpenFirmwareFiles open(FirmwareKind kind, Path file) {
-    return new OpenFirmwareFiles(List.of(new FirmwareFile(kind, file, OptionalInt.empty())));
+    return new OpenFirmwareFiles(
+        List.of(new FirmwareFile(kind, file, OptionalInt.empty())), _ -> {});
   }
 
   private static String saved(OpenFirmwareFiles files, FirmwareKind kind) throws IOException {

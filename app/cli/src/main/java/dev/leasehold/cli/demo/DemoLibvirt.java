@@ -175,6 +175,11 @@ record DemoLibvirt(DemoLibvirt.Starter starter)
   }
 
   @Override
+  public OpenFirmware openFirmware(GuestArchive packed) throws IOException {
+    throw new IOException("the guests of the demo have no firmware state");
+  }
+
+  @Override
   public Optional<FirmwareChoice> firmwareChoice(UUID guest) {
     return Optional.empty();
   }

@@ -40,7 +40,10 @@ public enum ProblemKind {
   /** Another host reports {@link #LIBVIRT_UNPROTECTED}, so it can start this host's guests, too. */
   HOST_UNPROTECTED(Severity.CRITICAL),
 
-  /** A guest has a network disk, whose lease another host ignores because it runs version 0.2.0. */
+  /**
+   * A guest has a network disk, whose lease another host ignores: that host runs version 0.2.0, or
+   * uses libvirt's sanlock plugin.
+   */
   HOST_IGNORES_LEASE(Severity.CRITICAL),
 
   /** A guest runs on this host while another holder has the lease of one of its disks. */
