@@ -29,18 +29,8 @@ public record HostFacts(
     addresses = addresses.stream().limit(MOST_ADDRESSES).toList();
   }
 
-  /** The facts of a daemon of this version. */
-  public HostFacts(
-      String version,
-      boolean hasWatchdog,
-      long room,
-      List<String> addresses,
-      boolean isUnprotected) {
-    this(version, hasWatchdog, room, addresses, isUnprotected, true);
-  }
-
   /** The facts of a protected host that does not answer as a witness. */
   public HostFacts(String version, boolean hasWatchdog, long room) {
-    this(version, hasWatchdog, room, List.of(), false);
+    this(version, hasWatchdog, room, List.of(), false, true);
   }
 }

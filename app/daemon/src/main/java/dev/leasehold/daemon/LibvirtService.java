@@ -312,27 +312,24 @@ public final class LibvirtService implements Service {
             .filter(host -> host.state() == HostState.LIVE || host.state() == HostState.UNKNOWN)
             .filter(host -> joined.filter(own -> own.spec().hostId() != host.hostId()).isPresent())
             .toList();
+    Set<Member> members = others.stream().map(LibvirtService::memberOf).collect(Collectors.toSet());
     List<HostRecord> records =
-        cluster.hosts().stream()
-            .filter(record -> others.stream().anyMatch(host -> isOf(record, host)))
-            .toList();
+        cluster.hosts().stream().filter(record -> members.contains(record.member())).toList();
     for (HostRecord host : records) {
       if (host.facts().isUnprotected()) {
         report.addProblem(ProblemKind.HOST_UNPROTECTED.problem().with(Field.HOST, host.name()));
       }
     }
-    hostWithoutNetworkLeases(others, records)
-        .ifPresent(
-            host ->
-                leases
-                    .guestsThatNeedNetworkLeases()
-                    .forEach(
-                        guest ->
-                            report.addProblem(
-                                ProblemKind.HOST_IGNORES_LEASE
-                                    .problem()
-                                    .with(Field.GUEST, guest)
-                                    .with(Field.HOST, host))));
+    Optional<String> ignoring = hostWithoutNetworkLeases(others, records);
+    if (ignoring.isPresent()) {
+      for (String guest : leases.guestsThatNeedNetworkLeases()) {
+        report.addProblem(
+            ProblemKind.HOST_IGNORES_LEASE
+                .problem()
+                .with(Field.GUEST, guest)
+                .with(Field.HOST, ignoring.get()));
+      }
+    }
   }
 
   /**
@@ -345,19 +342,20 @@ public final class LibvirtService implements Service {
    */
   static Optional<String> hostWithoutNetworkLeases(
       List<HostView> others, List<HostRecord> records) {
+    Set<Member> recorded = records.stream().map(HostRecord::member).collect(Collectors.toSet());
     Stream<String> withRecord =
         records.stream().filter(it -> !it.facts().leasesNetworkDisks()).map(HostRecord::name);
     Stream<Name> withSanlock =
         others.stream()
             .filter(host -> host.state() == HostState.LIVE)
-            .filter(host -> records.stream().noneMatch(record -> isOf(record, host)))
+            .filter(host -> !recorded.contains(memberOf(host)))
             .map(HostView::ownerName)
             .filter(name -> !HostNames.isOfOurs(name) && !HostNames.isRun(name.toString()));
     return Stream.concat(withRecord, HostNames.ofCluster(withSanlock).stream()).findFirst();
   }
 
-  private static boolean isOf(HostRecord record, HostView host) {
-    return record.member().equals(new Member(host.hostId(), host.generation()));
+  private static Member memberOf(HostView host) {
+    return new Member(host.hostId(), host.generation());
   }
 
   /**

@@ -56,7 +56,7 @@ public final class LockSocket {
    * if libvirt does not use that driver.
    */
   public static boolean isVirtlockds() {
-    return manager().filter("lockd"::equals).isPresent() && startsVirtlockd();
+    return usesLockd() && startsVirtlockd();
   }
 
   /** Whether libvirt's lock socket starts virtlockd, regardless of libvirt's lock_manager. */

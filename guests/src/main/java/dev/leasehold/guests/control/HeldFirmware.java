@@ -28,15 +28,12 @@ final class HeldFirmware {
   }
 
   /**
-   * Holds the firmware files of a process, which must have been alive when they were opened.
-   *
-   * @return the files that were held until now, which the caller must close
+   * Takes over the open firmware files of a process, and closes the files that were held until now.
+   * The process must still have been alive after its files were opened.
    */
-  synchronized Optional<LocalDefinitions.OpenFirmware> replace(
-      int pid, LocalDefinitions.OpenFirmware files) {
-    Optional<LocalDefinitions.OpenFirmware> before = held.map(Held::files);
+  synchronized void hold(int pid, LocalDefinitions.OpenFirmware files) {
+    held.ifPresent(it -> it.files().close());
     held = Optional.of(new Held(pid, files));
-    return before;
   }
 
   /**

@@ -478,7 +478,8 @@ final class RunRecorder {
           ledger.write(record, files.archive());
         }
         // Until this record is written, the files of the guest's previous process may be needed.
-        opened = opened.flatMap(it -> heldFirmware.replace(guest.pid(), it));
+        opened.ifPresent(it -> heldFirmware.hold(guest.pid(), it));
+        opened = Optional.empty();
         packing = Optional.of(next);
         return packing;
       } finally {

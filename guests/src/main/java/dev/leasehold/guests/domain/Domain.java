@@ -119,22 +119,20 @@ public record Domain(
   static Optional<Domain> of(XmlElement domain, DiskSources sources) {
     List<XmlElement> disks = domain.all("devices", "disk").toList();
     List<XmlElement> writable = disks.stream().filter(disk -> !disk.has("readonly")).toList();
-    List<XmlElement> luns =
-        domain
-            .all("devices", "hostdev")
-            .filter(it -> it.attribute("type").startsWith("scsi"))
-            .toList();
+    Stream<XmlElement> luns =
+        domain.all("devices", "hostdev").filter(it -> it.attribute("type").startsWith("scsi"));
+    List<XmlElement> disksAndLuns = Stream.concat(disks.stream(), luns).toList();
     try {
       return Optional.of(
           new Domain(
               UUID.fromString(domain.textOf("uuid").strip()),
               domain.textOf("name"),
-              Stream.concat(disks.stream(), luns.stream())
+              disksAndLuns.stream()
                   .flatMap(it -> sources.disk(it, access(it, sources)).stream())
                   .toList(),
               disks.stream().flatMap(disk -> mirror(disk, sources).stream()).toList(),
               writable.stream().flatMap(disk -> olderNetworkName(disk).stream()).toList(),
-              Stream.concat(disks.stream(), luns.stream())
+              disksAndLuns.stream()
                   .filter(disk -> !disk.has("readonly") && !disk.has("shareable"))
                   .flatMap(disk -> sources.unidentified(disk).stream())
                   .toList(),

@@ -8,7 +8,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.EnumSet;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -188,15 +187,6 @@ public record Report(
 
   /** Collects the parts of a report from the services of a daemon. Not thread-safe. */
   public static final class Builder {
-    /** The kinds of problem that take the protection of a guest on this host away. */
-    private static final Set<ProblemKind> UNPROTECTED =
-        EnumSet.of(
-            ProblemKind.GUEST_WITHOUT_LEASES,
-            ProblemKind.DISK_WITHOUT_LEASE,
-            ProblemKind.HOST_IGNORES_LEASE,
-            ProblemKind.SPLIT_BRAIN,
-            ProblemKind.GUEST_LACKS_LEASE);
-
     private final String hostName;
     private final List<OfflineHost> offline = new ArrayList<>();
     private final Set<String> active = new HashSet<>();
@@ -267,40 +257,38 @@ public record Report(
     /** Combines the guests that have records with what this host knows of its own guests. */
     private List<Guest> allGuests() {
       Set<String> unprotected =
-          problems.stream()
-              .filter(
-                  problem ->
-                      UNPROTECTED.contains(problem.kind())
-                          || isCritical(problem, ProblemKind.GUEST_LEASES_LIMITED))
-              .map(problem -> problem.get(Field.GUEST))
-              .collect(Collectors.toCollection(HashSet::new));
-      if (problems.stream()
-          .anyMatch(
-              problem ->
-                  problem.kind() == ProblemKind.LEASES_HIDDEN
-                      || isCritical(problem, ProblemKind.STORAGE_UNSUITABLE))) {
-        unprotected.addAll(active);
-      }
-      if (problems.stream().anyMatch(problem -> problem.kind() == ProblemKind.STORAGE_SPLIT)) {
-        unprotected.addAll(active);
-        guests.stream()
-            .filter(guest -> guest.state() != Guest.State.STOPPED)
-            .forEach(guest -> unprotected.add(guest.name()));
-      }
+          problems.stream().flatMap(this::guestsLeftUnprotectedBy).collect(Collectors.toSet());
       Set<String> unrecorded = new HashSet<>(active);
       unrecorded.addAll(unprotected);
       // A stopped guest may have left its name to a new one.
-      guests.stream()
-          .filter(guest -> guest.state() != Guest.State.STOPPED)
-          .forEach(guest -> unrecorded.remove(guest.name()));
+      namesOfGuestsNotStopped().forEach(unrecorded::remove);
       return Stream.concat(guests.stream(), unrecorded.stream().map(this::withoutRecord))
           .map(guest -> unprotected.contains(guest.name()) ? guest.unprotected() : guest)
           .sorted(Comparator.comparing(Guest::name))
           .toList();
     }
 
-    private static boolean isCritical(Problem problem, ProblemKind kind) {
-      return problem.kind() == kind && problem.severity() == Problem.Severity.CRITICAL;
+    /** Returns the names of the guests that are not protected while a problem lasts. */
+    private Stream<String> guestsLeftUnprotectedBy(Problem problem) {
+      boolean isCritical = problem.severity() == Problem.Severity.CRITICAL;
+      return switch (problem.kind()) {
+        case GUEST_WITHOUT_LEASES,
+            DISK_WITHOUT_LEASE,
+            HOST_IGNORES_LEASE,
+            SPLIT_BRAIN,
+            GUEST_LACKS_LEASE ->
+            Stream.of(problem.get(Field.GUEST));
+        case GUEST_LEASES_LIMITED ->
+            isCritical ? Stream.of(problem.get(Field.GUEST)) : Stream.empty();
+        case LEASES_HIDDEN -> active.stream();
+        case STORAGE_UNSUITABLE -> isCritical ? active.stream() : Stream.empty();
+        case STORAGE_SPLIT -> Stream.concat(active.stream(), namesOfGuestsNotStopped());
+        default -> Stream.empty();
+      };
+    }
+
+    private Stream<String> namesOfGuestsNotStopped() {
+      return guests.stream().filter(guest -> guest.state() != Guest.State.STOPPED).map(Guest::name);
     }
 
     private Guest withoutRecord(String name) {

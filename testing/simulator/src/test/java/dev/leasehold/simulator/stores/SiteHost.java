@@ -183,7 +183,8 @@ final class SiteHost {
             system,
             tasks,
             config,
-            () -> new HostFacts("simulated", true, 0, List.of(Integer.toString(number)), false),
+            () ->
+                new HostFacts("simulated", true, 0, List.of(Integer.toString(number)), false, true),
             site.networkOf(this),
             SealedHaSetting.NONE,
             (_, line) -> site.say(number, line));
