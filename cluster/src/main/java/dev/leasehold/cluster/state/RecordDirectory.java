@@ -116,7 +116,7 @@ public final class RecordDirectory implements Records {
         if (reads == MOST_STALE_READS || !isStaleHandle(e)) {
           throw e;
         }
-        open(false).close(); // This fails if the whole mount is stale, which no wait mends.
+        open(false).close(); // If the whole mount is stale, this throws: waiting would not help.
         Threads.sleep(STALE_PAUSE_MILLIS);
       }
     }

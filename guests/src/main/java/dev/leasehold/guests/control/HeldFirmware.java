@@ -46,7 +46,10 @@ final class HeldFirmware {
         : kept.archive();
   }
 
-  /** Closes the files once their process has exited, unless the guest's record still needs them. */
+  /**
+   * Closes the held firmware files if the guest's process has exited. They stay open while the
+   * guest's record still lacks the last state of that process.
+   */
   synchronized void releaseUnlessNeeded(UUID guest, Optional<GuestRecord> record) {
     if (held.isPresent()
         && record.filter(this::isAwaitedBy).isEmpty()
@@ -57,7 +60,8 @@ final class HeldFirmware {
   }
 
   /**
-   * Whether the record's firmware state is that of the held files, and may lack their last change.
+   * Whether the record's firmware state was copied from the held files while their process ran, so
+   * that it may lack their last change.
    */
   private boolean isAwaitedBy(GuestRecord record) {
     Optional<FirmwareVersion> version = record.firmware().filter(it -> !it.isFinal());

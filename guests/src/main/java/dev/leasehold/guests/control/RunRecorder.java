@@ -93,7 +93,10 @@ final class RunRecorder {
     this.heldFirmware = new HeldFirmware(ports);
   }
 
-  /** Returns the firmware files of the last process that this daemon has recorded. */
+  /**
+   * Returns the open files with the UEFI variables and the TPM state of the guest's last recorded
+   * process. They can be read even after libvirt has deleted them.
+   */
   HeldFirmware heldFirmware() {
     return heldFirmware;
   }
@@ -477,7 +480,9 @@ final class RunRecorder {
           }
           ledger.write(record, files.archive());
         }
-        // Until this record is written, the files of the guest's previous process may be needed.
+        // This closes the firmware files of the guest's previous process, so it comes after the
+        // write.
+        // If the write fails, those files may have the only copy of the guest's last state.
         opened.ifPresent(it -> heldFirmware.hold(guest.pid(), it));
         opened = Optional.empty();
         packing = Optional.of(next);

@@ -289,7 +289,9 @@ public final class StartGate {
       switch (rules(guest, record, file == Examination.RecordFile.REFUSED, writer, files, choice)
           .judge()) {
         case FirmwareRules.Start start -> {
-          // If the guest has only just ended here, the record may still lack its last state.
+          // If the guest has only just ended on this host, its last firmware state may be only in
+          // the
+          // files that are held open. "--firmware recorded" asks for the record's state instead.
           GuestArchive newest =
               kept.isPresent() && choice.isEmpty()
                   ? runs.heldFirmware().save(kept.get(), start.fromRecord())

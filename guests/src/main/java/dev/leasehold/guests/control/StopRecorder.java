@@ -396,7 +396,8 @@ final class StopRecorder {
         changed.put(copy.kind(), written);
       }
     }
-    // libvirt has deleted the run's other files, and may have made empty ones in their place.
+    // libvirt has deleted each file that is no longer the run's own, and may have made an empty one
+    // in its place. The last state of such a file is read from the descriptor that is still open.
     Set<FirmwareKind> deleted = EnumSet.allOf(FirmwareKind.class);
     own.forEach(copy -> deleted.remove(copy.kind()));
     try {

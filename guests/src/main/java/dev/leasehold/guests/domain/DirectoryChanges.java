@@ -56,8 +56,8 @@ public final class DirectoryChanges {
    * Runs a listener at once whenever an entry of a directory has changed, until the result is
    * closed or the directory is deleted. All listeners share one thread, so none may block or throw.
    *
-   * @param directory must not be passed to {@link #versionOf} too, which would miss the changes
-   *     that the listener has got
+   * @param directory must not also be passed to {@link #versionOf}: both would share one queue of
+   *     events, and that method would miss the events that were taken for the listener
    * @throws IOException if the directory is missing, or the kernel refuses the watch
    */
   public static Closeable onChange(Path directory, Runnable listener) throws IOException {
@@ -88,7 +88,10 @@ public final class DirectoryChanges {
     }
   }
 
-  /** Returns the listeners of a key that has changes, and lets that key report further ones. */
+  /**
+   * Returns the listeners of a directory that has changed. If there are any, the directory's key is
+   * reset, because the watch service reports a key only once until then.
+   */
   private synchronized List<Runnable> listenersOf(WatchKey key) {
     List<Runnable> ofKey = List.copyOf(listeners.getOrDefault(key, List.of()));
     if (!ofKey.isEmpty()) {
@@ -115,7 +118,10 @@ public final class DirectoryChanges {
     return it.version;
   }
 
-  /** The key is never reset, because it collects events all the same, and has no listener. */
+  /**
+   * Begins to watch a directory for {@link #versionOf}; empty if the kernel refuses. That method
+   * polls the returned key, which collects events without being reset.
+   */
   private Optional<WatchKey> watch(Path directory) {
     try {
       return Optional.of(register(directory));

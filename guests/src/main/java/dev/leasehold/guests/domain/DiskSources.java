@@ -26,7 +26,10 @@ record DiskSources(Path pools) {
   /** Where the kernel shows the adapter that libvirt calls {@code scsi_host3} as {@code host3}. */
   private static final String SCSI_HOSTS = "/sys/class/scsi_host/";
 
-  /** Where the kernel shows the targets of vhost-scsi. */
+  /**
+   * The directory with one entry for each vhost-scsi target, which is a SCSI device that this
+   * host's kernel serves to a guest. Such a disk has no path, so messages name it by that entry.
+   */
   private static final String VHOST_TARGETS = "/sys/kernel/config/target/vhost/";
 
   /**
@@ -67,7 +70,8 @@ record DiskSources(Path pools) {
           Optional.of(
               NetworkDisks.rbd(
                   name, source.first("snapshot").map(it -> it.attribute("name")).orElse("")));
-      case "vhost" -> Optional.empty(); // This is a target in the host's own kernel.
+      case "vhost" ->
+          Optional.empty(); // vhost-scsi is no network disk: this host's kernel serves it.
       case "iscsi" -> Optional.of(NetworkDisks.iscsi(name));
       default -> Optional.of(onServers(protocol, hosts, name)).filter(NetworkDisks::is);
     };

@@ -180,7 +180,8 @@ public final class DefinitionFiles implements LocalDefinitions {
 
   @Override
   public OpenFirmware openFirmware(GuestArchive packed) throws IOException {
-    // The archive has the vetted definition. The status file could name another guest's files.
+    // The paths come from the archive, whose definition has been checked. QEMU's user can forge
+    // libvirt's status file, and could name the firmware files of another guest there.
     return new OpenFirmwareFiles(FirmwareFile.of(ranIn(packed)), log);
   }
 

@@ -126,7 +126,10 @@ record FirmwareFile(FirmwareKind kind, Path file, OptionalInt ownUser) {
     }
   }
 
-  /** Like {@link #open()}, in the result of {@link #openDirectory()}. */
+  /**
+   * Like {@link #open()}, for a caller that keeps the file's {@linkplain #openDirectory()
+   * directory} open.
+   */
   FileChannel open(OpenDirectory directory) throws IOException {
     if (directory.find(name()).filter(it -> it.size() > GuestArchive.MOST_PART_BYTES).isPresent()) {
       throw new IOException("it has more than " + (GuestArchive.MOST_PART_BYTES >> 20) + " MiB");

@@ -157,9 +157,10 @@ final class LogicalVolumes {
   }
 
   /**
-   * Returns the volume of an active disk; empty if lvmlockd keeps its mapping up to date. Fails if
-   * the volume is not plain. This host may then still have the mapping from before a snapshot or a
-   * move, through which the guest would damage the volume.
+   * Returns the logical volume of an active disk, so that its mapping can be refreshed; empty if
+   * lvmlockd keeps that mapping up to date. Fails unless the volume is a single linear or striped
+   * one. This host may then still have the mapping from before a snapshot or a move, through which
+   * the guest would damage the volume.
    */
   private Optional<Volume> toRefresh(DiskIdentity disk, List<Volume> all) throws IOException {
     Optional<Volume> volume = find(disk, all);

@@ -67,7 +67,10 @@ final class OpenFirmwareFiles implements LocalDefinitions.OpenFirmware {
     }
   }
 
-  /** Has the file opened again after each change. Returns false if the kernel refuses that. */
+  /**
+   * Watches the TPM's directory, so that the TPM's file is opened again after each change. Returns
+   * false if the directory cannot be watched.
+   */
   private synchronized boolean watch(FirmwareFile file, OpenDirectory directory) {
     try {
       others.add(DirectoryChanges.onChange(directory.path(), () -> reopen(file, directory)));

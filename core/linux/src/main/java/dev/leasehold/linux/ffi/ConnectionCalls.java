@@ -50,7 +50,7 @@ public final class ConnectionCalls {
   /** A mask with one bit for each state of TCP. */
   public static final int ALL_STATES = 0xFFF;
 
-  /** The state of a socket that accepts connections. */
+  /** The kernel's number for the TCP state of a socket that waits for connections. */
   public static final int LISTEN = 10;
 
   private ConnectionCalls() {}
@@ -73,7 +73,7 @@ public final class ConnectionCalls {
       return bytes[STATE];
     }
 
-    /** Its port on this host. */
+    /** Returns the TCP port that the connection has on this host. */
     public int ownPort() {
       return Short.toUnsignedInt(ByteBuffer.wrap(bytes).getShort(ID_IN_ANSWER));
     }
@@ -88,7 +88,10 @@ public final class ConnectionCalls {
       return unsigned(SEND_QUEUE);
     }
 
-    /** How many retransmissions or window probes in a row the other end has not answered. */
+    /**
+     * Returns how many packets in a row the kernel has sent again, or has sent to ask whether the
+     * other end has room for more data, without getting an answer. Any answer resets this to 0.
+     */
     public int unanswered() {
       return Byte.toUnsignedInt(bytes[REPEATS]);
     }

@@ -27,12 +27,18 @@ final class ProcessConnections {
   private static final int MAY_SEND =
       (1 << 2) | (1 << 1) | (1 << 8) | (1 << 4) | (1 << 9) | (1 << 11);
 
-  /** After so many unanswered repeats, which take 25 s in a LAN, a server counts as unreachable. */
+  /**
+   * A server counts as unreachable once it has left this many retransmissions in a row unanswered.
+   * In a LAN the kernel needs about 25 s to send them.
+   */
   private static final int UNREACHABLE = 7;
 
   private Set<Long> sockets = Set.of();
 
-  /** The cookies of the connections, with those that the process has closed by now. */
+  /**
+   * The connections that the process has made, including those that it has closed since. Each is
+   * named by its cookie, a number that the kernel never gives to another socket.
+   */
   private Set<Long> known = Set.of();
 
   /** Records the sockets that the process has open now, by their inodes. */

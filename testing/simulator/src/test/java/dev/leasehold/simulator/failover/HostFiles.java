@@ -159,7 +159,10 @@ final class HostFiles implements LocalDefinitions {
         started, SimArchive.of(recorded.map(Kept::archive).orElse(GuestArchive.EMPTY), world));
   }
 
-  /** The map of a guest's files outlives their removal, as open files do. */
+  /**
+   * Keeps a reference to the guest's files, which {@link #removeFirmware} does not empty. That is
+   * how the simulator plays a file that is deleted while it is open.
+   */
   @Override
   public OpenFirmware openFirmware(GuestArchive packed) {
     Vm guest = SimArchive.of(packed, world).running().orElseThrow().guest();
