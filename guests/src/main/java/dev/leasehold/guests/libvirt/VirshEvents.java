@@ -135,6 +135,9 @@ final class VirshEvents implements Libvirt.Subscription {
     try {
       VirshProcess virsh = new VirshProcess(command, "", this::take);
       process = Optional.of(virsh);
+      if (closed) {
+        virsh.kill(); // close() was called while virsh was being started, and found no process.
+      }
       while (!virsh.awaitEnd(is(Availability.CONNECTED) ? Duration.ofHours(1) : POLL)) {
         if (closed || (!is(Availability.CONNECTED) && !mayStillConnect(since))) {
           virsh.kill();
