@@ -2,6 +2,7 @@
 package dev.leasehold.cluster;
 
 import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.SealedHaSetting;
 import dev.leasehold.cluster.config.StoreAddress;
@@ -9,16 +10,23 @@ import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.outage.PromiseMessage;
 import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.Name;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * One daemon's part in the cluster. It keeps every store joined, finds the store of each lease,
@@ -244,8 +252,108 @@ public final class Cluster implements AutoCloseable {
         .filter(StoreMembership::isWell)
         .flatMap(member -> member.registry().fault().stream())
         .forEach(words -> faults.add(new ClusterFault.RecordFails(words)));
-    faults.addAll(settings.faults());
+    settings.fault().ifPresent(faults::add);
     return faults;
+  }
+
+  // ---- new settings, and the restart that applies them ----
+
+  /** This host's copy of the cluster's settings, from which its next daemon starts. */
+  public ClusterSettings settings() {
+    return settings.copy();
+  }
+
+  /**
+   * The settings that a restart of the daemon would apply. The two timeouts are never among them,
+   * because a restart alone changes neither.
+   */
+  public Set<Key> changedSettings() {
+    return settings.changed();
+  }
+
+  /**
+   * Says why the daemon should not restart now, as a clause. Blocks on storage: each joined store
+   * is read, because an outage may have begun since the last renewal.
+   */
+  public Optional<String> restartObstacle() {
+    for (StoreMembership member : stores.all().toList()) {
+      String path = member.store().path();
+      if (member.outages().standing().flatMap(OutageStanding::announced).isPresent()) {
+        return Optional.of("an outage of the storage of " + path + " is announced");
+      }
+      if (!answers(member)) {
+        return Optional.of("the storage of " + path + " does not answer");
+      }
+    }
+    // Such a host may need this host's promises, or its guests may be about to fail over.
+    return watch.membership().stream()
+        .flatMap(hosts -> Stream.concat(Stream.of(hosts), hosts.additional().values().stream()))
+        .flatMap(hosts -> hosts.all().entrySet().stream())
+        .filter(host -> host.getValue().isOverdue())
+        .map(host -> "the host with id " + host.getKey().hostId() + " has missed a renewal")
+        .findFirst();
+  }
+
+  private static boolean answers(StoreMembership member) {
+    if (!member.isJoined()) {
+      return member.obstacle().filter(Obstacle::hangs).isEmpty();
+    }
+    try {
+      var _ = member.requireMounted();
+      return member.isWell();
+    } catch (LeaseFailure e) {
+      return false;
+    }
+  }
+
+  /**
+   * Suspends the fast failover of this host, or ends that. From its next renewal on, its leases are
+   * valid for 8 io timeouts again, which gives the next daemon time to start.
+   */
+  public void expectRestart(boolean isExpected) {
+    stores.all().forEach(member -> member.outages().expectRestart(isExpected));
+  }
+
+  /**
+   * Returns when this host's record in every joined store has a fire timeout of at least this many
+   * seconds. It keeps that minimum until {@link #retractFireTimeout}. The other hosts need not
+   * confirm anything, because each reads the record after this host's leases have expired.
+   *
+   * @throws LeaseFailure if a record cannot be written while the host's lease in its store is valid
+   */
+  public void publishFireTimeout(int seconds) throws LeaseFailure {
+    settings.pledge(seconds);
+    for (StoreMembership member : stores.all().toList()) {
+      Optional<LockspaceView> joined = member.joined();
+      if (joined.isPresent()) {
+        member.registry().publish(joined.get());
+      }
+      if (member.isLost() || joined.isPresent() != member.isJoined()) {
+        throw LeaseFailure.unavailable("this host is joining or leaving " + member.store().path());
+      }
+    }
+  }
+
+  /** Lets this host's records go back to the fire timeout that it obeys, or the cluster sets. */
+  public void retractFireTimeout() {
+    settings.retract();
+  }
+
+  /**
+   * Whether each host that may be alive has a record in each store that this host has joined. Such
+   * a host also reads the records of the others, which a host with sanlock does not.
+   */
+  public boolean doAllHostsPublish() {
+    return stores.all().allMatch(this::doAllHostsPublish);
+  }
+
+  private boolean doAllHostsPublish(StoreMembership store) {
+    Set<Member> recorded =
+        store.registry().hosts().stream().map(HostRecord::member).collect(Collectors.toSet());
+    Name lockspace = Name.of(store.store().address().lockspace());
+    return services.manager().lockspaces().hostsIfKnown(lockspace).stream()
+        .filter(host -> host.state() != HostState.FREE && host.state() != HostState.DEAD)
+        .allMatch(host -> recorded.contains(new Member(host.hostId(), host.generation())));
   }
 
   // ---- outages of the storage ----

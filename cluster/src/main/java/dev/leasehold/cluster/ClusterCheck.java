@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster;
 
-import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
@@ -19,9 +18,11 @@ import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.ondisk.SafeText;
 import dev.leasehold.storage.Reason;
 import dev.leasehold.storage.StorageException;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -31,6 +32,7 @@ import java.util.TreeSet;
 import java.util.function.BiConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 
 /**
  * The part of {@code leasehold check} that is about the cluster: each store, its lockspace, and
@@ -200,11 +202,19 @@ public record ClusterCheck(
   private void examineSettings(LeaseStore store, LockspaceSnapshot lockspace, Findings found) {
     Set<Integer> timeouts = new TreeSet<>();
     Map<Key, Set<String>> values = new TreeMap<>();
+    List<HostRecord> hosts = new ArrayList<>();
     for (LeaderRecord member : lockspace.members()) {
       timeouts.add(member.ioTimeout());
-      published(store, member)
+      published(store, member).ifPresent(hosts::add);
+    }
+    for (HostRecord record : hosts) {
+      record
+          .settings()
           .values()
           .forEach((key, value) -> values.computeIfAbsent(key, _ -> new TreeSet<>()).add(value));
+    }
+    if (store.address().identity().isEmpty()) { // An additional store has the same hosts.
+      lackingKeys(hosts).forEach(found::add);
     }
     if (timeouts.stream().anyMatch(timeout -> timeout != config.ioTimeout())) {
       found.warning(
@@ -221,8 +231,34 @@ public record ClusterCheck(
             found.warning(
                 Topic.CONFIGURATION,
                 "the hosts differ in " + key.text() + "; \"leasehold settings\" shows how",
-                "set it once for all hosts (leasehold settings %s VALUE), and restart their daemons"
+                "set it once for all hosts: leasehold settings %s VALUE; if it is set, see \"leasehold status\" on the host that differs"
                     .formatted(key.text())));
+  }
+
+  /** Names the hosts that lack a command or an address which other hosts have in their files. */
+  static List<Finding> lackingKeys(List<HostRecord> hosts) {
+    List<Finding> found = new ArrayList<>();
+    for (Key key : HostSetup.COMPARED) {
+      String having = names(hosts, setup -> setup.keys().contains(key));
+      String lacking = names(hosts, setup -> !setup.keys().contains(key));
+      if (!having.isEmpty() && !lacking.isEmpty()) {
+        found.add(
+            Finding.warning(
+                Topic.CONFIGURATION,
+                "%s is set on %s, but not on %s".formatted(key.text(), having, lacking),
+                "add it to leasehold.conf there, and then: systemctl restart leasehold"));
+      }
+    }
+    return found;
+  }
+
+  /** Names the hosts that have published such a setup. */
+  private static String names(List<HostRecord> hosts, Predicate<HostSetup> which) {
+    return hosts.stream()
+        .filter(host -> host.facts().setup().filter(which).isPresent())
+        .map(host -> SafeText.escaped(host.name()))
+        .sorted()
+        .collect(Collectors.joining(", "));
   }
 
   /** Judges the shortest io timeout that a host has in effect, or that this host is to get. */
@@ -240,14 +276,12 @@ public record ClusterCheck(
     }
   }
 
-  private static ClusterSettings published(LeaseStore store, LeaderRecord member) {
+  private static Optional<HostRecord> published(LeaseStore store, LeaderRecord member) {
     try {
       return HostRecord.read(store.records(), member.ownerId())
-          .filter(record -> record.member().generation() == member.ownerGeneration())
-          .map(HostRecord::settings)
-          .orElse(ClusterSettings.NONE);
+          .filter(record -> record.member().generation() == member.ownerGeneration());
     } catch (IOException e) {
-      return ClusterSettings.NONE; // The daemon reports records that cannot be read.
+      return Optional.empty(); // The daemon reports records that cannot be read.
     }
   }
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster;
 
-import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Obstacle;
 
@@ -26,11 +25,4 @@ public sealed interface ClusterFault {
    * @param cause which record, why, and what to do, as a message for the administrator
    */
   record RecordFails(String cause) implements ClusterFault {}
-
-  /**
-   * The cluster's settings have changed, and take effect here when the daemon is restarted.
-   *
-   * @param changed the new values of the keys that differ
-   */
-  record SettingsPending(ClusterSettings changed) implements ClusterFault {}
 }

@@ -12,6 +12,7 @@ import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.lease.Clock;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
 
@@ -54,15 +55,10 @@ record ClusterServices(
   ClusterSettings settingsInEffect() {
     RestartPolicy restarts =
         config.restarts().following(host.memory(ClusterSettings.MEMORY), config.primary().path());
-    return new ClusterSettings(
-        Map.of(
-            Key.IO_TIMEOUT, Integer.toString(config.ioTimeout()),
-            Key.WATCHDOG_FIRE_TIMEOUT, Integer.toString(fireTimeout()),
-            Key.LEASE_IDENTITY, config.leaseIdentity().name().toLowerCase(Locale.ROOT),
-            Key.RESTART_GUESTS, restarts.guests().name().toLowerCase(Locale.ROOT),
-            Key.REBOOT_WAIT, Long.toString(config.maintenance().rebootWait().toSeconds()),
-            Key.OUTAGE_TOLERANCE, Long.toString(config.outages().tolerance().toSeconds()),
-            Key.FAST_FAILOVER, config.outages().failsOverFast() ? "1" : "0"));
+    Map<Key, String> values = new HashMap<>(ClusterSettings.allOf(config).values());
+    values.put(Key.WATCHDOG_FIRE_TIMEOUT, Integer.toString(fireTimeout()));
+    values.put(Key.RESTART_GUESTS, restarts.guests().name().toLowerCase(Locale.ROOT));
+    return new ClusterSettings(values);
   }
 
   /**

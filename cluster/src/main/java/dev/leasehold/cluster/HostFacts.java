@@ -2,6 +2,7 @@
 package dev.leasehold.cluster;
 
 import java.util.List;
+import java.util.Optional;
 
 /**
  * What a daemon tells the other hosts about its machine.
@@ -13,6 +14,7 @@ import java.util.List;
  * @param isUnprotected whether its libvirt starts guests without leases
  * @param leasesNetworkDisks false if the host starts guests on network disks without their leases,
  *     because it runs version 0.2.0 or uses libvirt's sanlock plugin
+ * @param setup empty for a host with version 0.2.0
  */
 public record HostFacts(
     String version,
@@ -20,13 +22,26 @@ public record HostFacts(
     long room,
     List<String> addresses,
     boolean isUnprotected,
-    boolean leasesNetworkDisks) {
+    boolean leasesNetworkDisks,
+    Optional<HostSetup> setup) {
   /** The most addresses that a host publishes, or accepts from another host. */
   public static final int MOST_ADDRESSES = 8;
 
   /** Keeps only the first {@link #MOST_ADDRESSES} addresses. */
   public HostFacts {
     addresses = addresses.stream().limit(MOST_ADDRESSES).toList();
+  }
+
+  /** The facts of a host that publishes nothing about its configuration. */
+  public HostFacts(
+      String version,
+      boolean hasWatchdog,
+      long room,
+      List<String> addresses,
+      boolean isUnprotected,
+      boolean leasesNetworkDisks) {
+    this(
+        version, hasWatchdog, room, addresses, isUnprotected, leasesNetworkDisks, Optional.empty());
   }
 
   /** The facts of a protected host that does not answer as a witness. */

@@ -40,8 +40,17 @@ public record HostRecord(
   /** The most characters of a value. The longest legitimate value is a host name. */
   private static final int MOST_VALUE = 255;
 
-  /** Keeps only as many dead hosts as are published. */
+  /**
+   * The most characters of a setting that are published. A record with a longer value than {@link
+   * #MOST_VALUE} would count as damaged, and its timeout would be ignored.
+   */
+  private static final int MOST_OF_SETTING = 120;
+
+  /** Keeps only as many dead hosts, and as much of each setting, as are published. */
   public HostRecord {
+    Map<Key, String> values = new HashMap<>(settings.values());
+    values.replaceAll((_, value) -> published(value));
+    settings = new ClusterSettings(values);
     dead = dead.stream().limit(ExpiredRenewal.MOST_PUBLISHED).toList();
   }
 
@@ -97,7 +106,8 @@ public record HostRecord(
             fields.get("room", Long::parseLong),
             fields.all("address"),
             fields.find("unprotected", Boolean::parseBoolean).orElse(false),
-            fields.find("network_leases", Boolean::parseBoolean).orElse(false)),
+            fields.find("network_leases", Boolean::parseBoolean).orElse(false),
+            HostSetup.in(fields)),
         Math.clamp(fields.get("fire_timeout", Integer::parseInt), 0, LONGEST_FIRE_TIMEOUT),
         new ClusterSettings(settings),
         fields.all("dead", ExpiredRenewal::parse));
@@ -120,8 +130,20 @@ public record HostRecord(
     if (facts.leasesNetworkDisks()) {
       fields.put("network_leases", true);
     }
+    facts.setup().ifPresent(setup -> setup.addTo(fields));
     settings.values().forEach((key, value) -> fields.put(key.text(), value));
     records.replace(nameOf(member.hostId()), KIND.encode(fields));
+  }
+
+  private static String published(String setting) {
+    return setting.codePointCount(0, setting.length()) <= MOST_OF_SETTING
+        ? setting
+        : setting.substring(0, setting.offsetByCodePoints(0, MOST_OF_SETTING));
+  }
+
+  /** Whether the host obeys this value of a setting of the cluster. */
+  public boolean obeys(Key key, String value) {
+    return published(value).equals(settings.values().get(key));
   }
 
   /** Whether the host's daemon was started with {@code restart_guests}. */
@@ -144,7 +166,8 @@ public record HostRecord(
             0,
             facts.addresses(),
             facts.isUnprotected(),
-            facts.leasesNetworkDisks()),
+            facts.leasesNetworkDisks(),
+            facts.setup()),
         fireTimeout,
         settings,
         dead);

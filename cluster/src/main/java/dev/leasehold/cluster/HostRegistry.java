@@ -317,7 +317,8 @@ final class HostRegistry implements HostPublications {
     return new Member(member.spec().hostId(), member.generation());
   }
 
-  private void publish(LockspaceView member) throws LeaseFailure {
+  /** Returns when the store has this host's present record, and no older one is on its way. */
+  void publish(LockspaceView member) throws LeaseFailure {
     writes.run("the record of this host in " + store.path(), () -> publishNow(member));
   }
 

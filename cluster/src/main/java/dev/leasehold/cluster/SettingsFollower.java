@@ -11,25 +11,36 @@ import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
-import java.util.ArrayList;
-import java.util.HashMap;
+import java.util.EnumSet;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
+import java.util.stream.IntStream;
 
 /**
  * Follows the {@link ClusterSettings} for one daemon. New settings take effect when the daemon is
- * restarted, from this host's copy. The copy is replaced only when every store in which the host is
- * a member has a host record with the new fire timeout. So this host's watchdog never takes longer
- * to fire than the other hosts wait (docs/decisions/0082-hosts-publish-their-times.md).
- * Thread-safe.
+ * restarted, from this host's copy, and {@link #changed} tells the daemon that a restart is due.
+ * The copy is replaced only when every store in which the host is a member has a host record with
+ * the new fire timeout (docs/decisions/0082-hosts-publish-their-times.md). Thread-safe.
  */
 final class SettingsFollower {
   private final ClusterServices services;
   private final SealedHaSetting sealed;
   private final BoundedCalls calls;
   private volatile Following following;
+  private volatile Set<Key> changed = Set.of();
+
+  /** The fire timeout in seconds that the watchdog may have been armed with; 0 for none. */
+  private volatile int pledged;
+
+  /**
+   * The keys for which this daemon has obeyed a value of the cluster. If such a key is unset, only
+   * a restart brings back the value of the host's files. One round at a time uses this set.
+   */
+  private final Set<Key> taken;
 
   /**
    * @param wanted the cluster's settings as they were read last
@@ -46,19 +57,39 @@ final class SettingsFollower {
         ClusterSettings.remembered(
             services.host().memory(ClusterSettings.MEMORY), services.config().primary().path());
     this.following = new Following(copy, copy, Optional.empty());
+    this.taken = new HashSet<>(copy.values().keySet());
   }
 
   /**
-   * The cluster's {@code watchdog_fire_timeout} in seconds, or the value in this host's copy of the
-   * settings if that is longer; empty if neither is set.
+   * The longest of the cluster's {@code watchdog_fire_timeout}, the value in this host's copy of
+   * the settings, and the pledged one, in seconds; empty if none is set.
    */
   OptionalInt fireTimeout() {
     Following now = following;
-    OptionalInt wanted = now.wanted().fireTimeout();
-    OptionalInt copy = now.copy().fireTimeout();
-    return copy.isEmpty() || (wanted.isPresent() && wanted.getAsInt() > copy.getAsInt())
-        ? wanted
-        : copy;
+    return IntStream.of(
+            now.wanted().fireTimeout().orElse(0), now.copy().fireTimeout().orElse(0), pledged)
+        .filter(seconds -> seconds > 0)
+        .max();
+  }
+
+  /** Keeps {@link #fireTimeout} from falling below this many seconds, whatever the cluster sets. */
+  void pledge(int seconds) {
+    pledged = Math.max(pledged, seconds);
+  }
+
+  /** Ends the pledge, because the watchdog is known to have the timeout that this daemon obeys. */
+  void retract() {
+    pledged = 0;
+  }
+
+  /** This host's copy of the settings, from which its next daemon starts. */
+  ClusterSettings copy() {
+    return following.copy();
+  }
+
+  /** See {@link Cluster#changedSettings}. */
+  Set<Key> changed() {
+    return changed;
   }
 
   /** Reads the settings, and replaces this host's copy as soon as that is safe. */
@@ -88,6 +119,7 @@ final class SettingsFollower {
         next.remember(services.host().memory(ClusterSettings.MEMORY), primary.path());
         following = new Following(wanted, next, refusal);
       }
+      changed = changedIn(following.copy());
     } catch (IOException e) {
       String words =
           "the cluster's settings (%s) cannot be read, or cannot be kept on this host: %s; \"leasehold settings\" says more"
@@ -115,6 +147,24 @@ final class SettingsFollower {
     }
   }
 
+  private Set<Key> changedIn(ClusterSettings copy) {
+    Map<Key, String> inEffect = services.settingsInEffect().values();
+    Set<Key> keys = EnumSet.noneOf(Key.class);
+    for (Key key : ClusterSettings.KEYS) {
+      String value = copy.values().get(key);
+      if (value != null && value.equals(inEffect.get(key))) {
+        taken.add(key);
+      } else if (value != null || taken.contains(key)) {
+        keys.add(key);
+      }
+    }
+    keys.removeAll(List.of(Key.IO_TIMEOUT, Key.WATCHDOG_FIRE_TIMEOUT));
+    if (optsOut()) {
+      keys.remove(Key.RESTART_GUESTS);
+    }
+    return Set.copyOf(keys);
+  }
+
   private boolean optsOut() {
     return services.config().restarts().optsOut();
   }
@@ -126,18 +176,8 @@ final class SettingsFollower {
                 .allMatch(it -> store.registry().hasPublished(it, fireTimeout)));
   }
 
-  List<ClusterFault> faults() {
-    Following now = following;
-    List<ClusterFault> faults = new ArrayList<>();
-    now.fault().ifPresent(words -> faults.add(new ClusterFault.RecordFails(words)));
-    Map<Key, String> changed = new HashMap<>(now.copy().values());
-    changed.entrySet().removeAll(services.settingsInEffect().values().entrySet());
-    if (optsOut()) {
-      changed.remove(Key.RESTART_GUESTS); // No restart would apply the cluster's value here.
-    }
-    if (!changed.isEmpty()) {
-      faults.add(new ClusterFault.SettingsPending(new ClusterSettings(changed)));
-    }
-    return faults;
+  /** Says why the last round has failed, or has refused a value. */
+  Optional<ClusterFault> fault() {
+    return following.fault().map(ClusterFault.RecordFails::new);
   }
 }

@@ -91,6 +91,7 @@ final class StoreOutagePort implements OutagePort {
   private volatile Optional<Contacts> contacts = Optional.empty();
   private Optional<Contacts> savedContacts = Optional.empty();
   private long contactsReadAt;
+  private volatile boolean expectsRestart;
 
   StoreOutagePort(ClusterServices services, LeaseStore store) {
     this.services = services;
@@ -124,7 +125,7 @@ final class StoreOutagePort implements OutagePort {
                 known.format().map(StoreFormat.LEASEHOLD::equals),
                 Collections.max(List.of(settings.tolerance(), announced.orElse(Duration.ZERO))),
                 announced.isPresent(),
-                known.failsOverFast()));
+                known.failsOverFast() && !expectsRestart));
   }
 
   private Optional<AnnouncedOutage> announced() {
@@ -220,6 +221,11 @@ final class StoreOutagePort implements OutagePort {
   }
 
   // ---- for the cluster ----
+
+  /** See {@link Cluster#expectRestart}. */
+  void expectRestart(boolean isExpected) {
+    expectsRestart = isExpected;
+  }
 
   /** Passes a message to the engine if it is about this store, and returns the answer. */
   Optional<PromiseMessage> receive(UUID about, PromiseMessage message) {

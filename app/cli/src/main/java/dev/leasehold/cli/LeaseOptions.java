@@ -18,6 +18,7 @@ final class LeaseOptions {
   static void apply(ConfigFiles files, DaemonOptions options) {
     LeaseholdConfig leases = files.config();
     options.put(DaemonOption.UNPUBLISHED_FIRE_TIMEOUT, unpublishedFireTimeout(files, options));
+    options.put(DaemonOption.FILES_FIRE_TIMEOUT, filesFireTimeout(files, options));
     if (files.place(Key.WATCHDOG_FIRE_TIMEOUT).isPresent()) {
       options.put(DaemonOption.WATCHDOG_FIRE_TIMEOUT, leases.watchdogFireTimeout());
     }
@@ -57,12 +58,16 @@ final class LeaseOptions {
    * kept from the previous daemon does not apply to them either.
    */
   private static int unpublishedFireTimeout(ConfigFiles files, DaemonOptions sanlockConf) {
-    ConfigFiles own = files.withoutClusterSettings();
     int ofSanlock = sanlockConf.watchdogFireTimeout();
-    int configured =
-        own.place(Key.WATCHDOG_FIRE_TIMEOUT).isPresent()
-            ? own.config().watchdogFireTimeout()
-            : ofSanlock;
+    int configured = filesFireTimeout(files, sanlockConf);
     return files.config().outages().failsOverFast() ? Math.max(configured, ofSanlock) : configured;
+  }
+
+  /** Returns the watchdog timeout in seconds of this host's files, without the cluster's one. */
+  private static int filesFireTimeout(ConfigFiles files, DaemonOptions sanlockConf) {
+    ConfigFiles own = files.withoutClusterSettings();
+    return own.place(Key.WATCHDOG_FIRE_TIMEOUT).isPresent()
+        ? own.config().watchdogFireTimeout()
+        : sanlockConf.watchdogFireTimeout();
   }
 }

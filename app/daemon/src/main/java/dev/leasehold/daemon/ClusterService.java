@@ -3,6 +3,7 @@ package dev.leasehold.daemon;
 
 import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.HostFacts;
+import dev.leasehold.cluster.HostSetup;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.SealedHaSetting;
 import dev.leasehold.cluster.host.HostSystem;
@@ -15,6 +16,7 @@ import dev.leasehold.guests.leases.Log;
 import dev.leasehold.guests.record.GuestStore;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 
@@ -59,7 +61,8 @@ public final class ClusterService implements Service {
                     - config.restarts().reserve(),
                 witnesses.addresses(),
                 unprotected.isConfirmed(),
-                unprotected.leasesNetworkDisks());
+                unprotected.leasesNetworkDisks(),
+                Optional.of(HostSetup.of(config, context.kept().service().exists())));
     SealedHaSetting sealed = GuestStore.of(host, state, config.diskLeaseDir()).haSetting();
     this.cluster =
         new Cluster(
@@ -113,6 +116,11 @@ public final class ClusterService implements Service {
       context.kept().dropOtherPorts(config.outages().listen());
       witnesses.start(cluster::needsWitnesses, cluster::receive);
     }
+  }
+
+  @Override
+  public Optional<String> restartObstacle() {
+    return cluster.restartObstacle();
   }
 
   @Override

@@ -30,6 +30,7 @@ final class ConfigurationFiles {
   private final Settings settings;
   private final Optional<String> mistake;
   private int seen;
+  private Optional<String> presentMistake;
 
   private ConfigurationFiles(
       Settings.Source source, List<Path> files, Settings settings, Optional<String> mistake) {
@@ -38,6 +39,7 @@ final class ConfigurationFiles {
     this.settings = settings;
     this.mistake = mistake;
     this.seen = content(files);
+    this.presentMistake = mistake;
   }
 
   /**
@@ -154,19 +156,19 @@ final class ConfigurationFiles {
     }
   }
 
-  /** Whether the files were changed since the last call, and no longer have a mistake. */
-  boolean areMended() {
+  /** The mistake that the files have now. They are parsed again only if they have changed. */
+  Optional<String> presentMistake() {
     int now = content(files);
-    if (now == seen) {
-      return false;
+    if (now != seen) {
+      seen = now;
+      try {
+        requireKeepsLeases(checked(source.read(UnaryOperator.identity())), source);
+        presentMistake = Optional.empty();
+      } catch (BadOption e) {
+        presentMistake = Optional.of(e.words());
+      }
     }
-    seen = now;
-    try {
-      requireKeepsLeases(checked(source.read(UnaryOperator.identity())), source);
-      return true;
-    } catch (BadOption e) {
-      return false;
-    }
+    return presentMistake;
   }
 
   /** A hash of the files' contents. */

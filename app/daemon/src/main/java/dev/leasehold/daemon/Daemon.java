@@ -5,6 +5,7 @@ import dev.leasehold.cluster.StoreSplitNotes;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LastStart;
 import dev.leasehold.cluster.host.LinuxHost;
+import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.Problem.Field;
 import dev.leasehold.console.report.ProblemKind;
@@ -46,7 +47,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
-import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
@@ -81,6 +81,9 @@ final class Daemon {
 
   private static final String CONFIGURATION = "files";
   private static final String SPACE = "space";
+  private static final String RESTART = "restart";
+  private static final String FIRE_TIMEOUT = "fire timeout";
+  private static final Duration RESTART_POLL = Duration.ofSeconds(2);
   private static final Duration NEXT_TRY = Duration.ofSeconds(5);
 
   private final ConfigurationFiles configuration;
@@ -202,14 +205,7 @@ final class Daemon {
       Path journal = environment.runDirectory().resolve(Restart.JOURNAL);
       Optional<String> lost = restore(journal, ports);
       Restart restart = new Restart(journal, ports, events, log::error);
-      int configuredFireTimeout = options.watchdogFireTimeout();
-      options.put(
-          DaemonOption.WATCHDOG_FIRE_TIMEOUT,
-          ArmedTimeout.choose(
-              environment.runDirectory(),
-              configuredFireTimeout,
-              restart.hostName().isPresent(),
-              log::warn));
+      ArmedTimeout armed = chooseFireTimeout(kept, restart);
       Watchdogs watchdogs = new Watchdogs(options, kept, ports.clock(), log, events);
       Watchdog watchdog =
           restart.gate(watchdogs.chosen(), watchdogs, options.watchdogFireTimeout());
@@ -224,7 +220,7 @@ final class Daemon {
       guard.follow(manager, restart, ports.tasks());
       HeapTrimmer.start(ports.tasks());
       Troubles known = new Troubles(events);
-      known.note("settings", notApplied(configuredFireTimeout, manager.config().hostName()));
+      known.note("settings", notApplied(manager.config().hostName()));
       DaemonContext context =
           new DaemonContext(
               options,
@@ -254,9 +250,13 @@ final class Daemon {
         startServices(context, known);
         kept.closeRest();
         OrderlyEnd end = new OrderlyEnd(context, directory, known, this::retireServices);
-        configuration
-            .mistake()
-            .ifPresent(mistake -> watchConfiguration(context, known, mistake, end));
+        configuration.mistake().ifPresent(mistake -> reportIgnored(context, known, mistake));
+        RestartSite site =
+            new RestartSite(
+                context, configuration, end, watchdogs, armed, () -> List.copyOf(open).reversed());
+        known.note(FIRE_TIMEOUT, site.keptFireTimeout().stream().toList());
+        // This is a platform thread, because file calls would block the carrier of a virtual one.
+        Threads.start("leasehold-restart", () -> restartWhenDue(context, site, known));
         Signals.handle(end::signalled, log::error);
         UnprotectedGuests guests =
             new UnprotectedGuests(
@@ -285,20 +285,34 @@ final class Daemon {
     log.info("ended");
   }
 
-  /**
-   * Returns a problem for each setting whose new value is not in effect, because this daemon has
-   * kept the value of the previous daemon.
-   */
-  private List<Problem> notApplied(int configuredFireTimeout, Name signature) {
-    List<Problem> kept = new ArrayList<>();
-    if (configuredFireTimeout != options.watchdogFireTimeout()) {
-      kept.add(Troubles.notApplied(Key.WATCHDOG_FIRE_TIMEOUT, options.watchdogFireTimeout()));
+  /** Chooses the watchdog timeout that this daemon obeys, and puts it into the options. */
+  private ArmedTimeout chooseFireTimeout(KeptSockets kept, Restart restart) {
+    int configured = options.watchdogFireTimeout();
+    int ofFiles = options.filesFireTimeout();
+    boolean resumes = restart.hostName().isPresent();
+    ArmedTimeout armed =
+        ArmedTimeout.choose(
+            environment.runDirectory(),
+            () -> resumes ? configured : Watchdogs.usableFireTimeout(options, kept),
+            ofFiles,
+            resumes,
+            log::warn);
+    if (armed.seconds() != configured) {
+      log.warn(
+          "watchdog_fire_timeout stays %s s, although %s s are configured; \"leasehold status\" says why"
+              .formatted(armed.seconds(), configured));
     }
+    options.put(DaemonOption.FILES_FIRE_TIMEOUT, ofFiles);
+    options.put(DaemonOption.WATCHDOG_FIRE_TIMEOUT, armed.seconds());
+    return armed;
+  }
+
+  /** Returns a problem if this daemon has kept the host name of the previous daemon. */
+  private List<Problem> notApplied(Name signature) {
     Optional<String> name = options.text(DaemonOption.OUR_HOST_NAME);
-    if (name.isPresent() && !OwnName.of(name).sameName(signature)) {
-      kept.add(Troubles.notApplied(Key.HOST_NAME, HostNames.shown(signature)));
-    }
-    return kept;
+    return name.isPresent() && !OwnName.of(name).sameName(signature)
+        ? List.of(Troubles.notApplied(Key.HOST_NAME, HostNames.shown(signature)))
+        : List.of();
   }
 
   /** Restores the previous daemon's journal if it is lost, and returns what was wrong with it. */
@@ -426,26 +440,35 @@ final class Daemon {
     }
   }
 
-  /** Reports that the configuration is ignored, and watches for its repair. */
-  private void watchConfiguration(
-      DaemonContext context, Troubles troubles, String mistake, OrderlyEnd end) {
+  private static void reportIgnored(DaemonContext context, Troubles troubles, String mistake) {
     Instant now = context.clock().wallTime();
     troubles.begin(
         CONFIGURATION,
         ProblemKind.CONFIGURATION_IGNORED.problem().with(Field.SINCE, now).because(mistake));
-    context.tasks().start("configuration", () -> awaitMend(context.tasks(), troubles, end));
   }
 
-  private void awaitMend(Tasks tasks, Troubles troubles, OrderlyEnd end) {
-    while (!configuration.areMended() || end.isMissing()) {
-      tasks.sleep(NEXT_TRY);
+  /** Lets the daemon restart itself when that is due, and reports what waits for a restart. */
+  private void restartWhenDue(DaemonContext context, RestartSite site, Troubles troubles) {
+    SelfRestart restart =
+        new SelfRestart(site, RecordDirectory.runtime(environment.runDirectory(), 1024));
+    boolean wasMended = false;
+    while (!ended.isDone()) {
+      // The event comes before the poll, which may end the daemon.
+      boolean isMended = site.areFilesMended();
+      if (isMended && !wasMended) {
+        troubles.over(CONFIGURATION, "the configuration is valid again" + remedyAfterMend(site));
+      } else if (wasMended && !isMended) {
+        configuration.presentMistake().ifPresent(it -> reportIgnored(context, troubles, it));
+      }
+      wasMended = isMended;
+      troubles.note(RESTART, restart.poll());
+      troubles.note(FIRE_TIMEOUT, site.keptFireTimeout().stream().toList());
+      context.tasks().sleep(RESTART_POLL);
     }
-    if (service.exists() && !end.hasBegun()) {
-      troubles.over(CONFIGURATION, "the configuration is valid again, and is used");
-      ended.complete(null); // systemd starts the next daemon
-    } else {
-      troubles.begin(CONFIGURATION, ProblemKind.CONFIGURATION_PENDING.problem());
-    }
+  }
+
+  private static String remedyAfterMend(RestartSite site) {
+    return site.whyOnlyByHand().map(_ -> ": " + SelfRestart.BY_HAND).orElse("");
   }
 
   /** Polls for problems that no event announces: unprotected guests and an unwritable journal. */

@@ -2,6 +2,7 @@
 package dev.leasehold.daemon;
 
 import dev.leasehold.daemon.journal.Restart;
+import dev.leasehold.engine.EngineConfig.Setting;
 import dev.leasehold.engine.LeaseJournal;
 import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.LeaseManager;
@@ -375,12 +376,14 @@ final class DaemonGuard implements LeaseListener {
         good = Math.min(good, space.remaining().toSeconds());
       }
     }
+    // This daemon may obey a shorter watchdog timeout than the configured one.
+    int stop = Math.min(grace, followed.orElseThrow().config().get(Setting.GRACE_PERIOD));
     String line =
         users.stream()
             .flatMap(user -> Stream.ofNullable(processes.get(user.holder())))
             .distinct()
             .map(id -> id.pid() + ":" + id.startTicks())
-            .collect(Collectors.joining(" ", good + " " + grace + " ", ""));
+            .collect(Collectors.joining(" ", good + " " + stop + " ", ""));
     process.ifPresent(guard -> guard.tell(word, line));
     told.addAll(users);
   }

@@ -4,7 +4,6 @@ package dev.leasehold.daemon;
 import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.ClusterFault;
 import dev.leasehold.cluster.HostRecord;
-import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
@@ -282,13 +281,11 @@ public final class LibvirtService implements Service {
     cluster.faults().forEach(fault -> report.addProblem(problemOf(fault)));
     unprotected.problem().ifPresent(report::addProblem);
     reportUnprotectedHosts(report);
-    if (context.restart().resumed().isPresent()) {
-      context
-          .manager()
-          .lockspaces()
-          .find(Name.of(LeaseholdConfig.LOCKSPACE))
-          .ifPresent(joined -> reportNotApplied(joined, report));
-    }
+    context
+        .manager()
+        .lockspaces()
+        .find(Name.of(LeaseholdConfig.LOCKSPACE))
+        .ifPresent(joined -> reportNotApplied(joined, report));
     unsafeLayers.forEach(
         found -> report.addProblem(unsuitable(found).withSeverity(Severity.CRITICAL)));
     for (Finding found : storage) {
@@ -359,14 +356,17 @@ public final class LibvirtService implements Service {
   }
 
   /**
-   * Reports changed settings that are not in effect, because a resumed lockspace keeps the values
+   * Reports changed settings that are not in effect, because a joined lockspace keeps the values
    * with which it was joined.
    */
   private void reportNotApplied(LockspaceView joined, Report.Builder report) {
-    if (joined.ioTimeout() != config.ioTimeout()) {
+    boolean isResumed = context.restart().resumed().isPresent();
+    int wanted = cluster.settings().ioTimeout().orElse(config.ioTimeout());
+    // A client of the sanlock socket may have joined the store with values of its own.
+    if (joined.ioTimeout() != wanted && (isResumed || wanted != config.ioTimeout())) {
       report.addProblem(Troubles.notApplied(Key.IO_TIMEOUT, joined.ioTimeout()));
     }
-    if (config.hostId().stream().anyMatch(id -> id != joined.spec().hostId())) {
+    if (isResumed && config.hostId().stream().anyMatch(id -> id != joined.spec().hostId())) {
       report.addProblem(Troubles.notApplied(Key.HOST_ID, joined.spec().hostId()));
     }
   }
@@ -436,14 +436,6 @@ public final class LibvirtService implements Service {
               .withSeverity(wasMember ? Severity.CRITICAL : Severity.WARNING);
       case ClusterFault.RecordFails(String cause) ->
           ProblemKind.RECORD_FAILS.problem().because(cause);
-      case ClusterFault.SettingsPending(ClusterSettings changed) ->
-          ProblemKind.SETTINGS_PENDING
-              .problem()
-              .with(
-                  Field.SETTINGS,
-                  changed.values().keySet().stream()
-                      .map(Key::text)
-                      .collect(Collectors.joining(" ")));
     };
   }
 
@@ -493,6 +485,13 @@ public final class LibvirtService implements Service {
       Files.createDirectories(directory);
       Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xr-x"));
     }
+  }
+
+  @Override
+  public Optional<String> restartObstacle() {
+    return leases
+        .busyGuest()
+        .map(guest -> "guest " + guest + " is being started, saved or migrated");
   }
 
   /** Leaves the stores that the daemon has joined by itself, if no guest has leases in them. */

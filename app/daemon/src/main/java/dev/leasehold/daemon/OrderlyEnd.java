@@ -209,7 +209,7 @@ final class OrderlyEnd {
    * Whether a lockspace's file is missing. The next daemon could not open it, and would stop the
    * guests that have leases in it.
    */
-  boolean isMissing() {
+  private boolean isMissing() {
     return context.manager().lockspaces().all().stream().anyMatch(LockspaceView::missing);
   }
 

@@ -3,6 +3,7 @@ package dev.leasehold.daemon;
 
 import dev.leasehold.console.report.Report;
 import java.io.IOException;
+import java.util.Optional;
 
 /**
  * One protocol that the daemon serves. The daemon starts its services when the engine runs, in
@@ -32,6 +33,14 @@ public interface Service extends AutoCloseable {
    * serving. May block on storage.
    */
   default void retire() {}
+
+  /**
+   * Says what the daemon has to wait for before it restarts itself, as a clause such as "guest web1
+   * is being migrated". May block on storage.
+   */
+  default Optional<String> restartObstacle() {
+    return Optional.empty();
+  }
 
   /**
    * Adds what this service knows to the daemon's report, above all its problems. May be called at

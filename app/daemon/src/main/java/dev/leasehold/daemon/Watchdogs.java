@@ -4,6 +4,7 @@ package dev.leasehold.daemon;
 import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.journal.ArmedTimeout;
 import dev.leasehold.daemon.journal.ResetKind;
 import dev.leasehold.daemon.journal.Restart;
 import dev.leasehold.daemon.log.DaemonLog;
@@ -14,6 +15,7 @@ import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.NoWatchdog;
 import dev.leasehold.linux.watchdog.DirectWatchdog;
 import dev.leasehold.linux.watchdog.KernelWatchdog;
+import dev.leasehold.linux.watchdog.WatchdogDevice;
 import dev.leasehold.linux.watchdog.WatchdogFacts;
 import dev.leasehold.linux.watchdog.Wdmd;
 import java.io.IOException;
@@ -68,7 +70,7 @@ final class Watchdogs implements Restart.FormerTests {
     if (options.is(DaemonOption.AUTO_WATCHDOG)) {
       return new AutoWatchdog(
           wdmd,
-          this::wdmdListens,
+          () -> wdmdListens(kept),
           device.get(),
           () -> Files.exists(Path.of(path)),
           events::watchdog);
@@ -101,7 +103,58 @@ final class Watchdogs implements Restart.FormerTests {
     return device.map(direct -> direct.resume(name, expireSeconds));
   }
 
-  private boolean wdmdListens() {
+  /** Whether wdmd guards a lockspace of this host, or would guard the next one. */
+  boolean usesWdmd() {
+    return guard() == ResetKind.WDMD || wdmd.armed() > 0;
+  }
+
+  /** See {@link ArmedTimeout.Timer#arm}. wdmd cannot change its timeout while it has clients. */
+  boolean arm(int seconds) throws WatchdogException {
+    return !usesWdmd() && (device.isEmpty() || device.get().changeFireTimeout(seconds));
+  }
+
+  /**
+   * Returns the fire timeout in seconds for a daemon that has no lockspace to resume. If the
+   * watchdog refuses a shorter timeout of the cluster, that is the timeout of the host's own files:
+   * the host could otherwise join no store at all.
+   */
+  static int usableFireTimeout(DaemonOptions options, KeptSockets kept) {
+    int configured = options.watchdogFireTimeout();
+    int ofFiles = options.filesFireTimeout();
+    return configured < ofFiles && options.useWatchdog() && refuses(options, kept, configured)
+        ? ofFiles
+        : configured;
+  }
+
+  private static boolean refuses(DaemonOptions options, KeptSockets kept, int seconds) {
+    Optional<String> path = options.text(DaemonOption.WATCHDOG_DEVICE);
+    if ((path.isEmpty() || options.is(DaemonOption.AUTO_WATCHDOG)) && wdmdListens(kept)) {
+      try {
+        new Wdmd(kept.sockets(), Wdmd.SOCKET, seconds).open("sanlock_:0").close();
+        return false;
+      } catch (WatchdogException e) {
+        return true;
+      }
+    }
+    try {
+      return path.isPresent() && refuses(KernelWatchdog.open(path.get()), seconds);
+    } catch (IOException e) {
+      return false; // The join reports a device that cannot be opened.
+    }
+  }
+
+  /** Tries a timeout. A device that cannot be stopped keeps running until {@link #takeOver}. */
+  private static boolean refuses(WatchdogDevice device, int seconds) {
+    try {
+      return device.fireTimeout(seconds) != seconds;
+    } catch (IOException e) {
+      return true;
+    } finally {
+      device.disarm();
+    }
+  }
+
+  private static boolean wdmdListens(KeptSockets kept) {
     if (!Files.exists(Wdmd.SOCKET)) {
       return false;
     }
@@ -116,12 +169,13 @@ final class Watchdogs implements Restart.FormerTests {
   }
 
   /**
-   * Takes over a running watchdog device that cannot be stopped. Nobody has fed the device since
-   * the previous daemon exited, so this cannot wait until the first lockspace is joined.
+   * Takes over a running watchdog device. Nobody has fed the device since the previous daemon
+   * exited, and it must have this daemon's timeout before that timeout is published.
    *
    * @param watchdog the watchdog with the previous daemon's tests, which keep running
    */
   void takeOver(Watchdog watchdog, Tasks tasks) {
+    device.ifPresent(DirectWatchdog::takeOver);
     if (guard() != ResetKind.DEVICE) {
       return;
     }

@@ -11,10 +11,12 @@ import java.io.IOException;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.TreeMap;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -35,7 +37,8 @@ public record ClusterSettings(Map<Key, String> values) {
           Key.RESTART_GUESTS,
           Key.REBOOT_WAIT,
           Key.OUTAGE_TOLERANCE,
-          Key.FAST_FAILOVER);
+          Key.FAST_FAILOVER,
+          Key.RESTART_FIRST);
 
   /** The settings of a cluster that sets nothing. */
   public static final ClusterSettings NONE = new ClusterSettings(Map.of());
@@ -53,6 +56,9 @@ public record ClusterSettings(Map<Key, String> values) {
 
   private static final RecordKind KIND = new RecordKind("settings", 1);
   private static final String PRIMARY = "primary_store";
+
+  /** The form of {@code restart_first}, which must fit into a record of a lease device. */
+  private static final Pattern GUEST_NAMES = Pattern.compile("[^\\p{Cc}]{0,800}");
 
   /**
    * What a host takes of the cluster's settings.
@@ -74,6 +80,20 @@ public record ClusterSettings(Map<Key, String> values) {
   public static ClusterSettings read(Records primary) throws IOException {
     Optional<Fields> record = primary.read(RECORD, KIND);
     return record.isEmpty() ? NONE : of(record.get());
+  }
+
+  /** Returns the value of each key that a cluster can set, as a configuration has it. */
+  public static ClusterSettings allOf(LeaseholdConfig config) {
+    return new ClusterSettings(
+        Map.of(
+            Key.IO_TIMEOUT, Integer.toString(config.ioTimeout()),
+            Key.WATCHDOG_FIRE_TIMEOUT, Integer.toString(config.watchdogFireTimeout()),
+            Key.LEASE_IDENTITY, config.leaseIdentity().name().toLowerCase(Locale.ROOT),
+            Key.RESTART_GUESTS, config.restarts().guests().name().toLowerCase(Locale.ROOT),
+            Key.REBOOT_WAIT, Long.toString(config.maintenance().rebootWait().toSeconds()),
+            Key.OUTAGE_TOLERANCE, Long.toString(config.outages().tolerance().toSeconds()),
+            Key.FAST_FAILOVER, config.outages().failsOverFast() ? "1" : "0",
+            Key.RESTART_FIRST, String.join(" ", config.restarts().first())));
   }
 
   private static ClusterSettings of(Fields fields) throws DamagedRecordException {
@@ -188,18 +208,33 @@ public record ClusterSettings(Map<Key, String> values) {
     Map<Key, String> next = new HashMap<>(values);
     next.remove(key);
     if (value.isPresent()) {
-      ConfValue parsed = parsed(value.get());
+      ConfValue parsed = parsed(key, value.get());
       if (!key.type().accepts().test(parsed)) {
         throw new ConfException(
             SOURCE, key.text() + " = " + parsed.shown() + ": expected " + key.type().accepted());
       }
-      next.put(key, value.get());
+      next.put(key, normalized(key, parsed, value.get()));
     }
     return new ClusterSettings(next);
   }
 
-  static ConfValue parsed(String value) {
-    return value.matches("[0-9]{1,9}")
+  /** Returns a valid value as a host publishes it once it is in effect. */
+  private static String normalized(Key key, ConfValue parsed, String text) throws ConfException {
+    if (key != Key.RESTART_FIRST) {
+      return parsed instanceof ConfValue.Whole whole ? Long.toString(whole.value()) : text;
+    }
+    String names = String.join(" ", ConfigValues.wordsOf(text));
+    if (!GUEST_NAMES.matcher(names).matches()) {
+      throw new ConfException(
+          SOURCE,
+          "restart_first: expected at most 800 characters, and no control characters; * in a name"
+              + " stands for any text");
+    }
+    return names;
+  }
+
+  static ConfValue parsed(Key key, String value) {
+    return key != Key.RESTART_FIRST && value.matches("[0-9]{1,9}")
         ? new ConfValue.Whole(Long.parseLong(value), false)
         : new ConfValue.Text(value);
   }

@@ -77,7 +77,7 @@ public final class ConfigFiles {
   }
 
   private void override(Key key, String text) {
-    ConfValue value = ClusterSettings.parsed(text);
+    ConfValue value = ClusterSettings.parsed(key, text);
     Found own = found.put(key, new Found(ClusterSettings.SOURCE, value));
     if (own != null && !own.value().equals(value)) {
       remarks.add(

@@ -227,10 +227,12 @@ final class ConfigValues {
   }
 
   private List<String> words(Key key) {
-    return Pattern.compile("[\\s,]+")
-        .splitAsStream(text(key).orElse(""))
-        .filter(word -> !word.isEmpty())
-        .toList();
+    return wordsOf(text(key).orElse(""));
+  }
+
+  /** Splits at white space and commas. */
+  static List<String> wordsOf(String text) {
+    return Pattern.compile("[\\s,]+").splitAsStream(text).filter(word -> !word.isEmpty()).toList();
   }
 
   /**

@@ -4,7 +4,6 @@ package dev.leasehold.cluster.config;
 import dev.leasehold.cluster.state.Records;
 import java.util.List;
 import java.util.Locale;
-import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 
 /**
@@ -64,8 +63,28 @@ public record RestartPolicy(Which guests, List<String> first, int reserve, boole
   /** Returns a guest's position in the order of restarts; the lowest is started first. */
   public int rank(String guest) {
     return IntStream.range(0, first.size())
-        .filter(i -> guest.matches(Pattern.quote(first.get(i)).replace("*", "\\E.*\\Q")))
+        .filter(i -> matches(first.get(i), guest))
         .findFirst()
         .orElse(first.size());
+  }
+
+  /**
+   * Whether a name fits a pattern in which * stands for any text. Whoever can write to the storage
+   * can choose the pattern, and a regular expression with many stars could run for years.
+   */
+  private static boolean matches(String pattern, String name) {
+    String[] parts = pattern.split("\\*", -1);
+    if (parts.length == 1 || !name.startsWith(parts[0])) {
+      return pattern.equals(name);
+    }
+    int end = parts[0].length();
+    for (int i = 1; i < parts.length - 1; i++) {
+      int found = name.indexOf(parts[i], end);
+      if (found < 0) {
+        return false;
+      }
+      end = found + parts[i].length();
+    }
+    return name.substring(end).endsWith(parts[parts.length - 1]);
   }
 }

@@ -7,7 +7,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.leasehold.cluster.state.RecordDirectory;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -55,6 +57,31 @@ class ClusterSettingsTest {
     assertThat(files(store + "restart_guests = 'none'").config().restarts().isOn()).isFalse();
     assertThat(files(store + "restart_guests = 'chosen'").config().restarts().guests())
         .isEqualTo(RestartPolicy.Which.ALL);
+  }
+
+  @Test
+  void theOrderOfRestartsIsTheClustersIfItHasOneAndElseTheHostsOwn() throws Exception {
+    String own = "disk_lease_dir = '/mnt/a'\nrestart_first = 'web'";
+    remember(Key.REBOOT_WAIT, "10");
+    assertThat(files(own).config().restarts().first()).containsExactly("web");
+    remember(Key.RESTART_FIRST, "dns,  db*");
+    assertThat(files(own).config().restarts().first()).containsExactly("dns", "db*");
+    remember(Key.RESTART_FIRST, "101");
+    assertThat(files(own).config().restarts().first()).containsExactly("101");
+    assertThatThrownBy(() -> remember(Key.RESTART_FIRST, "a" + (char) 27))
+        .hasMessageContaining("control characters");
+  }
+
+  /** Whoever can write to the storage can choose the patterns. */
+  @Test
+  void aPatternWithManyStarsIsMatchedWithoutBacktracking() {
+    List<String> first = List.of("*a".repeat(60) + "*b", "db", "d*b*1", "ab*ba");
+    RestartPolicy policy = new RestartPolicy(RestartPolicy.Which.ALL, first, 0, false);
+
+    assertThat(
+            Stream.of("a".repeat(200), "a".repeat(60) + "b", "db", "db1", "dxbx1", "aba", "abba"))
+        .map(policy::rank)
+        .containsExactly(4, 0, 1, 2, 2, 4, 3);
   }
 
   @Test

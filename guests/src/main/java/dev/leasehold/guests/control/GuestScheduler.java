@@ -384,6 +384,15 @@ public final class GuestScheduler {
         controllers.values().stream().anyMatch(it -> it.note().autostart().isPresent()));
   }
 
+  /** Names a guest that is being restarted, or whose time until a restart is being counted. */
+  public Optional<String> guestInFailover() {
+    Set<GuestState> states = Set.of(GuestState.FAILING_OVER, GuestState.WAITING_FOR_HOST);
+    return controllers.values().stream()
+        .filter(it -> it.decision().map(Decision::state).filter(states::contains).isPresent())
+        .map(GuestController::name)
+        .findFirst();
+  }
+
   /** Whether a guest waits for a start, so that the rounds must not pause. */
   public boolean isAnyWaiting() {
     return isAnyWaiting;

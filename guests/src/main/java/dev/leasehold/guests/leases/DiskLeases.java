@@ -356,6 +356,21 @@ public final class DiskLeases implements AutoCloseable {
         .toList();
   }
 
+  /**
+   * Names a guest that libvirt is starting, saving, reverting or migrating. Such a job may fail if
+   * the daemon exits while libvirt asks for a lease.
+   */
+  public Optional<String> busyGuest() {
+    return LibvirtFiles.names(world.guests()).stream()
+        .filter(
+            name -> DomainStatus.read(world.guests(), name).filter(DiskLeases::isBusy).isPresent())
+        .findFirst();
+  }
+
+  private static boolean isBusy(DomainStatus status) {
+    return status.isStarting() || !status.is(Operation.NONE);
+  }
+
   /** The current problems with the leases of guests. */
   public List<Trouble> troubles() {
     return follower.troubles();

@@ -3,6 +3,7 @@ package dev.leasehold.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.key.ClusterKey;
@@ -33,9 +34,10 @@ class ClusterSettingsCommandTest {
       String[] show = {"settings", "--config", config};
       box.pollUntil(out -> out.matches("(?s).*\ntwo .* path .*"), show);
 
-      box.start("settings", "--config", config, "lease_identity", "canonical").expect(0);
+      Cli change = box.start("settings", "--config", config, "lease_identity", "canonical");
+      assertThat(change.expect(0).out()).containsPattern("not in effect yet on .*two");
       other.pollUntil(
-          out -> out.contains("the cluster's lease_identity has changed"),
+          out -> out.matches("(?s).*lease_identity has changed.*systemd.*"),
           "status",
           "--lease-dir",
           box.leases().toString());
@@ -48,6 +50,38 @@ class ClusterSettingsCommandTest {
       Path record = box.leases().resolve(".leasehold/settings");
       Files.delete(record);
       box.pollUntil(out -> out.lines().anyMatch(it -> it.matches(".cluster.*canonical.*")), show);
+    }
+  }
+
+  /** The test plays systemd: it starts the next daemon when one has exited. */
+  @Test
+  void aDaemonRestartsItselfForANewWatchdogTimeoutAndKeepsItsGuest() throws Exception {
+    try (Sandbox box = Sandbox.create(5)) {
+      GuestHost host =
+          GuestHost.of(box, "host_name = \"one\"", "io_timeout = 5", "watchdog_fire_timeout = 60");
+      List<String> bySystemd = List.of("env", "NOTIFY_SOCKET=" + box.newFile("notify"));
+      Cli first = host.daemonOf(bySystemd);
+      Process guest = host.process();
+      assertThat(host.start("web", guest, box.disk("web.raw"))).isEmpty();
+      Records records = RecordDirectory.onStorage(box.leases().resolve(".leasehold"), 4096);
+      String config = host.configuration().toString();
+
+      Cli shorten = box.start("settings", "--config", config, "watchdog_fire_timeout", "15");
+      first.awaitErr("exiting for a restart").expect(0);
+      assertThat(HostRecord.readAll(records).getFirst().fireTimeout()).isEqualTo(60);
+      Cli second = host.daemonOf(bySystemd);
+      assertThat(shorten.expect(0).out()).contains("It is in effect on one.");
+      assertThat(HostRecord.readAll(records).getFirst().fireTimeout()).isEqualTo(15);
+
+      // No setting has the longer timeout, so only the daemon's own pledge can publish it.
+      Cli lengthen = box.start("settings", "--config", config, "watchdog_fire_timeout", "unset");
+      second.awaitErr("exiting for a restart").expect(0);
+      assertThat(HostRecord.readAll(records).getFirst().fireTimeout()).isEqualTo(60);
+      host.daemonOf(bySystemd);
+      assertThat(lengthen.expect(0).out()).doesNotContain("not in effect");
+      assertThat(host.start("other", host.process(), box.directory().resolve("web.raw")))
+          .contains("in use");
+      assertThat(guest.isAlive()).isTrue();
     }
   }
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.cluster;
 
-import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.ConfException;
+import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.OutageSettings;
@@ -31,16 +31,19 @@ import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.console.report.OutageText;
 import dev.leasehold.guests.record.SealedHaRecord;
+import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.function.Predicate;
 
 /** {@code leasehold settings}: shows or changes the settings that all hosts share. */
 public final class SettingsCommand implements Command {
@@ -52,15 +55,15 @@ public final class SettingsCommand implements Command {
     return CommandSpec.of("settings", "show or change the settings that all hosts share")
         .described(
             "The settings io_timeout, watchdog_fire_timeout, lease_identity, restart_guests,"
-                + " reboot_wait, outage_tolerance and fast_failover must be the same on all hosts."
-                + " They are kept once, in the primary lease store, and override each host's"
-                + " leasehold.conf. Without operands, the command shows them, and the values that"
-                + " each host has in effect.",
+                + " reboot_wait, outage_tolerance, fast_failover and restart_first must be the same"
+                + " on all hosts. They are kept once, in the primary lease store, and override each"
+                + " host's leasehold.conf. Without operands, the command shows them, and the values"
+                + " that each host has in effect.",
             "With KEY and VALUE it changes one; run that as root on one host. The value \"unset\""
-                + " leaves the key to each host's file. A host takes new settings when its daemon"
-                + " is restarted (systemctl restart leasehold), and its guests keep running"
-                + " meanwhile. Until all hosts have done so, each host is judged by the timeouts"
-                + " that it has in effect.",
+                + " leaves the key to each host's file. Each host takes the new value by itself,"
+                + " while its guests keep running. The command waits up to 45 s for that, and names"
+                + " the hosts that have not done so yet. A host takes a new io_timeout only when"
+                + " its daemon is stopped and started while it has no guests.",
             "Every value of restart_guests but \"none\" and \"unset\" needs the cluster key. A"
                 + " host whose own file says \"none\" takes no part in failover, whatever the"
                 + " cluster sets.")
@@ -78,9 +81,16 @@ public final class SettingsCommand implements Command {
     if (operands.size() == 1) {
       throw new UsageException("give a key and its value, or nothing: " + spec().usage());
     }
-    LeaseholdConfig config = Configuration.read(arguments).config();
+    ConfigFiles files = Configuration.read(arguments);
+    LeaseholdConfig config = files.config();
     if (!operands.isEmpty()) {
-      set(config, key(operands.getFirst()), operands.getLast(), terminal);
+      Key key = key(operands.getFirst());
+      set(config, key, operands.getLast(), terminal);
+      if (operands.getLast().equals(UNSET)) {
+        terminal.print("Each host goes back to the value in its own files.\n");
+        ClusterSettings own = ClusterSettings.allOf(files.withoutClusterSettings().config());
+        awaitHere(new SettingWait(config, key, own.values().getOrDefault(key, "")), terminal);
+      }
       return ExitCode.OK.number();
     }
     return inCluster(
@@ -95,7 +105,7 @@ public final class SettingsCommand implements Command {
         });
   }
 
-  /** Changes one setting of the cluster, and says when the hosts take it. */
+  /** Changes one setting of the cluster, and waits until the hosts have taken its new value. */
   public static void set(LeaseholdConfig config, Key key, String value, Terminal terminal)
       throws Failure {
     boolean _ =
@@ -120,24 +130,53 @@ public final class SettingsCommand implements Command {
     return settings.restartGuests().map(Which::of);
   }
 
-  /**
-   * Lets the daemon take a setting that has waited for the cluster key, which this host has just
-   * got. A restart that follows at once then switches HA on.
-   */
+  /** Waits until this host has taken the HA that has waited for its new cluster key. */
   static void awaitHaAfterImport(Arguments arguments, Terminal terminal) {
     try {
       LeaseholdConfig config = Configuration.read(arguments).config();
-      if (!config.restarts().isOn()
-          && !config.restarts().optsOut()
-          && restartGuests(config) != Which.NONE) {
-        HostPorts.pause().sleep(Cluster.settingsDelay(config));
-        terminal.print(
-            "The cluster has HA. To apply that on this host, restart its daemon; guests keep"
-                + " running: systemctl restart leasehold\n");
+      Which wanted = restartGuests(config);
+      if (wanted != Which.NONE && !config.restarts().optsOut()) {
+        String value = wanted.name().toLowerCase(Locale.ROOT);
+        awaitHere(new SettingWait(config, Key.RESTART_GUESTS, value), terminal);
       }
     } catch (Failure e) {
       // A key may be imported before the setup, or while the storage is away.
     }
+  }
+
+  /** Waits until this host obeys a value, and says so if it does not. */
+  private static void awaitHere(SettingWait wait, Terminal terminal) throws Failure {
+    String own = wait.config().hostName().orElseGet(HostName::current);
+    Map<String, Optional<HostRecord>> here =
+        inCluster(
+            wait.config(),
+            (primary, _) -> wait.await(() -> members(primary, own::equals), terminal));
+    terminal.print(wait.laggards(here));
+  }
+
+  /** Reads the records of the hosts with such a name that have not left. */
+  private static Map<String, Optional<HostRecord>> members(
+      LeaseStore primary, Predicate<String> isNamed) throws IOException {
+    Map<String, Optional<HostRecord>> hosts = new TreeMap<>();
+    try {
+      for (LeaderRecord member :
+          primary.lockspace().map(LockspaceSnapshot::members).orElse(List.of())) {
+        Optional<HostRecord> record = recordOf(primary, member);
+        String name = record.map(HostRecord::name).orElse(HostNames.shown(member.resourceName()));
+        if (isNamed.test(name) && !HostNames.isRun(member.resourceName().toString())) {
+          hosts.put(name, record);
+        }
+      }
+    } catch (LeaseException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+    return hosts;
+  }
+
+  private static Optional<HostRecord> recordOf(LeaseStore primary, LeaderRecord member)
+      throws IOException {
+    return HostRecord.read(primary.records(), member.ownerId())
+        .filter(record -> record.member().generation() == member.ownerGeneration());
   }
 
   @FunctionalInterface
@@ -235,34 +274,38 @@ public final class SettingsCommand implements Command {
           "this host takes no part in HA until you remove restart_guests = \"none\" from its"
               + " leasehold.conf");
     }
-    if (setsUpHa(key, value)
-        && before.switchesHaOn()
-        && hosts(primary, lockspace).values().stream()
-            .noneMatch(it -> "none".equals(it.get(Key.RESTART_GUESTS)))) {
-      terminal.print(announcement(key, value) + "This takes effect on all hosts within seconds.\n");
-      return;
-    }
-    // A daemon starts from its host's copy of the settings. A daemon that is restarted before it
-    // has replaced that copy misses the change.
-    HostPorts.pause().sleep(Cluster.settingsDelay(config));
-    terminal.print(
-        announcement(key, value)
-            + "To apply that, restart the daemon on each host; guests keep running: systemctl"
-            + " restart leasehold\n");
-    boolean hasNewFireTimeout = !after.fireTimeout().equals(before.fireTimeout());
-    if (key == Key.FAST_FAILOVER && hasNewFireTimeout) {
+    terminal.print(announcement(key, value));
+    if (key == Key.FAST_FAILOVER && !after.fireTimeout().equals(before.fireTimeout())) {
       terminal.print(
           "With it, the cluster's watchdog_fire_timeout is %s now.\n"
               .formatted(after.values().getOrDefault(Key.WATCHDOG_FIRE_TIMEOUT, UNSET)));
     }
-    if (key == Key.IO_TIMEOUT || key == Key.WATCHDOG_FIRE_TIMEOUT || hasNewFireTimeout) {
-      terminal.print(
-          "A host that has guests keeps its old timeout until its daemon is stopped and started"
-              + " while it has none.\n");
+    if (key == Key.IO_TIMEOUT) {
+      terminal.print("A host takes it when its daemon is stopped and started without guests.\n");
     }
-    if (setsUpHa(key, value)) {
+    if (after.values().containsKey(key)) {
+      awaitHosts(config, primary, key, after, terminal);
+    }
+  }
+
+  private static void awaitHosts(
+      LeaseholdConfig config, LeaseStore primary, Key key, ClusterSettings after, Terminal terminal)
+      throws IOException {
+    SettingWait wait = new SettingWait(config, key, after.values().getOrDefault(key, ""));
+    Map<String, Optional<HostRecord>> hosts =
+        wait.await(() -> members(primary, _ -> true), terminal);
+    terminal.print(wait.outcome(hosts));
+    if (key == Key.FAST_FAILOVER && after.fireTimeout().isPresent()) {
+      // One restart applies both, unless the host's watchdog keeps its timeout.
+      String seconds = Integer.toString(after.fireTimeout().getAsInt());
+      terminal.print(new SettingWait(config, Key.WATCHDOG_FIRE_TIMEOUT, seconds).laggards(hosts));
+    }
+    if (wait.laggards(hosts).isEmpty()) {
+      return;
+    }
+    if (setsUpHa(key, wait.value())) {
       terminal.print(
-          "Each host also needs the cluster key; \"leasehold key\" says whether a host has it.\n");
+          "Each host needs the cluster key; \"leasehold key\" says whether it has it.\n");
     }
     if (key == Key.LEASE_IDENTITY) {
       terminal.print("Until all hosts have it, one disk under two paths may go unnoticed.\n");
@@ -342,9 +385,7 @@ public final class SettingsCommand implements Command {
     Map<String, Map<Key, String>> hosts = new TreeMap<>();
     for (LeaderRecord member : lockspace.members()) {
       Map<Key, String> values = new TreeMap<>();
-      HostRecord.read(primary.records(), member.ownerId())
-          .filter(record -> record.member().generation() == member.ownerGeneration())
-          .ifPresent(record -> values.putAll(record.settings().values()));
+      recordOf(primary, member).ifPresent(record -> values.putAll(record.settings().values()));
       values.put(Key.IO_TIMEOUT, Integer.toString(member.ioTimeout()));
       if (!HostNames.isRun(member.resourceName().toString())) {
         hosts.put(HostNames.shown(member.resourceName()), values);

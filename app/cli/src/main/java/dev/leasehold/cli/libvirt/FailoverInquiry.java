@@ -125,14 +125,13 @@ final class FailoverInquiry {
             Finding.warning(
                 Topic.FAILOVER,
                 lead + "it has not taken the cluster's restart_guests",
-                "see \"leasehold status\"; then: systemctl restart leasehold"));
+                "\"leasehold status\" says why"));
       } else if (!config.restarts().isOn()) {
         missing.add(
             Finding.warning(
                 Topic.FAILOVER,
                 lead + "restart_guests is not set here",
-                "set it as on those hosts, in leasehold.conf or with \"leasehold settings\"; then:"
-                    + " systemctl restart leasehold"));
+                "switch it on for all hosts: leasehold ha on"));
       }
       if (!ClusterKey.exists(ClusterKey.FILE)) {
         missing.add(

@@ -133,7 +133,7 @@ public enum ProblemKind {
   /** A record of the cluster cannot be read or written. */
   RECORD_FAILS(Severity.WARNING),
 
-  /** Settings of the cluster have changed, and take effect when the daemon is restarted. */
+  /** Settings of the cluster have changed, and wait for a restart of the daemon. */
   SETTINGS_PENDING(Severity.WARNING),
   /**
    * A configuration key has a new value, which the daemon cannot apply while it keeps its host

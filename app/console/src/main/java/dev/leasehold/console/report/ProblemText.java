@@ -167,15 +167,16 @@ public final class ProblemText {
               + " leasehold.conf to a directory there, the same on all hosts";
       case LIBVIRT_UNPROTECTED, STORAGE_UNSUITABLE -> cause + "; " + problem.get(Field.REMEDY);
       case SETTINGS_PENDING ->
-          ("the cluster's %s has changed; to apply it, restart the daemon, while guests keep"
-                  + " running: systemctl restart leasehold (a timeout changes only if the daemon is"
-                  + " stopped and started while this host has no guests)")
-              .formatted(problem.get(Field.SETTINGS).replace(" ", " and "));
+          "the cluster's %s has changed; %s"
+              .formatted(problem.get(Field.SETTINGS).replace(" ", " and "), cause);
       case SETTING_NOT_APPLIED ->
-          ("the new %s is not in effect, and the daemon still uses %s; to apply it, shut down or"
+          ("the new %s is not in effect, and the daemon still uses %s%s; to apply it, shut down or"
                   + " move this host's guests, then: systemctl stop leasehold && systemctl start"
                   + " leasehold")
-              .formatted(problem.get(Field.SETTINGS), problem.get(Field.VALUE));
+              .formatted(
+                  problem.get(Field.SETTINGS),
+                  problem.get(Field.VALUE),
+                  cause.isEmpty() ? "" : " (" + cause + ")");
       case LIBVIRT_SOCKET_LOST -> "no guest can be started: " + cause;
       case SERVICE_UNAVAILABLE ->
           "the daemon runs without " + problem.get(Field.SERVICE) + ", and tries again: " + cause;
@@ -184,8 +185,7 @@ public final class ProblemText {
               + since(problem)
               + ", and the daemon keeps using the last valid one: "
               + cause;
-      case CONFIGURATION_PENDING ->
-          "the configuration is valid again: restart the daemon, which uses the old one";
+      case CONFIGURATION_PENDING -> "the configuration is valid again: " + cause;
       case JOURNAL_UNWRITABLE -> "no other guest can be started: " + cause;
       case DAEMON_ENDING ->
           "the daemon "

@@ -61,6 +61,8 @@ public enum DaemonOption {
    * host's own timeout.
    */
   UNPUBLISHED_FIRE_TIMEOUT(' ', "", 0, 0, 3600),
+  /** The watchdog timeout of this host's files, without the cluster's settings; else 0. */
+  FILES_FIRE_TIMEOUT(' ', "", 0, 0, 3600),
   /** The command that notifies the administrator of events. */
   NOTIFY_COMMAND(' ', "", ""),
   /** The directory with the leases of this host's guests, if the daemon serves libvirt. */

@@ -108,6 +108,12 @@ public final class DaemonOptions {
     return number(DaemonOption.WATCHDOG_FIRE_TIMEOUT);
   }
 
+  /** Returns the watchdog timeout in seconds of this host's files, without the cluster's one. */
+  public int filesFireTimeout() {
+    int ofFiles = number(DaemonOption.FILES_FIRE_TIMEOUT);
+    return ofFiles > 0 ? ofFiles : watchdogFireTimeout();
+  }
+
   /**
    * Returns the seconds that holders have to stop: as configured, else a time after which they are
    * dead before the watchdog fires (docs/spec/algorithms.md 1.1).

@@ -413,6 +413,13 @@ public final class FailoverService implements Service, LeaseListener {
   }
 
   @Override
+  public Optional<String> restartObstacle() {
+    return controllers
+        .flatMap(it -> it.scheduler().guestInFailover())
+        .map(guest -> "the failover of guest " + guest + " is not over");
+  }
+
+  @Override
   public void report(Report.Builder report) {
     overview.ifPresent(it -> it.report(report));
     faults.values().stream().distinct().forEach(report::addProblem);

@@ -1,63 +1,163 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.journal;
 
+import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
+import dev.leasehold.engine.port.Watchdog.WatchdogException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.function.Consumer;
+import java.util.function.IntSupplier;
 
 /**
- * The fire timeout with which this host's watchdog is armed. A daemon that takes over running
- * guests keeps that timeout, whatever is configured by now: wdmd continues with the old timeout
- * anyway, and a watchdog device that cannot take the new one would be left disarmed.
+ * The fire timeout with which this host's watchdog is armed. It is noted in the run directory, and
+ * a daemon that takes over running guests obeys the noted timeout, whatever is configured by now.
+ * So only {@link #change} gives a host with guests another timeout. Not thread-safe.
  */
 public final class ArmedTimeout {
   private static final String FILE = "leasehold.watchdog";
   private static final RecordKind KIND = new RecordKind("armed-timeout", 1);
   private static final String SECONDS = "seconds";
+  private static final String OF_FILES = "of_files";
   private static final int MOST_BYTES = 1024;
 
-  private ArmedTimeout() {}
+  private final Records records;
+  private final int seconds;
+  private final int ofFiles;
+
+  /** The port to this host's records in the stores. */
+  public interface Publication {
+    /**
+     * Returns when every joined store has a record of this host with at least this timeout. No
+     * later record of this daemon has a shorter one, unless {@link #retract} is called.
+     */
+    void publish(int seconds) throws LeaseFailure;
+
+    /** Lets the records go back to the timeout that this daemon obeys. */
+    void retract();
+  }
+
+  /** The port to the running watchdog. */
+  @FunctionalInterface
+  public interface Timer {
+    /**
+     * Arms the watchdog with another timeout, in seconds.
+     *
+     * @return false if the watchdog refuses that timeout, and still has its former one
+     * @throws WatchdogException if the watchdog may have either timeout
+     */
+    boolean arm(int seconds) throws WatchdogException;
+  }
+
+  private ArmedTimeout(Records records, int seconds, int ofFiles) {
+    this.records = records;
+    this.seconds = seconds;
+    this.ofFiles = ofFiles;
+  }
 
   /**
-   * Returns the fire timeout that this daemon is to obey, and notes it for the next daemon.
+   * Chooses the fire timeout that this daemon is to obey, and notes it for the next daemon.
    *
    * @param directory the directory of the daemon's run-time files
-   * @param configured the configured timeout in seconds
+   * @param configured returns the timeout in seconds for a host that has no lockspace to resume
+   * @param ofFiles the timeout of this host's own files, without the cluster's settings
    * @param resumes whether this daemon resumes lockspaces of the previous daemon
    * @param warning takes lines for the log
    */
-  public static int choose(
-      Path directory, int configured, boolean resumes, Consumer<String> warning) {
+  public static ArmedTimeout choose(
+      Path directory,
+      IntSupplier configured,
+      int ofFiles,
+      boolean resumes,
+      Consumer<String> warning) {
     Records records = RecordDirectory.runtime(directory, MOST_BYTES);
     try {
       Optional<Fields> before = resumes ? records.read(FILE, KIND) : Optional.empty();
-      if (before.isEmpty()) {
-        records.remove(FILE); // so that a failed write leaves no older timeout behind
-        records.replace(FILE, KIND.encode(new Fields().put(SECONDS, configured)));
-        return configured;
+      if (before.isPresent()) {
+        int armed = before.get().get(SECONDS, Integer::parseInt);
+        // Version 0.2.0 did not note the timeout of the files.
+        int usual = before.get().find(OF_FILES, Integer::parseInt).orElse(ofFiles);
+        if (armed < 0 || usual < 0) {
+          throw new DamagedRecordException("its timeout is negative");
+        }
+        return new ArmedTimeout(records, armed, usual);
       }
-      int armed = before.get().get(SECONDS, Integer::parseInt);
-      if (armed < 0) {
-        throw new DamagedRecordException("its timeout is negative");
-      }
-      if (armed != configured) {
-        warning.accept(
-            ("watchdog_fire_timeout stays %s s, because leases are in use; %s s take effect when"
-                    + " the daemon is stopped and started while this host has no guests")
-                .formatted(armed, configured));
-      }
-      return armed;
     } catch (IOException e) {
-      warning.accept(
-          "%s cannot be used: %s; do not change watchdog_fire_timeout while this host has guests"
-              .formatted(records.describe(FILE), e.getMessage()));
-      return configured;
+      warning.accept(unusable(records, e));
+      return new ArmedTimeout(records, configured.getAsInt(), ofFiles);
+    }
+    ArmedTimeout fresh = new ArmedTimeout(records, configured.getAsInt(), ofFiles);
+    try {
+      records.remove(FILE); // so that a failed write leaves no older timeout behind
+      fresh.note(fresh.seconds);
+    } catch (IOException e) {
+      warning.accept(unusable(records, e));
+    }
+    return fresh;
+  }
+
+  private static String unusable(Records records, IOException cause) {
+    return "%s cannot be used: %s; do not change watchdog_fire_timeout while this host has guests"
+        .formatted(records.describe(FILE), cause.getMessage());
+  }
+
+  private void note(int armed) throws IOException {
+    records.replace(FILE, KIND.encode(new Fields().put(SECONDS, armed).put(OF_FILES, ofFiles)));
+  }
+
+  /** The timeout that this daemon obeys, in seconds. */
+  public int seconds() {
+    return seconds;
+  }
+
+  /**
+   * The timeout in seconds that this host's own files had when it joined. It is the one to which
+   * the host returns if the cluster no longer sets any, because other hosts may still assume it
+   * where nothing is published.
+   */
+  public int ofFiles() {
+    return ofFiles;
+  }
+
+  /**
+   * Gives the watchdog another timeout, which the next daemon obeys. The caller ends this daemon
+   * afterwards. The order keeps the published timeout from ever being shorter than the armed one
+   * (docs/decisions/0082-hosts-publish-their-times.md):
+   *
+   * <ol>
+   *   <li>The longer of the two timeouts is published.
+   *   <li>The watchdog is armed with the new timeout.
+   *   <li>The new timeout is noted, so the note names only timeouts that the watchdog accepts.
+   *   <li>The next daemon arms the watchdog with the noted timeout, and only then publishes it.
+   * </ol>
+   *
+   * <p>After a crash before the third step, the fourth step restores the former timeout.
+   *
+   * @param wanted the new timeout in seconds
+   * @return false if the watchdog refuses it; then nothing has changed
+   * @throws LeaseFailure if it cannot be published; then the watchdog was not touched
+   * @throws IOException if it cannot be noted
+   */
+  public boolean change(int wanted, Publication publication, Timer timer)
+      throws LeaseFailure, WatchdogException, IOException {
+    publication.publish(Math.max(seconds, wanted));
+    if (!timer.arm(wanted)) {
+      publication.retract();
+      return false;
+    }
+    try {
+      note(wanted);
+      return true;
+    } catch (IOException e) {
+      if (timer.arm(seconds)) {
+        publication.retract();
+      }
+      throw new IOException(records.describe(FILE) + " cannot be written: " + e.getMessage(), e);
     }
   }
 }

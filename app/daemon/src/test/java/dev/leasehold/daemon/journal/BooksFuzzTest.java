@@ -83,14 +83,17 @@ class BooksFuzzTest {
   @Test
   void armedTimeout() throws IOException {
     String name = "leasehold.watchdog";
-    assertThat(ArmedTimeout.choose(directory, 30, false, _ -> {})).isEqualTo(30);
+    assertThat(ArmedTimeout.choose(directory, () -> 30, 30, false, _ -> {}).seconds())
+        .isEqualTo(30);
     Fuzzer.record(
         "armed timeout",
         ROUNDS,
         Files.readAllBytes(directory.resolve(name)),
         input -> {
           write(name, input);
-          var _ = new Timing(10, ArmedTimeout.choose(directory, 60, true, _ -> {})).deadFrom(0, 0);
+          var _ =
+              new Timing(10, ArmedTimeout.choose(directory, () -> 60, 60, true, _ -> {}).seconds())
+                  .deadFrom(0, 0);
         });
   }
 }

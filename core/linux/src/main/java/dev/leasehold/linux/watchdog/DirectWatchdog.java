@@ -27,7 +27,7 @@ public final class DirectWatchdog implements Watchdog {
 
   private final WatchdogDevice.Opener opener;
   private final Clock clock;
-  private final int fireTimeout;
+  private volatile int fireTimeout;
   private final Consumer<String> alarm;
   private final Set<DirectTest> tests = new HashSet<>();
   private Optional<WatchdogDevice> device = Optional.empty();
@@ -108,6 +108,52 @@ public final class DirectWatchdog implements Watchdog {
     return test;
   }
 
+  /**
+   * Takes the device over at once if the previous process has left it running, because that process
+   * may have armed it with another fire timeout. Call this after all tests are resumed.
+   */
+  public synchronized void takeOver() {
+    if (leftRunning && expiring().isEmpty()) {
+      keepAlive();
+    }
+  }
+
+  /**
+   * Changes the fire timeout, also that of a running timer.
+   *
+   * @return false if the device refuses that many seconds, and has its former timeout again
+   * @throws WatchdogException if a test is about to expire, since setting the timeout restarts the
+   *     timer; or if it is not known which of the two timeouts the device has
+   */
+  public synchronized boolean changeFireTimeout(int seconds) throws WatchdogException {
+    if (failing || leftRunning || expiring().isPresent()) {
+      throw new WatchdogException("the watchdog is not being fed");
+    }
+    Optional<WatchdogDevice> open = device.or(() -> idle);
+    try {
+      if (open.isPresent()) {
+        set(open.get(), seconds);
+      }
+      fireTimeout = seconds;
+      return true;
+    } catch (IOException refusal) {
+      try {
+        set(open.orElseThrow(), fireTimeout);
+        return false;
+      } catch (IOException e) {
+        throw new WatchdogException("the watchdog has lost its timeout: " + e.getMessage());
+      }
+    }
+  }
+
+  private static void set(WatchdogDevice open, int seconds) throws IOException {
+    int inForce = open.fireTimeout(seconds);
+    if (inForce != seconds) {
+      throw new IOException(
+          "the device fires after " + inForce + " s and cannot be set to " + seconds + " s");
+    }
+  }
+
   private void ensureRunning() {
     if (!running) {
       running = true;
@@ -132,11 +178,7 @@ public final class DirectWatchdog implements Watchdog {
     idle = Optional.empty();
     leftRunning = false;
     try {
-      int inForce = made.fireTimeout(fireTimeout);
-      if (inForce != fireTimeout) {
-        throw new IOException(
-            "the device fires after " + inForce + " s and cannot be set to " + fireTimeout + " s");
-      }
+      set(made, fireTimeout);
       made.ping();
       return made;
     } catch (IOException | RuntimeException e) {

@@ -284,6 +284,19 @@ class DirectWatchdogTest {
     assertThat(done).doesNotContain("disarm", "abandon");
   }
 
+  /** Setting a timeout restarts the timer, which would put the reset off. */
+  @Test
+  void neitherANewTimeoutNorATakeOverTouchesTheDeviceOfAnExpiredTest() {
+    DirectWatchdog watchdog = watchdog();
+    Watchdog.Test _ = watchdog.resume("sanlock_A:1", now.get() - 1);
+
+    watchdog.takeOver();
+
+    assertThatThrownBy(() -> watchdog.changeFireTimeout(15))
+        .isInstanceOf(Watchdog.WatchdogException.class);
+    assertThat(done).isEmpty();
+  }
+
   @Test
   void aDeviceWithAnotherTimeoutIsRefusedAndStopped() {
     inForce = 30;

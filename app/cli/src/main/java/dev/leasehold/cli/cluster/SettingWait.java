@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.cluster;
+
+import dev.leasehold.cluster.Cluster;
+import dev.leasehold.cluster.HostRecord;
+import dev.leasehold.cluster.HostSetup;
+import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Predicate;
+
+/**
+ * Waits until the hosts publish that they obey a new value of a setting.
+ *
+ * @param value the value as hosts publish it
+ */
+record SettingWait(LeaseholdConfig config, Key key, String value) {
+  /** The longest wait. It covers the end of a join, two polls and a restart of the daemon. */
+  private static final Duration PATIENCE = Duration.ofSeconds(45);
+
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
+
+  /** The port to the records of the hosts. */
+  @FunctionalInterface
+  interface Hosts {
+    /** Reads the hosts that have not left by their names, each with its record if it has one. */
+    Map<String, Optional<HostRecord>> read() throws IOException;
+  }
+
+  /**
+   * Returns when each host obeys the value or will not do so by itself, or when the patience is
+   * over. A daemon that does not restart itself gets the time to read the setting, so that a
+   * restart which follows at once applies it.
+   *
+   * @return the hosts as they were read last
+   */
+  Map<String, Optional<HostRecord>> await(Hosts hosts, Terminal terminal) throws IOException {
+    long begun = HostPorts.clock().bootNanos();
+    Map<String, Optional<HostRecord>> now = hosts.read();
+    while (!isOver(now, Duration.ofNanos(HostPorts.clock().bootNanos() - begun))) {
+      terminal.progress("waiting for " + names(now, this::lacksIt));
+      HostPorts.pause().sleep(POLL_INTERVAL);
+      now = hosts.read();
+    }
+    terminal.endProgress();
+    return now;
+  }
+
+  boolean isOver(Map<String, Optional<HostRecord>> hosts, Duration waited) {
+    List<Optional<HostRecord>> lacking = hosts.values().stream().filter(this::lacksIt).toList();
+    Duration limit =
+        lacking.stream().flatMap(Optional::stream).anyMatch(this::takesItByItself)
+            ? PATIENCE
+            : Cluster.settingsDelay(config);
+    return lacking.isEmpty() || waited.compareTo(limit) >= 0;
+  }
+
+  private boolean lacksIt(Optional<HostRecord> host) {
+    return host.filter(it -> it.obeys(key, value)).isEmpty();
+  }
+
+  private boolean takesItByItself(HostRecord host) {
+    boolean needsNoRestart =
+        key == Key.RESTART_GUESTS && host.hasFailover() && !value.equals("none");
+    return key != Key.IO_TIMEOUT
+        && (needsNoRestart || host.facts().setup().filter(HostSetup::restartsItself).isPresent());
+  }
+
+  /** Returns the lines that say which hosts obey the value, and which do not yet. */
+  String outcome(Map<String, Optional<HostRecord>> hosts) {
+    String obeying = names(hosts, host -> !lacksIt(host));
+    return (obeying.isEmpty() ? "" : "It is in effect on " + obeying + ".\n") + laggards(hosts);
+  }
+
+  /** Returns a line that names the hosts which do not obey the value, or nothing. */
+  String laggards(Map<String, Optional<HostRecord>> hosts) {
+    String lacking = names(hosts, this::lacksIt);
+    return lacking.isEmpty()
+        ? ""
+        : "The new %s is not in effect yet on %s; \"leasehold status\" there says why.\n"
+            .formatted(key.text(), lacking);
+  }
+
+  private static String names(
+      Map<String, Optional<HostRecord>> hosts, Predicate<Optional<HostRecord>> which) {
+    return Printable.line(
+        String.join(
+            ", ",
+            hosts.entrySet().stream()
+                .filter(host -> which.test(host.getValue()))
+                .map(Map.Entry::getKey)
+                .toList()));
+  }
+}

@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon;
+
+import dev.leasehold.cluster.Cluster;
+import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.config.OutageSettings;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.daemon.journal.ArmedTimeout;
+import dev.leasehold.daemon.journal.ResetKind;
+import dev.leasehold.engine.LockspaceState;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.holder.HolderSnapshot;
+import dev.leasehold.engine.port.Watchdog.WatchdogException;
+import dev.leasehold.lease.Timing;
+import java.io.IOException;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.function.Supplier;
+
+/**
+ * Connects {@link SelfRestart} to the daemon's engine, services and watchdog. Only the task that
+ * polls uses this class.
+ */
+final class RestartSite implements SelfRestart.Site {
+  /**
+   * The shortest timeout of a watchdog device, in seconds, with which the daemon restarts itself.
+   * Nobody feeds the device during a restart.
+   */
+  private static final int SHORTEST_FOR_A_RESTART = OutageSettings.FAST_FIRE_TIMEOUT;
+
+  /** A lease that is renewed in time is always valid for 6 more io timeouts. */
+  private static final long IO_TIMEOUTS_FOR_A_RESTART = 5;
+
+  private final DaemonContext context;
+  private final ConfigurationFiles files;
+  private final OrderlyEnd end;
+  private final Watchdogs watchdogs;
+  private final ArmedTimeout armed;
+  private final Supplier<List<Service>> services;
+
+  /** The timeout in seconds that the watchdog device has refused; 0 for none. */
+  private int refused;
+
+  /**
+   * @param services returns the open services, in the order in which they were started
+   */
+  RestartSite(
+      DaemonContext context,
+      ConfigurationFiles files,
+      OrderlyEnd end,
+      Watchdogs watchdogs,
+      ArmedTimeout armed,
+      Supplier<List<Service>> services) {
+    this.context = context;
+    this.files = files;
+    this.end = end;
+    this.watchdogs = watchdogs;
+    this.armed = armed;
+    this.services = services;
+  }
+
+  private Optional<Cluster> cluster() {
+    return services.get().stream()
+        .filter(ClusterService.class::isInstance)
+        .map(it -> ((ClusterService) it).cluster())
+        .findFirst();
+  }
+
+  private List<LockspaceView> lockspaces() {
+    return context.manager().lockspaces().all();
+  }
+
+  @Override
+  public long nanos() {
+    return context.clock().bootNanos();
+  }
+
+  @Override
+  public Set<Key> changedSettings() {
+    Set<Key> keys = EnumSet.noneOf(Key.class);
+    cluster().ifPresent(it -> keys.addAll(it.changedSettings()));
+    if (nextFireTimeout().isPresent()) {
+      keys.add(Key.WATCHDOG_FIRE_TIMEOUT);
+    }
+    return keys;
+  }
+
+  @Override
+  public boolean areFilesMended() {
+    return files.mistake().isPresent() && files.presentMistake().isEmpty();
+  }
+
+  @Override
+  public Optional<String> whyOnlyByHand() {
+    if (!context.kept().service().exists()) {
+      return Optional.of("systemd does not run it");
+    }
+    if (end.hasBegun()) {
+      return Optional.of("it was told to end");
+    }
+    return Optional.of("its watchdog fires after only " + armed.seconds() + " s")
+        .filter(_ -> isTooShort(armed.seconds()));
+  }
+
+  private boolean isTooShort(int fireTimeout) {
+    return watchdogs.guard() == ResetKind.DEVICE && fireTimeout < SHORTEST_FOR_A_RESTART;
+  }
+
+  @Override
+  public Optional<String> obstacle() {
+    return files
+        .presentMistake()
+        .map(mistake -> "the configuration has a mistake: " + mistake)
+        .or(this::unsettledLockspace)
+        .or(() -> services.get().stream().flatMap(it -> it.restartObstacle().stream()).findFirst())
+        .or(this::runningCommand);
+  }
+
+  private Optional<String> unsettledLockspace() {
+    if (!context.restart().isDecided()) {
+      return Optional.of("the leases of the previous daemon are being resumed");
+    }
+    long now = context.clock().monotonicSeconds();
+    for (LockspaceView space : lockspaces()) {
+      String path = space.spec().path();
+      if (space.state() != LockspaceState.JOINED || space.dead()) {
+        return Optional.of("this host is joining or leaving " + path);
+      }
+      if (space.missing()
+          || space.lastResult().isPresent()
+          || OrderlyEnd.hangs(space.lastResult(), space.lastSuccess(), space.lastAttempt(), now)) {
+        return Optional.of("this host cannot renew its lease in " + path);
+      }
+    }
+    return Optional.empty();
+  }
+
+  private Optional<String> runningCommand() {
+    return context.manager().leases().snapshot().holders().stream()
+        .filter(HolderSnapshot::commandActive)
+        .map(holder -> "process " + holder.process().pid() + " is acquiring or releasing a lease")
+        .findFirst();
+  }
+
+  @Override
+  public void expectRestart(boolean isExpected) {
+    cluster().ifPresent(it -> it.expectRestart(isExpected));
+  }
+
+  @Override
+  public boolean hasTimeToRestart() {
+    return lockspaces().stream()
+        .allMatch(it -> it.remaining().toSeconds() >= IO_TIMEOUTS_FOR_A_RESTART * it.ioTimeout());
+  }
+
+  // ---- the watchdog's timeout ----
+
+  private OptionalInt clusterFireTimeout() {
+    return cluster().map(it -> it.settings().fireTimeout()).orElse(OptionalInt.empty());
+  }
+
+  /** The timeout in seconds that the cluster's settings ask of this host. */
+  private int wantedFireTimeout() {
+    return cluster().isEmpty() ? armed.seconds() : clusterFireTimeout().orElse(armed.ofFiles());
+  }
+
+  /** The new timeout that the watchdog is to get with the next restart, if it can. */
+  private OptionalInt nextFireTimeout() {
+    int wanted = wantedFireTimeout();
+    return wanted == armed.seconds() || whyKept(wanted).isPresent()
+        ? OptionalInt.empty()
+        : OptionalInt.of(wanted);
+  }
+
+  /** Says why this host cannot change to a timeout while it keeps its leases. */
+  private Optional<String> whyKept(int wanted) {
+    if (wanted == refused) {
+      return Optional.of("the watchdog device cannot be set to " + wanted + " s");
+    }
+    if (watchdogs.usesWdmd()) {
+      return Optional.of(
+          "wdmd keeps its timeout while it guards a lease, and that of sanlock 3.8.5 always does;"
+              + " watchdog = \"device\" has neither limit");
+    }
+    if (isTooShort(wanted)) {
+      return Optional.of(wanted + " s are too short for a restart of the daemon");
+    }
+    int assumed = Math.min(armed.ofFiles(), Timing.DEFAULT.watchdogFire());
+    if (wanted > Math.max(armed.seconds(), assumed) && !doAllHostsReadRecords()) {
+      return Optional.of("some hosts would not learn that they must wait for " + wanted + " s");
+    }
+    return Optional.of("the daemon does not restart itself")
+        .filter(_ -> whyOnlyByHand().isPresent());
+  }
+
+  /** Nothing is published in the lockspaces of clients such as lvmlockd. */
+  private boolean doAllHostsReadRecords() {
+    return lockspaces().stream().allMatch(it -> StoreAddress.isStore(it.spec().name().toString()))
+        && cluster().filter(Cluster::doAllHostsPublish).isPresent();
+  }
+
+  /** Returns a problem if the configured timeout takes effect only on a host without guests. */
+  Optional<Problem> keptFireTimeout() {
+    int configured =
+        cluster().isEmpty()
+            ? context.options().filesFireTimeout()
+            : clusterFireTimeout().orElse(context.options().filesFireTimeout());
+    if (configured == armed.seconds() || nextFireTimeout().isPresent()) {
+      return Optional.empty();
+    }
+    Problem kept = Troubles.notApplied(Key.WATCHDOG_FIRE_TIMEOUT, armed.seconds());
+    Optional<String> cause =
+        configured == wantedFireTimeout() ? whyKept(configured) : Optional.empty();
+    return Optional.of(cause.map(kept::because).orElse(kept));
+  }
+
+  @Override
+  public Optional<String> prepareWatchdog() {
+    OptionalInt next = nextFireTimeout();
+    if (next.isEmpty()) {
+      return Optional.empty();
+    }
+    int wanted = next.getAsInt();
+    try {
+      if (armed.change(wanted, new HostRecords(cluster().orElseThrow()), watchdogs::arm)) {
+        return Optional.empty();
+      }
+      refused = wanted;
+      return whyKept(wanted);
+    } catch (LeaseFailure e) {
+      return Optional.of(e.words());
+    } catch (WatchdogException | IOException e) {
+      return Optional.of(String.valueOf(e.getMessage()));
+    }
+  }
+
+  private record HostRecords(Cluster cluster) implements ArmedTimeout.Publication {
+    @Override
+    public void publish(int seconds) throws LeaseFailure {
+      cluster.publishFireTimeout(seconds);
+    }
+
+    @Override
+    public void retract() {
+      cluster.retractFireTimeout();
+    }
+  }
+
+  @Override
+  public void exit(String cause) {
+    context.log().info("exiting for a restart that applies " + cause + "; all leases are kept");
+    context.end().run();
+  }
+}
