@@ -23,6 +23,12 @@ import java.util.Optional;
  */
 public record Heartbeat(Mark mark, Duration age, boolean wasSeen, Timing timing, Duration respite) {
 
+  /**
+   * With fast failover, a host is unresponsive this long before it loses its leases. That is more
+   * than the pause between two reads of the lockspace, so that one of them finds it in time.
+   */
+  private static final Duration FAST_WARNING = Duration.ofSeconds(8);
+
   /** The state that a delta lease records, regardless of its age. */
   public enum Mark {
     /** The host holds the delta lease, which expires unless it is renewed. */
@@ -87,6 +93,22 @@ public record Heartbeat(Mark mark, Duration age, boolean wasSeen, Timing timing,
         respite);
   }
 
+  /** The heartbeat of a host at the moment of the engine's last read of the lockspace. */
+  public static Heartbeat atLastRead(HostView host, int ownIoTimeout) {
+    return of(host, ownIoTimeout, Duration.ofSeconds(host.lastCheck()).toNanos());
+  }
+
+  /**
+   * Whether the engine's last read has found a host unresponsive or dead. Time that has passed
+   * since that read proves nothing, because this host may have lost the storage.
+   *
+   * @param ownIoTimeout in seconds, for a host that has not recorded its own
+   */
+  public static boolean isFoundUnresponsive(HostView host, int ownIoTimeout) {
+    Liveness found = atLastRead(host, ownIoTimeout).liveness();
+    return found == Liveness.UNRESPONSIVE || found == Liveness.DEAD;
+  }
+
   /**
    * Returns the respite of a delta lease, as a host that is not one of its witnesses must assume
    * it.
@@ -113,9 +135,15 @@ public record Heartbeat(Mark mark, Duration age, boolean wasSeen, Timing timing,
     return wasSeen ? Liveness.ALIVE : Liveness.UNKNOWN;
   }
 
-  /** The time without a renewal beyond which the host is {@link Liveness#UNRESPONSIVE}. */
+  /**
+   * The time without a renewal beyond which the host is {@link Liveness#UNRESPONSIVE}. With fast
+   * failover it follows the end of the host's leases. Each promise moves that end, so a stall of
+   * the storage does not make a host unresponsive any sooner while it is heard on the network.
+   */
   public Duration unresponsiveAfter() {
-    return Timing.longestPause(timing.ioTimeout());
+    Duration usual = Timing.longestPause(timing.ioTimeout());
+    Duration fast = lostAfter().minus(FAST_WARNING);
+    return respite.isNegative() && fast.isPositive() && fast.compareTo(usual) < 0 ? fast : usual;
   }
 
   /** The time without a renewal after which the host has lost its leases, and stops its guests. */

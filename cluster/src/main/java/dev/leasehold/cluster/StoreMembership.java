@@ -142,6 +142,9 @@ final class StoreMembership implements AutoCloseable {
 
   private long retiredDueAt = Long.MIN_VALUE;
 
+  /** When a join last wrote this host's record, which it does after any wait for a former owner. */
+  private volatile Instant claimedAt = Instant.EPOCH;
+
   /**
    * @param fault why the memory could not be written
    */
@@ -561,11 +564,13 @@ final class StoreMembership implements AutoCloseable {
    */
   private Duration longestJoin(int before) {
     Timing timing = new Timing(services.config().ioTimeout(), services.fireTimeout());
-    return timing
-        .hostDead(before)
-        .plus(timing.deltaShortDelay(before))
-        .plus(timing.renewal())
-        .plusSeconds(10);
+    return timing.hostDead(before).plus(longestReadBack(before));
+  }
+
+  /** The longest time that a join takes after it has written this host's record. */
+  private Duration longestReadBack(int before) {
+    Timing timing = new Timing(services.config().ioTimeout(), services.fireTimeout());
+    return timing.deltaShortDelay(before).plus(timing.renewal()).plusSeconds(10);
   }
 
   /**
@@ -713,23 +718,35 @@ final class StoreMembership implements AutoCloseable {
       return Optional.empty();
     }
     Instant since = now.phase() == Phase.MEMBER ? services.clock().wallTime() : now.since();
-    Duration usual = longestJoin(inEngine().map(LockspaceView::ioTimeout).orElse(0));
-    return Optional.of(since.plus(usual).plus(respiteOfFormerOwner()));
+    int before = inEngine().map(LockspaceView::ioTimeout).orElse(0);
+    Instant claimed = claimedAt;
+    return Optional.of(
+        claimed.isAfter(since)
+            ? claimed.plus(longestReadBack(before))
+            : since.plus(longestJoin(before)).plus(respiteOfFormerOwner()));
   }
 
   /**
-   * How much longer than usual the join waits, because the host id's last owner stated outage
-   * terms.
+   * How much longer than usual the join waits, because the host id's last owner stated outage terms
+   * or a longer fire timeout.
    */
   private Duration respiteOfFormerOwner() {
     OptionalLong hostId = inEngine().stream().mapToLong(view -> view.spec().hostId()).findAny();
-    return lockspaces.hostsIfKnown(name).stream()
-        .filter(
-            host -> hostId.equals(OptionalLong.of(host.hostId())) && host.state() != HostState.FREE)
-        .map(host -> host.respite().extra())
-        .filter(Duration::isPositive)
-        .findAny()
-        .orElse(Duration.ZERO);
+    try {
+      // Unlike hostsIfKnown, hostStatus also answers while the lockspace is being joined.
+      return lockspaces.hostStatus(name).stream()
+          .filter(
+              host ->
+                  hostId.equals(OptionalLong.of(host.hostId())) && host.state() != HostState.FREE)
+          .map(
+              host ->
+                  host.respite().extra().plusSeconds(host.fireTimeout() - services.fireTimeout()))
+          .filter(Duration::isPositive)
+          .findAny()
+          .orElse(Duration.ZERO);
+    } catch (LeaseException e) {
+      return Duration.ZERO; // The engine has not begun the join yet.
+    }
   }
 
   // ---- leaving ----
@@ -827,6 +844,7 @@ final class StoreMembership implements AutoCloseable {
     @Override
     public void joining(LockspaceSpec lockspace, Member member) {
       if (lockspace.path().equals(lockspacePath())) {
+        claimedAt = services.clock().wallTime();
         Name signature = services.manager().config().hostName();
         Optional<String> _ =
             known.rememberMember(member.hostId(), member.generation(), signature, "");

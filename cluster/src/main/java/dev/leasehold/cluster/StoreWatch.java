@@ -123,7 +123,8 @@ public final class StoreWatch {
       }
       return record.timestamp() == host.timestamp() ? ifUnchanged : unconfirmed;
     } catch (LeaseException e) {
-      return unconfirmed;
+      // This host may have lost the storage, which says nothing about the other host.
+      return Heartbeat.isFoundUnresponsive(host, ioTimeout) ? Liveness.UNRESPONSIVE : Liveness.LATE;
     }
   }
 

@@ -34,6 +34,54 @@ class HeartbeatTest {
         .isEqualTo(expected);
   }
 
+  /** A host whose last renewal was seen at second 100, and whose leases end at {@code lostAt}. */
+  private static HostView seen(long lastRead, long lostAt) {
+    Respite respite = new Respite(Duration.ofSeconds(lostAt - 180), Duration.ZERO, false, false);
+    return new HostView(
+        2,
+        2,
+        1,
+        Name.of("kvm2"),
+        9,
+        10,
+        1,
+        lastRead,
+        99,
+        0,
+        HostState.LIVE,
+        false,
+        false,
+        15,
+        respite);
+  }
+
+  private static Liveness at(long second, HostView host) {
+    return Heartbeat.of(host, 10, Duration.ofSeconds(second).toNanos()).liveness();
+  }
+
+  @Test
+  void withFastFailoverADeadHostIsFoundUnresponsiveBeforeItsLeasesEnd() {
+    assertThat(Heartbeat.isFoundUnresponsive(seen(109, 118), 10)).isFalse();
+    assertThat(Heartbeat.isFoundUnresponsive(seen(113, 118), 10)).isTrue();
+    assertThat(at(133, seen(113, 118))).isEqualTo(Liveness.UNRESPONSIVE);
+    assertThat(at(134, seen(113, 118))).isEqualTo(Liveness.DEAD);
+  }
+
+  /** It asks for a promise of 16 s every second. */
+  @Test
+  void aHostThatKeepsItsGuestsByPromisesIsNeverDead() {
+    assertThat(Heartbeat.isFoundUnresponsive(seen(140, 140 + 15), 10)).isFalse();
+    for (long second = 146; second < 1000; second++) {
+      assertThat(at(second, seen(second, second + 15))).isEqualTo(Liveness.UNRESPONSIVE);
+    }
+  }
+
+  @Test
+  void timeWithoutAReadMakesNoHostUnresponsive() {
+    assertThat(at(170, seen(100, 180))).isEqualTo(Liveness.UNRESPONSIVE);
+    assertThat(Heartbeat.isFoundUnresponsive(seen(100, 180), 10)).isFalse();
+  }
+
   @Test
   void aHostIsJudgedByItsOwnTimesAndNotByOurs() {
     HostView slow =

@@ -203,12 +203,19 @@ class StoreMembershipTest {
   }
 
   /** When this host will have joined at the latest, in seconds from now. */
-  private long joinedIn(LockspaceView joining) throws Exception {
+  private long joinedIn(LockspaceView joining, HostView... hosts) throws Exception {
     Lockspaces lockspaces =
         proxy(
             Lockspaces.class,
             Map.of(
-                "all", () -> List.of(joining), "find", Optional::empty, "hostsIfKnown", List::of));
+                "all",
+                () -> List.of(joining),
+                "find",
+                Optional::empty,
+                "hostsIfKnown",
+                List::of,
+                "hostStatus",
+                () -> List.of(hosts)));
     StoreMembership member =
         membership(
             proxy(
@@ -224,6 +231,31 @@ class StoreMembershipTest {
     try (member) {
       return Duration.between(Instant.now(), member.joinedBy().orElseThrow()).toSeconds();
     }
+  }
+
+  /** A virtual machine with a fixed host id waits for its former self as for a stranger. */
+  @Test
+  void theTimeOfTheJoinIncludesTheOutageTermsOfTheFormerOwner() throws Exception {
+    long hostId = joining(10).spec().hostId();
+    Respite longTime = new Respite(Duration.ofSeconds(900), Duration.ZERO, false, false);
+    HostView former =
+        new HostView(
+            hostId,
+            hostId,
+            1,
+            Name.of("kvm1"),
+            9,
+            10,
+            1,
+            1,
+            1,
+            0,
+            HostState.LIVE,
+            false,
+            false,
+            60,
+            longTime);
+    assertThat(joinedIn(joining(10), former)).isBetween(1070L, 1090L);
   }
 
   /** Whoever had the host id before had a longer io timeout, by which a join waits. */

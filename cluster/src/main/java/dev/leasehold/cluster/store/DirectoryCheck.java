@@ -33,7 +33,12 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.Stream;
 
 /** Checks a lease directory: its file system, its permissions, direct I/O, and its clock. */
-record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory, Findings found) {
+record DirectoryCheck(
+    Storage storage,
+    VerifiedStorage verified,
+    LeaseholdConfig config,
+    String directory,
+    Findings found) {
   /** The least space that a lease needs, in bytes. */
   private static final long ONE_LEASE = 1 << 20;
 
@@ -47,7 +52,7 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
   boolean check() {
     try (OpenDirectory leases = OpenDirectory.onStorage(Path.of(directory))) {
       found.ok(Topic.DIRECTORY, "the lease directory " + directory + " is there");
-      fileSystem(directory).forEach(found::add);
+      fileSystem(directory, verified).forEach(found::add);
       permissions(leases);
       probe(leases);
       return true;
@@ -66,9 +71,9 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
   }
 
   /** Whether other hosts see the file system of a directory, and whether it has room. */
-  static List<Finding> fileSystem(String directory) {
+  static List<Finding> fileSystem(String directory, VerifiedStorage verified) {
     try (OpenDirectory leases = OpenDirectory.onStorage(Path.of(directory))) {
-      Finding sharing = sharing(directory, leases.fileSystemType());
+      Finding sharing = sharing(directory, leases.fileSystemType(), verified);
       return Stream.concat(Stream.of(sharing), full(directory).stream()).toList();
     } catch (IOException e) {
       return List.of(
@@ -88,7 +93,7 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
     }
   }
 
-  static Finding sharing(String directory, String type) {
+  static Finding sharing(String directory, String type, VerifiedStorage verified) {
     Sharing sharing = Sharing.of(type);
     String words = directory + " is on " + type + ", " + sharing.words();
     return switch (sharing) {
@@ -100,10 +105,16 @@ record DirectoryCheck(Storage storage, LeaseholdConfig config, String directory,
               "mount storage there that all hosts share (NFS, GFS2, OCFS2 …); if this host is"
                   + " alone, add --accept shared");
       case UNKNOWN ->
-          Finding.warning(
-              Topic.SHARED,
-              words,
-              "run \"leasehold verify-storage\" there on two hosts at the same time");
+          verified.has(directory)
+              ? Finding.ok(
+                  Topic.SHARED,
+                  "%s is on %s, and has passed verify-storage with another host"
+                      .formatted(directory, type))
+              : Finding.warning(
+                  Topic.SHARED,
+                  words,
+                  "run \"leasehold verify-storage --hosts 2\" there as root, on two hosts at the"
+                      + " same time");
     };
   }
 

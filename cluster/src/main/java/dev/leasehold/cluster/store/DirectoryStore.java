@@ -138,7 +138,8 @@ final class DirectoryStore extends LeaseStore {
           "%s cannot be created, since there is no %s: is the storage mounted?"
               .formatted(path(), above));
     }
-    boolean _ = new DirectoryCheck(storage, config, above, found).check();
+    boolean _ =
+        new DirectoryCheck(storage, new VerifiedStorage(host), config, above, found).check();
     return new Plan(
         found.all().stream().filter(it -> it.topic() != Finding.Topic.PERMISSIONS).toList(),
         Optional.of("make " + path()));
@@ -430,7 +431,7 @@ final class DirectoryStore extends LeaseStore {
 
   @Override
   public List<Finding> storageFindings() {
-    return DirectoryCheck.fileSystem(path());
+    return DirectoryCheck.fileSystem(path(), new VerifiedStorage(host));
   }
 
   /**
@@ -473,7 +474,7 @@ final class DirectoryStore extends LeaseStore {
           Finding.Topic.DIRECTORY, absence().orElse(path()), "until then no guest can be started");
       return false;
     }
-    return new DirectoryCheck(storage, config, path(), found).check();
+    return new DirectoryCheck(storage, new VerifiedStorage(host), config, path(), found).check();
   }
 
   @Override

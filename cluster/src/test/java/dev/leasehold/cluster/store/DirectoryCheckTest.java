@@ -12,6 +12,7 @@ import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.linux.io.LinuxStorage;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -63,7 +64,7 @@ class DirectoryCheckTest {
   void theTypeOfTheFileSystemTells(String type, Sharing sharing, Level level, String words) {
     assertThat(Sharing.of(type)).isEqualTo(sharing);
     assertThat(sharing.words()).isEqualTo(words);
-    Finding finding = DirectoryCheck.sharing("/srv/leases", type);
+    Finding finding = DirectoryCheck.sharing("/srv/leases", type, verified(Path.of("/nowhere")));
     assertThat(finding.level()).isEqualTo(level);
     assertThat(finding.words()).startsWith("/srv/leases is on " + type + ", " + words);
   }
@@ -86,5 +87,23 @@ class DirectoryCheckTest {
   void aFileSystemWithoutASizeIsNotFull() {
     assertThat(Path.of("/proc").toFile().getTotalSpace()).isZero();
     assertThat(DirectoryCheck.full("/proc")).isEmpty();
+  }
+
+  private static VerifiedStorage verified(Path state) {
+    return new VerifiedStorage(new LinuxHost(new LinuxStorage(), new LinuxClock(), state));
+  }
+
+  @Test
+  void aMountThatHasPassedNeedsNoFurtherVerification(@TempDir Path share) throws IOException {
+    String leases = Files.createDirectory(share.resolve("leases")).toString();
+    VerifiedStorage verified = verified(share.resolve("state"));
+    verified.remember(share.toString());
+    assertThat(DirectoryCheck.sharing(leases, "cifs", verified).level()).isEqualTo(Level.OK);
+    assertThat(DirectoryCheck.sharing(leases, "ext4", verified).level()).isEqualTo(Level.UNSAFE);
+    assertThat(DirectoryCheck.sharing("/proc", "cifs", verified).remedy())
+        .contains("verify-storage");
+    verified.forget(share.toString());
+    assertThat(DirectoryCheck.sharing(leases, "cifs", verified).remedy())
+        .contains("verify-storage");
   }
 }

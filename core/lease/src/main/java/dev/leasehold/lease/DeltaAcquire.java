@@ -185,12 +185,8 @@ final class DeltaAcquire {
 
   private LeaseException busy(LeaderRecord record) {
     return ErrorCode.HOSTID_BUSY.fault(
-        "host id %s of lockspace %s is in use by host %s (generation %s)"
-            .formatted(
-                own.hostId(),
-                own.lockspace(),
-                HostNames.shown(record.resourceName()),
-                Long.toUnsignedString(record.ownerGeneration())));
+        "host id %s of lockspace %s is in use by host %s"
+            .formatted(own.hostId(), own.lockspace(), HostNames.shown(record.resourceName())));
   }
 
   // --- taking the host id ----------------------------------------------------------------------

@@ -127,7 +127,11 @@ public final class DiskIdentities {
         return Optional.of(
             ("%s is not what the guest had: it was %s on host %s, and is %s on this host; mount the"
                     + " right storage there, or start the guest by hand if this one is meant")
-                .formatted(path, had.get().words(), record.run().host(), here.get().words()));
+                .formatted(
+                    path,
+                    had.get().words(),
+                    record.run().host(),
+                    here.get().words().replaceFirst("^a ", "another ")));
       }
     }
     return Optional.empty();

@@ -82,16 +82,13 @@ public record DiskIdentity(String path, String type, String id, long inode, bool
     return Sharing.of(type) == Sharing.LOCAL;
   }
 
-  /** Describes the identity for people, as in {@code inode 131 on nfs4 (nfs:7c1f:0)}. */
+  /** Describes the identity for people, as in {@code a file on nfs4 (nfs:7c1f:0)}. */
   public String words() {
     String detail = id.isEmpty() ? "" : " (" + id + ")";
     if (!isFile()) {
       return "a " + type + detail;
     }
-    return (inode == 0 ? "a file" : "inode " + Long.toUnsignedString(inode))
-        + (isLocal() ? " on local " : " on ")
-        + type
-        + detail;
+    return (isLocal() ? "a file on local " : "a file on ") + type + detail;
   }
 
   Fields fields() {

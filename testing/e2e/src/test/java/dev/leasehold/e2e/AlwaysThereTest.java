@@ -151,7 +151,7 @@ class AlwaysThereTest {
           Files.copy(file, box.leases().resolve(file.getFileName()));
         }
       }
-      host.daemon().awaitErr("__LIBVIRT__DISKS__ was replaced");
+      host.daemon().awaitErr(" was replaced (a backup");
       assertThat(guest.waitFor()).isNotZero();
     }
   }

@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.verify;
 
+import dev.leasehold.cluster.store.VerifiedStorage;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.json.JsonWriter;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
 import java.nio.file.Path;
 
 /** {@code leasehold verify-storage DIR}: tests whether a storage is safe for leases. */
@@ -54,10 +58,27 @@ public final class VerifyStorageCommand implements Command {
     Trial trial = new Trial(directory, hosts, seconds, ioTimeout, terminal, new Results());
     trial.run();
     terminal.endProgress();
+    if (hosts > 1) {
+      remember(directory, trial.isSafe(), terminal);
+    }
     terminal.print(
         arguments.flag("json")
             ? JsonWriter.render(trial.json()) + "\n"
             : Printable.lines(trial.text()));
     return trial.isSafe() ? ExitCode.OK.number() : ExitCode.UNSAFE_STORAGE.number();
+  }
+
+  /** Keeps the result for {@code check}, which otherwise asks for this test on unknown storage. */
+  private static void remember(Path directory, boolean isSafe, Terminal terminal) {
+    VerifiedStorage verified = new VerifiedStorage(HostPorts.system());
+    try {
+      if (isSafe) {
+        verified.remember(directory.toString());
+      } else {
+        verified.forget(directory.toString());
+      }
+    } catch (IOException e) {
+      terminal.say("the result is not kept for \"leasehold check\": " + Reason.of(e));
+    }
   }
 }

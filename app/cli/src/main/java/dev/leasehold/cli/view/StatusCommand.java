@@ -113,7 +113,7 @@ public final class StatusCommand implements Command {
                 + (fault.isPresent() ? StatusText.ofDaemon(view) : StatusText.text(view, all)));
         stores.forEach(store -> terminal.tell(store.text(all)));
       }
-      return (verdict.isAlarming() ? ExitCode.NO : ExitCode.OK).number();
+      return (verdict.isSuccess() ? ExitCode.OK : ExitCode.NO).number();
     }
   }
 

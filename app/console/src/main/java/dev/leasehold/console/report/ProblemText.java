@@ -111,12 +111,20 @@ public final class ProblemText {
       case GUEST_DOWN -> "guest %s, %s, is DOWN: %s".formatted(guest, howLost(problem), cause);
       case GUEST_HALTED -> "guest %s is halted, because %s".formatted(guest, cause);
       case FAILOVER_COMING ->
-          "host %s %s; the failover of %s begins at %s, unless that host is back by then"
-              .formatted(
-                  problem.get(Field.HOST),
-                  cause,
-                  problem.get(Field.HOLDER),
-                  time(problem, Field.UNTIL));
+          !problem.get(Field.REMEDY).isEmpty()
+              ? "host %s %s; the restart of %s begins at %s; %s"
+                  .formatted(
+                      problem.get(Field.HOST),
+                      cause,
+                      problem.get(Field.HOLDER),
+                      time(problem, Field.UNTIL),
+                      problem.get(Field.REMEDY))
+              : "host %s %s; the failover of %s begins at %s, unless that host is back by then"
+                  .formatted(
+                      problem.get(Field.HOST),
+                      cause,
+                      problem.get(Field.HOLDER),
+                      time(problem, Field.UNTIL));
       case HOST_DRAINED ->
           "host %s is drained, and takes no guests; after its maintenance, run there: leasehold drain --end"
               .formatted(problem.get(Field.HOST));
@@ -149,7 +157,8 @@ public final class ProblemText {
               .formatted(problem.get(Field.HOST), cause);
       case FAILOVER_FAILS -> "failover does not work: " + cause;
       case STORE_UNAVAILABLE ->
-          "no guest with a lease in %s can be started: %s".formatted(store, cause);
+          "no guest with a lease in %s can be started: %s"
+              .formatted(store, StoreText.reworded(cause));
       case STORAGE_OUTAGE ->
           "the storage of %s has not answered since %s; guests are kept until %s at most, because %s; bring the storage back"
               .formatted(store, since(problem), time(problem, Field.UNTIL), cause);

@@ -87,6 +87,13 @@ public record DaemonEvent(
     };
   }
 
+  /** Returns this event with one more field. */
+  DaemonEvent with(String key, Object value) {
+    Map<String, Object> all = new LinkedHashMap<>(facts);
+    all.put(key, value);
+    return new DaemonEvent(at, name, lockspace, all, words);
+  }
+
   /** The subject key of events about a split of the storage. */
   static String split(String lockspace) {
     return lockspace + " split";

@@ -2,13 +2,12 @@
 package dev.leasehold.daemon.events;
 
 import dev.leasehold.cluster.Heartbeat;
-import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
+import dev.leasehold.console.report.StoreText;
 import dev.leasehold.daemon.log.SlowQueue;
-import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LeaseListener;
@@ -57,7 +56,7 @@ public final class EventLog implements LeaseListener {
   private static final int MOST_OPEN = 1000;
 
   /** The most events about other hosts that are recorded within {@link #HOSTS_WITHIN}. */
-  static final int MOST_OF_HOSTS = 10;
+  public static final int MOST_OF_HOSTS = 10;
 
   /**
    * The time window of {@link #MOST_OF_HOSTS}. It is shorter than the time from a host's last
@@ -67,6 +66,8 @@ public final class EventLog implements LeaseListener {
 
   private static final Name NO_LOCKSPACE = Name.of("-");
   private static final String HOST = "host";
+  private static final String FORMER_HOST_ID = "former_host_id";
+  private static final String NEW_HOST_ID = "new_host_id";
 
   private final Clock clock;
   private final BiConsumer<System.Logger.Level, String> log;
@@ -144,7 +145,7 @@ public final class EventLog implements LeaseListener {
 
   private DaemonEvent event(EventName name, Name space, Map<String, Object> facts, String words) {
     Instant now = clock.wallTime().truncatedTo(ChronoUnit.MILLIS);
-    return new DaemonEvent(now, name, space.toString(), facts, words);
+    return new DaemonEvent(now, name, space.toString(), facts, StoreText.reworded(words));
   }
 
   /** Records an event, unless it repeats the last one with the same subject. */
@@ -162,6 +163,12 @@ public final class EventLog implements LeaseListener {
     }
     last.addFirst(event);
     open.remove(event.about());
+    if (event.facts().containsKey(FORMER_HOST_ID)) {
+      // The event about the former host id stays open, so that it is not recorded again.
+      open.computeIfPresent(
+          DaemonEvent.host(event.lockspace(), String.valueOf(event.facts().get(FORMER_HOST_ID))),
+          (_, former) -> former.with(NEW_HOST_ID, event.facts().getOrDefault("host_id", 0L)));
+    }
     if (!event.name().isOver()) {
       if (open.size() == MOST_OPEN) {
         open.pollFirstEntry();
@@ -210,7 +217,7 @@ public final class EventLog implements LeaseListener {
         (again
                 ? "this host has joined %s again, as host id %d: guests can be started"
                 : "this host has joined %s as host id %d")
-            .formatted(Facts.place(spec.path(), spec.offset()), spec.hostId()));
+            .formatted(Facts.store(spec), spec.hostId()));
   }
 
   @Override
@@ -267,7 +274,9 @@ public final class EventLog implements LeaseListener {
    * leases are lost.
    */
   private void noteUnresponsiveHosts(Lockspaces lockspaces, Name lockspace) {
-    int ioTimeout = lockspaces.find(lockspace).map(LockspaceView::ioTimeout).orElse(1);
+    Optional<LockspaceView> own = lockspaces.find(lockspace);
+    int ioTimeout = own.map(LockspaceView::ioTimeout).orElse(1);
+    long ownHostId = own.map(view -> view.spec().hostId()).orElse(0L);
     long now = clock.bootNanos();
     long longestPause = Timing.longestPause(ioTimeout).toNanos();
     renewals.merge(
@@ -277,15 +286,38 @@ public final class EventLog implements LeaseListener {
             new SteadyRenewals(
                 now > before.until() ? now + longestPause : before.from(), next.until()));
     for (HostView host : lockspaces.hostsIfKnown(lockspace)) {
-      Liveness liveness = Heartbeat.of(host, ioTimeout, now).liveness();
-      if (liveness == Liveness.UNRESPONSIVE) {
+      if (Heartbeat.isFoundUnresponsive(host, ioTimeout)
+          && host.state() != HostState.DEAD
+          && host.hostId() != ownHostId) {
         gone(lockspace, host);
-      } else if (liveness == Liveness.ALIVE && isOpen(EventName.HOST_SILENT, lockspace, host)) {
+      } else if (host.state() == HostState.LIVE
+          && host.lastLive() == host.lastCheck()
+          && isOpen(EventName.HOST_SILENT, lockspace, host)) {
         // The host had not yet failed in the engine's view, so the engine does not
         // report its return.
         hostChanged(lockspace, host);
       }
     }
+  }
+
+  /**
+   * Records that a host is unresponsive, which the failover has found by a read of its own. The
+   * engine would find that only at this host's next renewal.
+   */
+  public void hostUnresponsive(Name lockspace, Member member) {
+    engine.stream()
+        .flatMap(manager -> manager.lockspaces().hostsIfKnown(lockspace).stream())
+        .filter(
+            host -> host.hostId() == member.hostId() && host.generation() == member.generation())
+        .forEach(host -> gone(lockspace, host));
+  }
+
+  /** Whether the last event about a host says that it is unresponsive. */
+  public boolean isUnresponsive(Name lockspace, Member member) {
+    return open(DaemonEvent.host(lockspace.toString(), Long.toString(member.hostId())))
+        .filter(event -> event.name() == EventName.HOST_SILENT)
+        .filter(event -> Long.valueOf(member.generation()).equals(event.facts().get("generation")))
+        .isPresent();
   }
 
   private boolean isOpen(EventName name, Name lockspace, HostView host) {
@@ -357,7 +389,7 @@ public final class EventLog implements LeaseListener {
   private String inFileOf(Name lockspace) {
     return engine
         .flatMap(manager -> manager.lockspaces().find(lockspace))
-        .map(view -> " in " + Facts.place(view.spec().path(), view.spec().offset()))
+        .map(view -> " in " + Facts.store(view.spec()))
         .orElse("");
   }
 
@@ -501,12 +533,42 @@ public final class EventLog implements LeaseListener {
         if (isKnownBad(about)) {
           addOfHost(
               EventName.HOST_BACK, lockspace, Facts.host(host), Facts.name(host) + " is back");
+        } else {
+          noteReturn(lockspace, host);
         }
         forget(about);
       }
       case UNKNOWN -> {
         // The host has not been watched long enough.
       }
+    }
+  }
+
+  /**
+   * Records the return of a host that has taken another host id, as a virtual machine does after a
+   * power cut. Its former host id stays unresponsive or dead.
+   */
+  private synchronized void noteReturn(Name lockspace, HostView host) {
+    String name = HostNames.shown(host.ownerName());
+    Optional<DaemonEvent> former =
+        open.values().stream()
+            .filter(
+                event ->
+                    event.name() == EventName.HOST_SILENT || event.name() == EventName.HOST_DEAD)
+            .filter(
+                event ->
+                    event.lockspace().equals(lockspace.toString())
+                        && name.equals(event.facts().get(HOST)))
+            .filter(event -> !event.facts().containsKey(NEW_HOST_ID))
+            .findAny();
+    if (former.isPresent() && !HostNames.isRun(host.ownerName().toString())) {
+      Map<String, Object> facts = Facts.host(host);
+      facts.put(FORMER_HOST_ID, former.get().facts().getOrDefault("host_id", 0L));
+      addOfHost(
+          EventName.HOST_BACK,
+          lockspace,
+          facts,
+          "host %s is back, as host id %d".formatted(name, host.hostId()));
     }
   }
 
@@ -552,16 +614,35 @@ public final class EventLog implements LeaseListener {
               .formatted(fencer.get(), name.map(known -> known + " (host " + id + ")").orElse(id));
       addOfHost(EventName.HOST_FENCED, lockspace, facts, words);
     } else if (host.state() == HostState.DEAD) {
-      String words =
-          ("%s is dead, and its disks are free; %s\"leasehold status\" says which of its guests are"
-                  + " down, and what to do")
-              .formatted(Facts.name(host), successor(lockspace, host));
-      addOfHost(EventName.HOST_DEAD, lockspace, Facts.host(host), words);
+      String advice = "\"leasehold status\" says which of its guests are down, and what to do";
+      tellGone(EventName.HOST_DEAD, lockspace, host, "is dead, and its disks are free; " + advice);
     } else if (before.filter(event -> event.name() != EventName.HOST_OFFLINE).isEmpty()
         && renewsSteadily(lockspace)) {
-      String words =
-          Facts.name(host) + " is unresponsive: its heartbeat on the storage has stopped";
-      addOfHost(EventName.HOST_SILENT, lockspace, Facts.host(host), words);
+      tellGone(
+          EventName.HOST_SILENT,
+          lockspace,
+          host,
+          "is unresponsive: its heartbeat on the storage has stopped");
+    }
+  }
+
+  /** Records that a host id is unresponsive or dead, and says so if its host seems to be back. */
+  private void tellGone(EventName name, Name lockspace, HostView host, String state) {
+    Map<String, Object> facts = Facts.host(host);
+    Optional<HostView> successor = successor(lockspace, host);
+    successor.ifPresent(it -> facts.put(NEW_HOST_ID, it.hostId()));
+    String subject =
+        successor
+            .map(
+                it ->
+                    "host %s is back as host id %d, but its former host id %d"
+                        .formatted(HostNames.shown(host.ownerName()), it.hostId(), host.hostId()))
+            .orElse(Facts.name(host));
+    synchronized (this) {
+      // The engine and the failover may find a host unresponsive at the same moment.
+      if (name != EventName.HOST_SILENT || !isOpen(name, lockspace, host)) {
+        addOfHost(name, lockspace, facts, subject + " " + state);
+      }
     }
   }
 
@@ -591,21 +672,25 @@ public final class EventLog implements LeaseListener {
    */
   private boolean mayBeWell(Name lockspace, HostView unresponsive) {
     return HostNames.isRun(unresponsive.ownerName().toString())
-        || living(lockspace).anyMatch(other -> other.ownerName().equals(unresponsive.ownerName()));
+        || living(lockspace)
+            .anyMatch(
+                other ->
+                    other.hostId() != unresponsive.hostId()
+                        && other.ownerName().equals(unresponsive.ownerName()));
   }
 
   /**
-   * Returns a clause that mentions a live host with the dead host's name, or an empty string. A
-   * daemon gets a new owner name at each start, so it is uncertain whether the two are the same
-   * host.
+   * Returns another live daemon with this host's name. A daemon gets a new owner name at each
+   * start, so the host name is the only sign that the two are the same host.
    */
-  private String successor(Name lockspace, HostView dead) {
-    String name = HostNames.shown(dead.ownerName());
+  private Optional<HostView> successor(Name lockspace, HostView former) {
+    String name = HostNames.shown(former.ownerName());
     return living(lockspace)
+        .filter(
+            other ->
+                other.hostId() != former.hostId() && !HostNames.isRun(other.ownerName().toString()))
         .filter(other -> HostNames.shown(other.ownerName()).equals(name))
-        .findFirst()
-        .map(other -> SeenHost.joinedSince(other.hostId()) + "; ")
-        .orElse("");
+        .findFirst();
   }
 
   private Stream<HostView> living(Name lockspace) {

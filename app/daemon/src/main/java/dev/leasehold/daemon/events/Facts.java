@@ -5,7 +5,9 @@ import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.Problem.Field;
 import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.ProblemText;
+import dev.leasehold.console.report.StoreText;
 import dev.leasehold.engine.HostView;
+import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.TakeOver;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.HolderSnapshot;
@@ -110,6 +112,11 @@ public final class Facts {
     facts.put("file", files.collect(Collectors.joining(", ")));
     lease.diskPath().ifPresent(path -> facts.put("disk", path));
     return facts;
+  }
+
+  /** Names a lockspace for people: a lease store by its path, and any other by its file. */
+  static String store(LockspaceSpec lockspace) {
+    return place(StoreText.path(lockspace.name().toString(), lockspace.path()), lockspace.offset());
   }
 
   static String place(String path, long offset) {

@@ -2,6 +2,7 @@
 package dev.leasehold.daemon.failover;
 
 import dev.leasehold.cluster.Liveness;
+import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.Problem.Field;
@@ -10,10 +11,12 @@ import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.console.report.Report.Guest;
 import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.guests.control.ClusterSnapshot;
 import dev.leasehold.guests.control.Decision;
+import dev.leasehold.guests.control.GuestReason;
 import dev.leasehold.guests.control.GuestScheduler;
 import dev.leasehold.guests.control.GuestState;
 import dev.leasehold.guests.control.Ports;
@@ -25,12 +28,14 @@ import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.guests.record.GuestStore.Offer;
 import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.Name;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -45,6 +50,8 @@ import java.util.stream.Collectors;
 final class ClusterOverview {
   /** After this long without a new snapshot, nothing is said about other hosts. */
   private static final Duration STALE = Duration.ofSeconds(30);
+
+  private static final String WAS_RESET = "was reset, and its former leases have yet to expire";
 
   private final DaemonContext context;
   private final Ports ports;
@@ -78,7 +85,9 @@ final class ClusterOverview {
   // ---- events ----
 
   /**
-   * Records an event for a drain of this host, and for each host that is not back from a reboot.
+   * Records an event for a drain of this host, for each host that is not back from a reboot, and
+   * for each unresponsive host. That is done with the snapshot that changes the states of its
+   * guests.
    */
   void tellOfHosts() {
     Optional<ClusterSnapshot> fresh =
@@ -88,6 +97,11 @@ final class ClusterOverview {
     }
     ClusterSnapshot cluster = fresh.get();
     toldAt = cluster.readAt();
+    tellOfUnresponsive(FailoverService.LOCKSPACE, cluster.hosts());
+    cluster
+        .hosts()
+        .additional()
+        .forEach((lockspace, hosts) -> tellOfUnresponsive(Name.of(lockspace), hosts));
     FailoverFacts facts = cluster.facts();
     tellOfDrain(facts.policyOf(ports.settings().machine()).drained());
     for (Offer host : offline(cluster)) {
@@ -103,6 +117,15 @@ final class ClusterOverview {
                 ProblemText.sentence(problemOf(host)));
       }
     }
+  }
+
+  private void tellOfUnresponsive(Name lockspace, MembershipView hosts) {
+    hosts.all().entrySet().stream()
+        .filter(host -> host.getValue() == Liveness.UNRESPONSIVE)
+        .map(Map.Entry::getKey)
+        .filter(host -> !context.events().isUnresponsive(lockspace, host))
+        .limit(EventLog.MOST_OF_HOSTS)
+        .forEach(host -> context.events().hostUnresponsive(lockspace, host));
   }
 
   private void tellOfDrain(boolean isDrained) {
@@ -181,7 +204,12 @@ final class ClusterOverview {
       }
     }
     guests.forEach(report::addGuest);
-    comingFailovers(guests).forEach(report::addProblem);
+    Map<String, Long> formerIds = new HashMap<>();
+    all.stream()
+        .map(GuestScheduler.Status::record)
+        .filter(it -> isOfFormerSelf(it, cluster))
+        .forEach(it -> formerIds.put(it.run().host(), it.run().member().hostId()));
+    comingFailovers(guests, formerIds).forEach(report::addProblem);
     cluster.ifPresent(it -> reportHosts(it, report));
     scheduler.troubles().forEach(it -> report.addProblem(problemOf(it, ports.settings().store())));
     refusals.forEach(report::addProblem);
@@ -189,7 +217,7 @@ final class ClusterOverview {
   }
 
   /**
-   * Returns a guest's entry in the report, with the very state and reason that its controller has.
+   * Returns a guest's entry in the report, with the state and the reason that its controller has.
    */
   private Optional<Guest> row(GuestScheduler.Status status, Optional<ClusterSnapshot> cluster) {
     GuestRecord record = status.record();
@@ -197,8 +225,15 @@ final class ClusterOverview {
     Optional<String> obstacle = cluster.flatMap(it -> it.forecast().obstacle(record.uuid()));
     Guest.Ha ha =
         !status.hasHa() ? Guest.Ha.OFF : obstacle.isPresent() ? Guest.Ha.BLOCKED : Guest.Ha.ON;
-    String reason = decision.words(ports.site()::shown);
-    return stateInReport(decision.state())
+    // Until the former host id has missed its renewals, the controller takes the guest for running.
+    boolean wasReset = isOfFormerSelf(record, cluster);
+    boolean seemsToRun =
+        decision.state() == GuestState.RUNNING || decision.state() == GuestState.PAUSED;
+    String reason =
+        wasReset && (seemsToRun || decision.reason() == GuestReason.HOST_UNRESPONSIVE)
+            ? "its host " + WAS_RESET
+            : decision.words(ports.site()::shown);
+    return stateInReport(wasReset && seemsToRun ? GuestState.UNKNOWN : decision.state())
         .map(
             state ->
                 new Guest(
@@ -210,6 +245,28 @@ final class ClusterOverview {
                     ha,
                     decision.failoverAt(),
                     reason.isEmpty() ? obstacle.orElse("") : reason));
+  }
+
+  /**
+   * Whether a guest was started under a host id that its machine has left behind without releasing
+   * it, as a virtual machine does after a power cut. If that host id is still renewed, the machine
+   * runs twice, and so the guest does run.
+   */
+  private static boolean isOfFormerSelf(GuestRecord record, Optional<ClusterSnapshot> cluster) {
+    if (cluster.isEmpty() || record.run().end() != End.NONE) {
+      return false;
+    }
+    MembershipView hosts = cluster.get().hosts();
+    Liveness former = hosts.liveness(record.run().member());
+    return former != Liveness.ALIVE
+        && !former.isGone()
+        && cluster
+            .get()
+            .facts()
+            .offerOf(record.run().machine())
+            .filter(offer -> offer.member().hostId() != record.run().member().hostId())
+            .filter(offer -> hosts.liveness(offer.member()) == Liveness.ALIVE)
+            .isPresent();
   }
 
   /** Returns the state in the report; empty for a guest that is not listed by its record. */
@@ -245,14 +302,30 @@ final class ClusterOverview {
     }
   }
 
-  /** One problem for each host whose guests are going to fail over at a known time. */
-  private static List<Problem> comingFailovers(List<Guest> guests) {
+  /**
+   * One problem for each host whose guests are going to fail over at a known time.
+   *
+   * @param formerIds the former host id of each host that was reset and is back, by its name
+   */
+  private static List<Problem> comingFailovers(List<Guest> guests, Map<String, Long> formerIds) {
     return guests.stream()
         .filter(guest -> guest.failoverAt().isPresent())
         .collect(Collectors.groupingBy(Guest::host, TreeMap::new, Collectors.toList()))
         .values()
         .stream()
         .map(ClusterOverview::comingFailover)
+        .map(
+            problem ->
+                Optional.ofNullable(formerIds.get(problem.get(Field.HOST)))
+                    .map(
+                        id ->
+                            problem
+                                .because(WAS_RESET)
+                                .with(
+                                    Field.REMEDY,
+                                    "if no other copy of that machine runs: leasehold fenced "
+                                        + id))
+                    .orElse(problem))
         .toList();
   }
 

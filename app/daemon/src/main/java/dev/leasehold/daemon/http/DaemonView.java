@@ -46,9 +46,17 @@ record DaemonView(DaemonContext context, Path lockspace, String version) {
     return context.clock();
   }
 
-  /** The hosts of a lockspace. */
+  /**
+   * The hosts of a lockspace. A host is unresponsive from the moment at which its event says so.
+   */
   List<SeenHost> hosts(LockspaceView view) {
-    return SeenHost.all(manager(), view, clock());
+    return SeenHost.all(manager(), view, clock()).stream()
+        .map(
+            host ->
+                context.events().isUnresponsive(view.spec().name(), host.member())
+                    ? host.asUnresponsive()
+                    : host)
+        .toList();
   }
 
   /**

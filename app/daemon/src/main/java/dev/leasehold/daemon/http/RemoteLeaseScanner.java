@@ -288,13 +288,9 @@ final class RemoteLeaseScanner implements AutoCloseable {
     }
   }
 
-  /** Whether more than half of the time is left until this host's delta lease expires. */
+  /** Whether no renewal of this host is overdue, by the times that are in effect. */
   private boolean renewsInTime(Name lockspace) {
-    return manager
-        .lockspaces()
-        .find(lockspace)
-        .filter(view -> view.remaining().toSeconds() >= 4L * view.ioTimeout())
-        .isPresent();
+    return manager.outages().view(lockspace).filter(view -> !view.isOverdue()).isPresent();
   }
 
   @Override

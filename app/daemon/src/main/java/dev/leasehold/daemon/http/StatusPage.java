@@ -83,9 +83,6 @@ final class StatusPage {
     this.now = daemon.clock().wallTime();
     for (LockspaceView view : state.lockspaces()) {
       List<SeenHost> all = daemon.hosts(view);
-      if (isPrimary(view)) {
-        all = all.stream().map(host -> host.agreeingWith(report.guests())).toList();
-      }
       List<SeenHost> named = daemon.named(view, all, state.lockspaces().size());
       hosts.put(view.spec().name(), named);
       hostsLeftOut += all.size() - named.size();

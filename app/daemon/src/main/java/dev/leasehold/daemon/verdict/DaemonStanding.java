@@ -12,10 +12,12 @@ import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.daemon.journal.LossReport;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Function;
 
 /**
@@ -31,6 +33,14 @@ public record DaemonStanding(
     List<HostStanding> others,
     List<LossReport> losses,
     List<Problem> problems) {
+
+  /** The warnings about guests that are down and hosts that are gone. */
+  private static final Set<ProblemKind> INCIDENTS =
+      Set.of(
+          ProblemKind.GUEST_DOWN,
+          ProblemKind.FAILOVER_COMING,
+          ProblemKind.GUEST_HALTED,
+          ProblemKind.HOST_OFFLINE);
 
   /**
    * Collects the state of all lockspaces.
@@ -112,7 +122,12 @@ public record DaemonStanding(
     others.forEach(other -> all.add(other.verdictByName(now, isFurther)));
     List<StatusVerdict> matters = new ArrayList<>();
     List<StatusVerdict> alarms = new ArrayList<>();
-    for (ProblemText.Line line : ProblemText.lines(problems)) {
+    // What is happening to a host and its guests comes before what would happen in another fault.
+    List<Problem> byUrgency =
+        problems.stream()
+            .sorted(Comparator.comparing(it -> !INCIDENTS.contains(it.kind())))
+            .toList();
+    for (ProblemText.Line line : ProblemText.lines(byUrgency)) {
       StatusVerdict verdict = StatusVerdict.of(line);
       // Lost leases and a failed join are more urgent than a start that somebody may try.
       ProblemKind kind = line.problem().kind();

@@ -10,6 +10,7 @@ import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.console.hostdaemon.DaemonWatchdog;
 import dev.leasehold.console.report.ProblemText;
+import dev.leasehold.console.report.StoreText;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.ondisk.ShellWord;
 import java.time.Duration;
@@ -44,6 +45,9 @@ public record HostStanding(
     StopOutcomes outcomes) {
   /** For how long a stopped guest or a host that is gone is reported. */
   public static final Duration NEWS = Duration.ofDays(1);
+
+  /** A join that has longer to go waits by the outage terms of its host id's former owner. */
+  private static final Duration LONG_JOIN = Duration.ofMinutes(8);
 
   /** Whether a daemon has found out that the storage of its directory does not answer. */
   public static boolean hangs(Optional<DaemonSpace> here, Optional<Obstacle> obstacle) {
@@ -86,7 +90,7 @@ public record HostStanding(
     }
     return switch (here.get().health()) {
       case JOINING, LEAVING ->
-          StatusVerdict.warning("NOT READY: this host is leaving the lease directory", "");
+          StatusVerdict.notReady("this host is leaving the lease directory", "");
       case LOST ->
           StatusVerdict.critical(
               "LOST: the leases of this host"
@@ -107,7 +111,7 @@ public record HostStanding(
       return StatusVerdict.warning(
           StatusVerdict.PROTECTED
               + ", but no other guest can be started: "
-              + obstacle.get().words(),
+              + StoreText.reworded(obstacle.get().words()),
           "");
     }
     if (slow) {
@@ -134,11 +138,15 @@ public record HostStanding(
     Optional<LossReport> loss = openLoss(losses);
     String name = here.map(DaemonSpace::name).or(() -> loss.map(LossReport::lockspace)).orElse("");
     boolean isOver = loss.filter(lost -> !outcomes.stillRuns(lost)).isPresent();
-    String where = " (lockspace " + Printable.line(name) + ")";
+    String path = here.map(DaemonSpace::path).or(() -> loss.map(LossReport::path)).orElse("");
+    String store = Printable.line(StoreText.path(name, path));
+    String where =
+        StoreAddress.isStore(name)
+            ? " (in " + store + ")"
+            : " (lockspace " + Printable.line(name) + ")";
     String again = "the program that joined this lockspace must join it again";
     if (StoreAddress.isAdditional(name) || (besideFurther && StoreAddress.isStore(name))) {
-      String path = here.map(DaemonSpace::path).or(() -> loss.map(LossReport::path)).orElse("");
-      where = " (in " + Printable.line(StoreAddress.of(path, name).path()) + " only)";
+      where = " (in " + store + " only)";
       again = "check that storage: this host joins again by itself";
     }
     return new StatusVerdict(
@@ -156,7 +164,7 @@ public record HostStanding(
 
   private StatusVerdict lost(LossReport loss, Instant now) {
     StringBuilder words = new StringBuilder("LOST since ");
-    words.append(ClockTime.of(loss.at(), now)).append(": ").append(loss.why());
+    words.append(ClockTime.of(loss.at(), now)).append(": ").append(StoreText.reworded(loss.why()));
     Map<StopOutcome, HolderNames> all = outcomes.of(loss.holders());
     all.forEach((fate, those) -> words.append("; ").append(fate.words(those)));
     HolderNames running = all.get(StopOutcome.RUNS);
@@ -171,7 +179,8 @@ public record HostStanding(
 
   private String afterLoss(Instant now) {
     if (joinedBy.isPresent()) {
-      return "this host is joining again, by " + ClockTime.of(joinedBy.get(), now);
+      return "this host is joining again"
+          + (joinedBy.get().isBefore(now) ? "" : ", by " + ClockTime.of(joinedBy.get(), now));
     }
     if (obstacle.isEmpty()) {
       return "the program that joined the lockspace must join it again: libvirt's sanlock plugin"
@@ -179,23 +188,36 @@ public record HostStanding(
     }
     return obstacle.get().hangs()
         ? "check the storage: this host joins again by itself when the storage answers"
-        : obstacle.get().words();
+        : StoreText.reworded(obstacle.get().words());
   }
 
   private StatusVerdict notJoined(Instant now, String noStart) {
     if (obstacle.isPresent()) {
       return StatusVerdict.critical(
-          ProblemText.NOT_PROTECTED + noStart + obstacle.get().words(), "");
+          ProblemText.NOT_PROTECTED + noStart + StoreText.reworded(obstacle.get().words()), "");
     }
     if (joinedBy.isPresent()) {
-      String by = ClockTime.of(joinedBy.get(), now);
-      return StatusVerdict.warning(
-          "NOT READY: this host is joining the lease directory, by " + by + " at the latest",
-          "guests that are started wait for that");
+      return joining(joinedBy.get(), now);
     }
-    return StatusVerdict.warning(
-        "NOT READY: the daemon has not joined the lease directory",
+    return StatusVerdict.notReady(
+        "the daemon has not joined the lease directory",
         "libvirt's sanlock plugin does that when libvirt starts; \"leasehold check\" says more");
+  }
+
+  private static StatusVerdict joining(Instant latest, Instant now) {
+    String by = ClockTime.of(latest, now);
+    if (latest.isBefore(now)) {
+      return StatusVerdict.notReady(
+          "this host is still joining the lease directory, which should have ended at " + by,
+          "check the storage, and the daemon's log: journalctl -u leasehold");
+    }
+    return StatusVerdict.notReady(
+        "this host is joining the lease directory, by " + by + " at the latest",
+        latest.isAfter(now.plus(LONG_JOIN))
+            ? "it waits for the former owner of its host id, which may keep its guests through a"
+                + " storage outage. If that was this machine, and no other copy of it runs, run"
+                + " \"leasehold fenced\" with that host id"
+            : "guests that are started wait for that");
   }
 
   private StatusVerdict missing(DaemonSpace space, String noStart) {
@@ -203,7 +225,7 @@ public record HostStanding(
     return StatusVerdict.critical(
         ProblemText.NOT_PROTECTED
             + noStart
-            + space.path()
+            + StoreText.reworded(space.path())
             + " is not there any more (removed, or its directory unmounted)"
             + others,
         "mount the directory again; if its files are lost, end all guests that have leases there,"

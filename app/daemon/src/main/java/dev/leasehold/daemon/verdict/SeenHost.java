@@ -7,7 +7,6 @@ import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.area.LockspaceImage.Slot;
 import dev.leasehold.console.json.Json;
-import dev.leasehold.console.report.Report.Guest;
 import dev.leasehold.daemon.verdict.HostAge.Known;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
@@ -25,10 +24,15 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.Set;
+import java.util.SequencedMap;
+import java.util.TreeMap;
+import java.util.function.BinaryOperator;
 import java.util.function.Function;
 import java.util.function.Predicate;
 
@@ -58,6 +62,12 @@ public record SeenHost(
   /** All values of {@link #stateText}, in the order in which a summary names them. */
   public static final List<String> STATE_TEXTS =
       List.of("alive", "unknown", "silent", "dead", "damaged", "left");
+
+  /** Of the records with one name, the first is the one that the host has used last. */
+  private static final Comparator<SeenHost> NEWEST_FIRST =
+      Comparator.comparing((SeenHost host) -> host.liveness != Liveness.ALIVE)
+          .thenComparing(host -> host.liveness.isGone())
+          .thenComparingLong(host -> host.age.age());
 
   /**
    * Describes a host from a direct read of the lockspace.
@@ -109,14 +119,17 @@ public record SeenHost(
    */
   public static SeenHost of(HostView host, int ownIoTimeout, long bootNanos, Instant wallTime) {
     HostAge now = HostAge.of(Heartbeat.of(host, ownIoTimeout, bootNanos), wallTime);
-    long lastCheck = Duration.ofSeconds(host.lastCheck()).toNanos();
-    HostAge atLastRead =
-        HostAge.of(Heartbeat.of(host, ownIoTimeout, lastCheck), wallTime).undecided();
+    Liveness atLastRead =
+        Heartbeat.isFoundUnresponsive(host, ownIoTimeout)
+            ? Liveness.UNRESPONSIVE
+            : shown(HostAge.of(Heartbeat.atLastRead(host, ownIoTimeout), wallTime));
     Liveness liveness =
         switch (host.state()) {
           case FREE -> Liveness.LEFT;
           case DEAD -> Liveness.DEAD;
-          case UNKNOWN, LIVE, FAIL -> shown(atLastRead);
+          case UNKNOWN, LIVE -> atLastRead;
+          // This host has not read the lockspace for so long that the other host may be dead.
+          case FAIL -> atLastRead == Liveness.ALIVE && now.isLost() ? Liveness.UNKNOWN : atLastRead;
         };
     return new SeenHost(
         host.hostId(),
@@ -213,7 +226,7 @@ public record SeenHost(
   }
 
   /** Returns the words that mention a {@link #successor} with this host id. */
-  public static String joinedSince(long hostId) {
+  private static String joinedSince(long hostId) {
     return "a host of that name has joined since, as host id " + hostId;
   }
 
@@ -222,6 +235,44 @@ public record SeenHost(
     return hosts.stream()
         .filter(other -> other.liveness == Liveness.ALIVE && other.name().equals(name()))
         .findFirst();
+  }
+
+  /**
+   * Groups the records of a lockspace by host, for a list with one row for each host. A host that
+   * is a virtual machine takes another host id after a power cut, and leaves its former record
+   * behind. Records that are renewed always have rows of their own, so a clone whose original still
+   * runs is listed twice. So does each {@code leasehold run}, and each damaged record.
+   *
+   * @return for each record that has a row, by rising host id, the former records of that host
+   *     whose leases are not free yet
+   */
+  public static SequencedMap<SeenHost, List<SeenHost>> byHost(List<SeenHost> hosts) {
+    Map<String, SeenHost> newest = new HashMap<>();
+    hosts.stream()
+        .filter(SeenHost::isOfDaemon)
+        .forEach(host -> newest.merge(host.name(), host, BinaryOperator.minBy(NEWEST_FIRST)));
+    SequencedMap<SeenHost, List<SeenHost>> rows =
+        new TreeMap<>(Comparator.comparingLong(SeenHost::hostId));
+    for (SeenHost host : hosts) {
+      SeenHost row =
+          host.isOfDaemon() && host.liveness != Liveness.ALIVE
+              ? newest.getOrDefault(host.name(), host)
+              : host;
+      List<SeenHost> former = rows.computeIfAbsent(row, _ -> new ArrayList<>());
+      if (row.hostId != host.hostId && !host.liveness.isGone()) {
+        former.add(host);
+      }
+    }
+    return rows;
+  }
+
+  private boolean isOfDaemon() {
+    return !isDamaged() && !HostNames.isRun(signed);
+  }
+
+  /** Describes a former record from {@link #byHost}, for the row of its host. */
+  public String asFormer(Instant now) {
+    return age.free("the disks of its former host id " + hostId + " are free", now);
   }
 
   /**
@@ -323,23 +374,12 @@ public record SeenHost(
     return matters;
   }
 
-  /**
-   * Returns this host as unresponsive if its heartbeat is overdue and the states of its guests
-   * already say so. Those states are based on a newer read of its record than the engine's view is.
-   */
-  public SeenHost agreeingWith(List<Guest> guests) {
-    Set<Guest.State> ofUnresponsive =
-        Set.of(Guest.State.FAILING_OVER, Guest.State.WAITING_FOR_FENCING, Guest.State.UNKNOWN);
-    boolean isUnresponsive =
-        liveness == Liveness.ALIVE
-            && age.age() >= age.unresponsiveAfter()
-            && guests.stream()
-                .filter(guest -> ofUnresponsive.contains(guest.state()))
-                .anyMatch(guest -> HostNames.mayBeOf(signed, guest.host()));
-    return isUnresponsive
-        ? new SeenHost(
-            hostId, signed, generation, timestamp, ioTimeout, Liveness.UNRESPONSIVE, age, fault)
-        : this;
+  /** Returns this host as unresponsive, which a newer read than the engine's last one has shown. */
+  public SeenHost asUnresponsive() {
+    return isUnresponsive() || liveness == Liveness.LEFT
+        ? this
+        : new SeenHost(
+            hostId, signed, generation, timestamp, ioTimeout, Liveness.UNRESPONSIVE, age, fault);
   }
 
   /** Returns the host as JSON (docs/reference/cli.md). */

@@ -27,6 +27,8 @@ public record StatusVerdict(
     NONE,
     /** The disks of the holders on this host are protected by their leases. */
     PROTECTED,
+    /** This host is no member of its lease store, so a start of a guest has to wait. */
+    NOT_READY,
     /** The guest that was asked about runs. */
     GUEST_RUNS
   }
@@ -67,6 +69,11 @@ public record StatusVerdict(
   /** Returns a verdict that calls for action, but not urgently. */
   public static StatusVerdict warning(String words, String remedy) {
     return new StatusVerdict(Level.WARNING, words, remedy, List.of(), Claim.NONE);
+  }
+
+  /** Returns the warning that this host is no member of its lease store yet, or any more. */
+  public static StatusVerdict notReady(String words, String remedy) {
+    return warning("NOT READY: " + words, remedy).claiming(Claim.NOT_READY);
   }
 
   /** Returns a verdict that all is well. */
@@ -113,6 +120,13 @@ public record StatusVerdict(
   /** Whether guests are in danger, or none can be started, or that is not known. */
   public boolean isAlarming() {
     return level == Level.CRITICAL || level == Level.UNKNOWN;
+  }
+
+  /** Whether {@code status} exits with 0: nothing is alarming, and guests can be started. */
+  public boolean isSuccess() {
+    return !isAlarming()
+        && claim != Claim.NOT_READY
+        && also.stream().allMatch(StatusVerdict::isSuccess);
   }
 
   /** Combines at least one verdict: the worst leads, and the others follow it. */

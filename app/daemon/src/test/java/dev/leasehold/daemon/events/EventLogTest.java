@@ -278,6 +278,38 @@ class EventLogTest {
             back);
   }
 
+  @Test
+  void aHostThatReturnsUnderAnotherHostIdIsBackOnce() {
+    Name signed = Name.of("0123456789abcdef.kvm2");
+    HostView back =
+        new HostView(
+            3, 3, 1, signed, 99, 10, 1, 2, 2, 0, HostState.LIVE, false, false, 60, Respite.NONE);
+    events.hostChanged(LS, host(HostState.DEAD));
+    events.hostChanged(LS, back);
+    assertThat(lines())
+        .last()
+        .asString()
+        .startsWith("WARNING event=host_back")
+        .endsWith("host kvm2 is back, as host id 3\"");
+
+    EventLog next = new EventLog(new LinuxClock(), (level, line) -> lines.add(level + " " + line));
+    next.resume(events.last().reversed());
+    next.hostChanged(LS, back);
+    next.hostChanged(LS, host(HostState.DEAD));
+    assertThat(lines()).isEmpty();
+  }
+
+  @Test
+  void theSentenceOfAnEventNamesNoLockspaceOfAStore() {
+    events.cannotJoin(
+        LS,
+        "the lockspace /srv/l/__LIBVIRT__DISKS__ cannot be joined: host id 1 of lockspace"
+            + " __LIBVIRT__DISKS__ is in use");
+    assertThat(events.last().getFirst().words())
+        .endsWith(
+            "the lockspace of /srv/l cannot be joined: host id 1 of the lease store is in use");
+  }
+
   /** A switch has failed, or somebody has written them into the lockspace. */
   @Test
   void manyHostsAtOnceAreFewEvents() {

@@ -7,6 +7,8 @@ import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.console.hostdaemon.DaemonWatchdog;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.verdict.StatusVerdict.Level;
 import dev.leasehold.engine.holder.HolderLabel;
@@ -129,6 +131,62 @@ class DaemonStandingTest {
         .endsWith(
             ": no power; guest web1 STILL RUNS; do not start it on another host before it has"
                 + " ended");
+  }
+
+  private static StatusVerdict joiningBy(Instant latest) {
+    return verdict(
+        new HostStanding(
+            WATCHDOG,
+            Optional.empty(),
+            Optional.empty(),
+            Optional.of(latest),
+            false,
+            new HolderNames(),
+            List.of(),
+            new StopOutcomes(_ -> true, _ -> true)));
+  }
+
+  @Test
+  void aHostThatIsJoiningIsNoSuccessAndPromisesNoTimeThatIsPast() {
+    assertThat(joiningBy(NOW.plusSeconds(60)).line())
+        .contains("at the latest")
+        .doesNotContain("fenced");
+    assertThat(joiningBy(NOW.plusSeconds(60)).isSuccess()).isFalse();
+    assertThat(joiningBy(NOW.plusSeconds(1000)).remedy()).contains("leasehold fenced");
+    assertThat(joiningBy(NOW.minusSeconds(1)).words())
+        .contains("should have ended")
+        .doesNotContain("at the latest");
+    assertThat(verdict(standing(space("disks", Health.WELL, 3))).isSuccess()).isTrue();
+  }
+
+  @Test
+  void theHeadlineNamesTheFailoverAndNotTheWitnessThatIsMissing() {
+    List<Problem> problems =
+        List.of(
+            ProblemKind.OUTAGE_NOT_SURVIVED.problem().because("no answer comes from kvm1"),
+            ProblemKind.FAILOVER_COMING
+                .problem()
+                .with(Problem.Field.HOST, "kvm1")
+                .because("is unresponsive"));
+    HostStanding well = standing(space("disks", Health.WELL, 3));
+    assertThat(new DaemonStanding(well, List.of(), List.of(), problems).verdict(NOW).words())
+        .startsWith("protected, but host kvm1 is unresponsive; the failover");
+  }
+
+  @Test
+  void theHeadlineNamesAStoreByItsPath() {
+    String file = "/srv/leases/__LIBVIRT__DISKS__";
+    LossReport loss =
+        new LossReport(
+            "__LIBVIRT__DISKS__",
+            file,
+            Optional.empty(),
+            NOW,
+            Optional.empty(),
+            "the lockspace file " + file + " was replaced",
+            List.of());
+    assertThat(verdict(standing(Optional.empty(), loss)).words())
+        .endsWith(": the lockspace of /srv/leases was replaced");
   }
 
   /** The page reads the lockspace and the report at different moments. */

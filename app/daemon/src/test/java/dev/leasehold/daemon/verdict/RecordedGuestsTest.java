@@ -143,14 +143,4 @@ class RecordedGuestsTest {
     }
     assertThat(recorded.why("web", NOW)).isEmpty();
   }
-
-  @Test
-  void aHostIsNotAliveWhileItsGuestsCallItUnresponsive() {
-    SeenHost overdue = kvm1(Liveness.ALIVE, 46);
-    assertThat(overdue.agreeingWith(List.of()).liveness()).isEqualTo(Liveness.ALIVE);
-    guest("web", State.FAILING_OVER, "kvm1", "its host is unresponsive");
-    List<Guest> guests = report.build().guests();
-    assertThat(overdue.agreeingWith(guests).liveness()).isEqualTo(Liveness.UNRESPONSIVE);
-    assertThat(kvm1(Liveness.ALIVE, 3).agreeingWith(guests).liveness()).isEqualTo(Liveness.ALIVE);
-  }
 }

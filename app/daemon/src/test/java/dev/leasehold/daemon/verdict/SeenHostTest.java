@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.verdict;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.cluster.Liveness;
+import dev.leasehold.daemon.verdict.HostAge.Known;
+import dev.leasehold.engine.HostState;
+import dev.leasehold.engine.HostView;
+import dev.leasehold.engine.outage.Respite;
+import dev.leasehold.ondisk.Name;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+/** Which hosts are listed, and in which state. The io timeout is 10 s. */
+class SeenHostTest {
+  private static final Instant NOW = Instant.parse("2026-01-02T12:04:05Z");
+
+  private static SeenHost host(int id, String name, Liveness state, int age) {
+    HostAge time = HostAge.of(Duration.ofSeconds(age), Known.SEEN, 10, 60, NOW);
+    return new SeenHost(
+        id, "%016x.%s".formatted(id, name), 1, 1000, 10, state, time, Optional.empty());
+  }
+
+  /** Each row as its host id, followed by the former host ids that it mentions. */
+  private static List<String> rows(SeenHost... hosts) {
+    return SeenHost.byHost(List.of(hosts)).entrySet().stream()
+        .map(
+            row ->
+                row.getKey().hostId()
+                    + " "
+                    + row.getValue().stream().map(SeenHost::hostId).toList())
+        .toList();
+  }
+
+  @Test
+  void aFormerHostIdIsMentionedUntilItsLeasesAreFree() {
+    SeenHost other = host(2, "kvm2", Liveness.ALIVE, 3);
+    SeenHost back = host(3, "kvm1", Liveness.ALIVE, 3);
+    assertThat(rows(host(1, "kvm1", Liveness.UNKNOWN, 2), other, back))
+        .containsExactly("2 []", "3 [1]");
+    assertThat(rows(host(1, "kvm1", Liveness.UNRESPONSIVE, 70), other, back))
+        .containsExactly("2 []", "3 [1]");
+    assertThat(rows(host(1, "kvm1", Liveness.DEAD, 200), other, back))
+        .containsExactly("2 []", "3 []");
+  }
+
+  @Test
+  void aCloneAndItsOriginalAreBothListed() {
+    assertThat(rows(host(1, "kvm1", Liveness.ALIVE, 9), host(3, "kvm1", Liveness.ALIVE, 3)))
+        .containsExactly("1 []", "3 []");
+  }
+
+  @Test
+  void aHostThatHasDiedTwiceIsListedOnce() {
+    assertThat(rows(host(1, "kvm1", Liveness.DEAD, 900), host(3, "kvm1", Liveness.DEAD, 200)))
+        .containsExactly("3 []");
+  }
+
+  /** The state at second 500 of a host whose last renewal was seen at second 100. */
+  private static Liveness unreadSince100(Duration respite) {
+    HostView host =
+        new HostView(
+            2,
+            2,
+            1,
+            Name.of("kvm2"),
+            9,
+            10,
+            1,
+            100,
+            100,
+            0,
+            HostState.FAIL,
+            false,
+            false,
+            60,
+            new Respite(respite, Duration.ZERO, false, false));
+    return SeenHost.of(host, 10, Duration.ofSeconds(500).toNanos(), NOW).liveness();
+  }
+
+  @Test
+  void duringAnOutageOnlyAHostThatAsksForPromisesIsAlive() {
+    assertThat(unreadSince100(Duration.ofSeconds(400))).isEqualTo(Liveness.ALIVE);
+    assertThat(unreadSince100(Duration.ZERO)).isEqualTo(Liveness.UNKNOWN);
+  }
+}
