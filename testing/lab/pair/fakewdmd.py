@@ -6,7 +6,7 @@ usage: fakewdmd.py FIRE_SECONDS, inside a host of lab.sh
 """
 import os, select, signal, socket, struct, sys, time
 
-SIZE, TEST_LIVE, STATUS = 176, 4, 5
+SIZE, REGISTER, TEST_LIVE, STATUS, DUMP_DEBUG = 176, 1, 4, 5, 6
 fire = int(sys.argv[1])
 if not os.path.exists("/run/lab-wdmd.pid"):
     sys.exit("not in a host of the lab")
@@ -14,7 +14,7 @@ os.makedirs("/run/wdmd", exist_ok=True)
 listener = socket.socket(socket.AF_UNIX)
 listener.bind("/run/wdmd/wdmd.sock")
 listener.listen()
-clients, expiry = [], {}  # a client that is gone leaves its test armed
+clients, names, expiry = [], {}, {}  # a client that is gone leaves its test armed
 while not any(0 < at <= time.monotonic() - fire + 1 for at in expiry.values()):
     for ready in select.select([listener] + clients, [], [], 0.2)[0]:
         if ready is listener:
@@ -25,10 +25,16 @@ while not any(0 < at <= time.monotonic() - fire + 1 for at in expiry.values()):
             (command,) = struct.unpack_from("I", message, 4)
             if command == TEST_LIVE:
                 (expiry[ready],) = struct.unpack_from("Q", message, 40)
+            elif command == REGISTER:
+                (pid,) = struct.unpack("i", ready.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 4))
+                names[ready] = b"%s pid %d" % (message[48:].rstrip(b"\0"), pid)
+            elif command == DUMP_DEBUG:
+                ready.sendall(b"".join(b"client 2 name %s fd 8 expire %d\n" % (name, expiry.get(client, 0)) for client, name in names.items()))
             elif command == STATUS:
                 struct.pack_into("I", message, 20, fire)
                 ready.sendall(message)
         except (OSError, struct.error):
             clients.remove(ready)
+            ready.close()
 print("reset", flush=True)
 os.kill(-1, signal.SIGKILL)

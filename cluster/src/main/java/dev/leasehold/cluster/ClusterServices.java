@@ -43,7 +43,11 @@ record ClusterServices(
   }
 
   static Duration poll(LeaseholdConfig config) {
-    return Duration.ofSeconds(Math.min(config.ioTimeout(), LONGEST_POLL.toSeconds()));
+    return poll(config.ioTimeout());
+  }
+
+  static Duration poll(int ioTimeout) {
+    return Duration.ofSeconds(Math.min(ioTimeout, LONGEST_POLL.toSeconds()));
   }
 
   /** The watchdog fire timeout that this daemon obeys, in seconds. */

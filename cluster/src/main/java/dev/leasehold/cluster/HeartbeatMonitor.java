@@ -97,7 +97,10 @@ final class HeartbeatMonitor {
     }
     try {
       int published =
-          HostRecord.read(store.records(), record.ownerId()).map(HostRecord::fireTimeout).orElse(0);
+          HostRecord.fireTimeoutOf(
+              HostRecord.readOfAnyMember(store.records(), record.ownerId()),
+              record.ownerGeneration(),
+              own.watchdogFire());
       Timing its = new Timing(timing.ioTimeout(), Math.max(own.watchdogFire(), published));
       return new Heartbeat(mark, age, last.wasSeen(), its, respite);
     } catch (IOException e) {

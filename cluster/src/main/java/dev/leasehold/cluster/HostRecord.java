@@ -8,6 +8,7 @@ import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.lease.Member;
+import dev.leasehold.lease.Timing;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -16,8 +17,8 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * What a host publishes about itself in each store that it has joined. The record outlives the
- * host's membership, so its {@code member} says whether it belongs to the present delta lease.
+ * What a member publishes about itself in each store that it has joined. The record outlives the
+ * membership, so its {@code member} says whether it belongs to the present delta lease.
  *
  * @param member the host id and the generation with which the host has joined this store
  * @param name the display name of the host
@@ -25,6 +26,8 @@ import java.util.Optional;
  *     next daemon will use if that is longer. Other hosts use it to decide when this host is dead
  * @param settings the values with which its daemon was started
  * @param dead the hosts that it has found dead, in a store with Leasehold's format
+ * @param isRun whether the member is no daemon, but a {@code leasehold run}, a program with the
+ *     library, or another command. Such a record serves only to decide when members are dead
  */
 public record HostRecord(
     Member member,
@@ -32,7 +35,21 @@ public record HostRecord(
     HostFacts facts,
     int fireTimeout,
     ClusterSettings settings,
-    List<ExpiredRenewal> dead) {
+    List<ExpiredRenewal> dead,
+    boolean isRun) {
+
+  /**
+   * The least fire timeout that is assumed of a member without a record, in seconds. Such a member
+   * may run sanlock or an older version, and need not know the settings of any other machine.
+   */
+  public static final int UNPUBLISHED_FIRE_TIMEOUT = Timing.DEFAULT.watchdogFire();
+
+  /**
+   * The key of a run's generation. Its {@code generation} is 0, which no member has. So version
+   * 0.2.0 waits by the run's fire timeout, but does not take the run for a host that lacks HA.
+   */
+  private static final String RUN_GENERATION = "run_generation";
+
   private static final String PREFIX = "host-";
   private static final RecordKind KIND = new RecordKind("host", 1);
   private static final int LONGEST_FIRE_TIMEOUT = 3600;
@@ -54,19 +71,25 @@ public record HostRecord(
     dead = dead.stream().limit(ExpiredRenewal.MOST_PUBLISHED).toList();
   }
 
-  /** A record that names no dead host. */
+  /** The record of a daemon that names no dead host. */
   public HostRecord(
       Member member, String name, HostFacts facts, int fireTimeout, ClusterSettings settings) {
-    this(member, name, facts, fireTimeout, settings, List.of());
+    this(member, name, facts, fireTimeout, settings, List.of(), false);
   }
 
   /**
-   * Reads the record of a host id.
+   * Reads the record of the daemon that has, or last had, a host id.
    *
-   * @return empty if there is none, as for a host with sanlock's daemon, or if it is damaged
+   * @return empty if there is none, as for a run or a host with sanlock's daemon, or if it is
+   *     damaged
    * @throws IOException if the storage fails
    */
   public static Optional<HostRecord> read(Records records, long hostId) throws IOException {
+    return readOfAnyMember(records, hostId).filter(record -> !record.isRun());
+  }
+
+  /** Like {@link #read}, but also returns the record of a run. */
+  static Optional<HostRecord> readOfAnyMember(Records records, long hostId) throws IOException {
     try {
       Optional<Fields> fields = records.read(nameOf(hostId), KIND);
       return fields.isEmpty() ? Optional.empty() : Optional.of(of(hostId, fields.get()));
@@ -75,7 +98,7 @@ public record HostRecord(
     }
   }
 
-  /** The intact records of all hosts that have ever been in a store. */
+  /** The intact records of all daemons that have ever been in a store. */
   public static List<HostRecord> readAll(Records records) throws IOException {
     List<HostRecord> all = new ArrayList<>();
     for (String name : records.names(PREFIX)) {
@@ -97,8 +120,10 @@ public record HostRecord(
     for (Key key : ClusterSettings.KEYS) {
       fields.find(key.text()).ifPresent(value -> settings.put(key, value));
     }
+    boolean isRun = fields.find(RUN_GENERATION).isPresent();
     return new HostRecord(
-        new Member(hostId, fields.get("generation", Long::parseUnsignedLong)),
+        new Member(
+            hostId, fields.get(isRun ? RUN_GENERATION : "generation", Long::parseUnsignedLong)),
         fields.text("name"),
         new HostFacts(
             fields.text("version"),
@@ -110,13 +135,15 @@ public record HostRecord(
             HostSetup.in(fields)),
         Math.clamp(fields.get("fire_timeout", Integer::parseInt), 0, LONGEST_FIRE_TIMEOUT),
         new ClusterSettings(settings),
-        fields.all("dead", ExpiredRenewal::parse));
+        fields.all("dead", ExpiredRenewal::parse),
+        isRun);
   }
 
   void write(Records records) throws IOException {
+    String generation = Long.toUnsignedString(member.generation());
     Fields fields =
         new Fields()
-            .put("generation", Long.toUnsignedString(member.generation()))
+            .put("generation", isRun ? "0" : generation)
             .put("name", name)
             .put("version", facts.version())
             .put("watchdog", facts.hasWatchdog())
@@ -124,6 +151,9 @@ public record HostRecord(
             .putAll("address", facts.addresses())
             .put("fire_timeout", fireTimeout)
             .putAll("dead", dead.stream().map(ExpiredRenewal::text).toList());
+    if (isRun) {
+      fields.put(RUN_GENERATION, generation);
+    }
     if (facts.isUnprotected()) {
       fields.put("unprotected", true);
     }
@@ -144,6 +174,21 @@ public record HostRecord(
   /** Whether the host obeys this value of a setting of the cluster. */
   public boolean obeys(Key key, String value) {
     return published(value).equals(settings.values().get(key));
+  }
+
+  /**
+   * The fire timeout to assume of a member, in seconds.
+   *
+   * @param record the record of its host id, which a former member may have left
+   * @param generation the generation of its delta lease
+   * @param unpublished what to assume if the member has published none, if that is longer than
+   *     {@link #UNPUBLISHED_FIRE_TIMEOUT}
+   */
+  static int fireTimeoutOf(Optional<HostRecord> record, long generation, int unpublished) {
+    int stored = record.map(HostRecord::fireTimeout).orElse(0);
+    return record.filter(it -> it.member().generation() == generation).isPresent()
+        ? stored
+        : Math.max(stored, Math.max(unpublished, UNPUBLISHED_FIRE_TIMEOUT));
   }
 
   /** Whether the host's daemon was started with {@code restart_guests}. */
@@ -170,6 +215,7 @@ public record HostRecord(
             facts.setup()),
         fireTimeout,
         settings,
-        dead);
+        dead,
+        isRun);
   }
 }

@@ -4,16 +4,19 @@ package dev.leasehold.cluster;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.BoundedCalls;
+import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.engine.EngineConfig.Setting;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
+import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.outage.OutageView;
+import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.HostPublications;
 import dev.leasehold.lease.Member;
-import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.SafeText;
 import dev.leasehold.storage.Reason;
@@ -35,25 +38,27 @@ import java.util.stream.Stream;
 /**
  * The {@link HostRecord}s of one store. The registry publishes this host's record, reads the
  * records of the other hosts, and tells the engine their watchdog fire timeouts
- * (docs/decisions/0082-hosts-publish-their-times.md), and which hosts they have found dead.
- * Thread-safe.
+ * (docs/decisions/0082-hosts-publish-their-times.md), and which hosts they have found dead. A
+ * daemon drives it from its {@link StoreMembership}, and any other member from a {@link
+ * RunPublisher}. Thread-safe.
  */
 final class HostRegistry implements HostPublications {
   /** The least time between two publications in which only the free memory has changed. */
   private static final Duration ROOM = Duration.ofMinutes(1);
 
-  /** The fire timeout of a host that has published none, in seconds. */
-  private static final int USUAL = Timing.DEFAULT.watchdogFire();
-
   private static final HostFacts NO_FACTS = new HostFacts("", false, 0);
-  private static final Reading NOTHING = new Reading(Long.MIN_VALUE, Map.of(), Map.of(), Set.of());
+  private static final Reading NOTHING =
+      new Reading(Long.MIN_VALUE, Map.of(), Map.of(), Set.of(), 0);
 
   /** The longest name of a Linux host, in bytes. Each report has a copy of every name. */
   private static final int MOST_SHOWN = 64;
 
-  private final ClusterServices services;
+  private final LeaseManager manager;
+  private final Clock clock;
   private final LeaseStore store;
   private final Supplier<HostFacts> facts;
+  private final Supplier<ClusterSettings> settings;
+  private final boolean isRun;
   private final Supplier<OptionalInt> clusterFireTimeout;
   private final BoundedCalls reads;
 
@@ -74,18 +79,14 @@ final class HostRegistry implements HostPublications {
    * @param begun when the reads began, by the boot-time clock
    * @param members the generation of each host id that was in use; a record outlives its host
    * @param dead the present records of members that some host has found dead
+   * @param longest the longest fire timeout in the records, in seconds
    */
   private record Reading(
       long begun,
       Map<Long, Optional<HostRecord>> records,
       Map<Long, Long> members,
-      Set<ExpiredRenewal> dead) {
-    /** Whether a record may be that of the host which has its host id now. */
-    boolean isCurrent(HostRecord record) {
-      Member member = record.member();
-      return members.getOrDefault(member.hostId(), member.generation()) == member.generation();
-    }
-  }
+      Set<ExpiredRenewal> dead,
+      int longest) {}
 
   /**
    * What the read of one host's record has found.
@@ -102,6 +103,8 @@ final class HostRegistry implements HostPublications {
   private record Published(HostRecord record, long at) {}
 
   /**
+   * Creates the registry of a daemon.
+   *
    * @param clusterFireTimeout the fire timeout in the cluster's settings, as far as this host knows
    */
   HostRegistry(
@@ -109,12 +112,43 @@ final class HostRegistry implements HostPublications {
       LeaseStore store,
       Supplier<HostFacts> facts,
       Supplier<OptionalInt> clusterFireTimeout) {
-    this.services = services;
+    this(
+        services.manager(),
+        services.host(),
+        store,
+        facts,
+        services::settingsInEffect,
+        clusterFireTimeout,
+        false);
+  }
+
+  /** Creates the registry of a member that is no daemon, and so has only its times to publish. */
+  HostRegistry(
+      LeaseManager manager,
+      HostSystem host,
+      LeaseStore store,
+      Supplier<OptionalInt> clusterFireTimeout) {
+    this(
+        manager, host, store, () -> NO_FACTS, () -> ClusterSettings.NONE, clusterFireTimeout, true);
+  }
+
+  private HostRegistry(
+      LeaseManager manager,
+      HostSystem host,
+      LeaseStore store,
+      Supplier<HostFacts> facts,
+      Supplier<ClusterSettings> settings,
+      Supplier<OptionalInt> clusterFireTimeout,
+      boolean isRun) {
+    this.manager = manager;
+    this.clock = host.clock();
     this.store = store;
     this.facts = facts;
+    this.settings = settings;
     this.clusterFireTimeout = clusterFireTimeout;
-    this.reads = services.host().calls(ClusterServices.CALL, 1);
-    this.writes = services.host().calls(ClusterServices.CALL, 1);
+    this.isRun = isRun;
+    this.reads = host.calls(ClusterServices.CALL, 1);
+    this.writes = host.calls(ClusterServices.CALL, 1);
   }
 
   // ---- the other hosts ----
@@ -123,15 +157,13 @@ final class HostRegistry implements HostPublications {
   public int fireTimeoutOf(long hostId) {
     Reading reading = last;
     Optional<HostRecord> record = reading.records().getOrDefault(hostId, Optional.empty());
-    OptionalInt cluster = clusterFireTimeout.get();
-    int longest = Math.max(record.map(HostRecord::fireTimeout).orElse(0), cluster.orElse(0));
-    // A host without a current record, such as one that runs sanlock, may not know the cluster's
-    // settings. So assume at least the timeout of this host's own files, and at least the default
-    // if the cluster sets a timeout.
-    int ofFiles = services.manager().config().get(Setting.UNPUBLISHED_FIRE_TIMEOUT);
-    int assumed = Math.max(ofFiles, cluster.isPresent() ? USUAL : 0);
-    boolean mayBeUnaware = record.filter(reading::isCurrent).isEmpty();
-    return mayBeUnaware ? Math.max(longest, assumed) : longest;
+    // A member without a record may have its timeout from the same files as any other member.
+    int unpublished =
+        Math.max(manager.config().get(Setting.UNPUBLISHED_FIRE_TIMEOUT), reading.longest());
+    // No member has the generation 0, so the record of a host id that was not seen does not count.
+    long generation = reading.members().getOrDefault(hostId, 0L);
+    int ofMember = HostRecord.fireTimeoutOf(record, generation, unpublished);
+    return Math.max(ofMember, clusterFireTimeout.get().orElse(0));
   }
 
   @Override
@@ -147,13 +179,14 @@ final class HostRegistry implements HostPublications {
   }
 
   /**
-   * The host records of the hosts that have not left, as they were read last, by rising host id.
+   * The host records of the daemons that have not left, as they were read last, by rising host id.
    */
   List<HostRecord> hosts() {
     Reading reading = last;
     return reading.records().values().stream()
         .flatMap(Optional::stream)
-        .filter(record -> reading.members().containsKey(record.member().hostId()))
+        .filter(
+            record -> !record.isRun() && reading.members().containsKey(record.member().hostId()))
         .toList();
   }
 
@@ -189,7 +222,7 @@ final class HostRegistry implements HostPublications {
   private Optional<String> read() throws LeaseFailure {
     Map<Long, Long> members = new TreeMap<>();
     Set<ExpiredRenewal> present = new HashSet<>();
-    for (HostView host : services.manager().lockspaces().hostsIfKnown(lockspace())) {
+    for (HostView host : seenHosts()) {
       if (host.state() != HostState.FREE) {
         members.put(host.hostId(), host.generation());
         present.add(ExpiredRenewal.of(host));
@@ -197,7 +230,7 @@ final class HostRegistry implements HostPublications {
     }
     Set<Long> hostIds = new TreeSet<>(asked);
     hostIds.addAll(members.keySet());
-    long begun = services.clock().bootNanos();
+    long begun = clock.bootNanos();
     Map<Long, Optional<HostRecord>> records = new TreeMap<>();
     Set<ExpiredRenewal> dead = new HashSet<>();
     Optional<String> unreadable = Optional.empty();
@@ -211,8 +244,23 @@ final class HostRegistry implements HostPublications {
         dead.addAll(found.dead());
       }
     }
-    last = new Reading(begun, records, members, dead);
+    int longest =
+        records.values().stream()
+            .flatMap(Optional::stream)
+            .mapToInt(HostRecord::fireTimeout)
+            .max()
+            .orElse(0);
+    last = new Reading(begun, records, members, dead, longest);
     return unreadable;
+  }
+
+  /** The hosts that the engine has seen, also during a join that waits for a host id's owner. */
+  List<HostView> seenHosts() {
+    try {
+      return manager.lockspaces().hostStatus(lockspace());
+    } catch (LeaseException e) {
+      return List.of(); // The join has not begun, or the lockspace was left.
+    }
   }
 
   private Found find(long hostId, Set<ExpiredRenewal> present) {
@@ -240,7 +288,13 @@ final class HostRegistry implements HostPublications {
   private HostRecord kept(HostRecord record) {
     if (store.address().identity().isPresent()) {
       return new HostRecord(
-          record.member(), "", NO_FACTS, record.fireTimeout(), ClusterSettings.NONE);
+          record.member(),
+          "",
+          NO_FACTS,
+          record.fireTimeout(),
+          ClusterSettings.NONE,
+          List.of(),
+          record.isRun());
     }
     HostFacts told = record.facts();
     return new HostRecord(
@@ -254,7 +308,9 @@ final class HostRegistry implements HostPublications {
             told.isUnprotected(),
             told.leasesNetworkDisks()),
         record.fireTimeout(),
-        record.settings());
+        record.settings(),
+        List.of(),
+        record.isRun());
   }
 
   private static String shown(String text) {
@@ -272,7 +328,7 @@ final class HostRegistry implements HostPublications {
 
   private Optional<HostRecord> read(long hostId) throws LeaseFailure {
     try {
-      return HostRecord.read(store.records(), hostId);
+      return HostRecord.readOfAnyMember(store.records(), hostId);
     } catch (IOException e) {
       throw LeaseFailure.unavailable(
           ("the record of host id %s in %s cannot be read: %s. Until it can, the leases of that"
@@ -292,14 +348,17 @@ final class HostRegistry implements HostPublications {
    */
   void requirePublished(LockspaceView member) throws LeaseFailure {
     try {
-      if (!hasPublished(member, services.fireTimeout())) {
+      if (!hasPublished(member, ownFireTimeout())) {
         publish(member);
       }
     } catch (LeaseFailure e) {
       // Other hosts also use the timeout in the record that an earlier generation of this host
       // id has left.
-      int assumed = Math.max(USUAL, own.map(it -> it.record().fireTimeout()).orElse(0));
-      if (services.fireTimeout() > assumed || e.kind() == LeaseFailure.Kind.HANGS) {
+      int assumed =
+          Math.max(
+              HostRecord.UNPUBLISHED_FIRE_TIMEOUT,
+              own.map(it -> it.record().fireTimeout()).orElse(0));
+      if (ownFireTimeout() > assumed || e.kind() == LeaseFailure.Kind.HANGS) {
         throw e;
       }
     }
@@ -311,6 +370,10 @@ final class HostRegistry implements HostPublications {
         .filter(record -> record.member().equals(memberOf(member)))
         .filter(record -> record.fireTimeout() >= fireTimeout)
         .isPresent();
+  }
+
+  private int ownFireTimeout() {
+    return manager.config().get(Setting.WATCHDOG_FIRE_TIMEOUT);
   }
 
   private static Member memberOf(LockspaceView member) {
@@ -339,7 +402,7 @@ final class HostRegistry implements HostPublications {
    */
   private List<ExpiredRenewal> foundDead() {
     List<ExpiredRenewal> dead =
-        services.manager().lockspaces().hostsIfKnown(lockspace()).stream()
+        manager.lockspaces().hostsIfKnown(lockspace()).stream()
             .filter(host -> host.state() == HostState.DEAD && !host.declaredDead())
             .map(ExpiredRenewal::of)
             .toList();
@@ -347,12 +410,7 @@ final class HostRegistry implements HostPublications {
   }
 
   private boolean hasLeaseholdFormat() {
-    return services
-        .manager()
-        .outages()
-        .view(lockspace())
-        .filter(OutageView::hasLeaseholdFormat)
-        .isPresent();
+    return manager.outages().view(lockspace()).filter(OutageView::hasLeaseholdFormat).isPresent();
   }
 
   /**
@@ -363,12 +421,14 @@ final class HostRegistry implements HostPublications {
     HostRecord wanted =
         new HostRecord(
             memberOf(member),
-            services.manager().config().shownHostName(),
+            // Version 0.2.0 lists the record of a run, which must not have the name of its host.
+            isRun ? manager.config().hostName().toString() : manager.config().shownHostName(),
             facts.get(),
-            Math.max(services.fireTimeout(), clusterFireTimeout.get().orElse(0)),
-            services.settingsInEffect(),
-            knownDead());
-    long now = services.clock().bootNanos();
+            Math.max(ownFireTimeout(), clusterFireTimeout.get().orElse(0)),
+            settings.get(),
+            knownDead(),
+            isRun);
+    long now = clock.bootNanos();
     long lastWrite = own.map(Published::at).orElse(now);
     Optional<HostRecord> stored = read(wanted.member().hostId());
     own = stored.map(record -> new Published(record, lastWrite));

@@ -34,7 +34,6 @@ import dev.leasehold.engine.outage.WitnessNotes;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.lease.Clock;
-import dev.leasehold.lease.HostPublications;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Predecessor;
 import dev.leasehold.linux.LinuxClock;
@@ -50,7 +49,6 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -318,7 +316,7 @@ class StoreMembershipTest {
                 "all", () -> List.of(interrupted),
                 "awaitLockspace", awaited,
                 "find", Optional::empty,
-                "hostsIfKnown", () -> List.of(),
+                "hostStatus", () -> List.of(),
                 "waitBy", () -> null));
     LeaseManager manager =
         proxy(
@@ -446,27 +444,11 @@ class StoreMembershipTest {
     EngineConfig engine =
         EngineConfig.of(Name.of("kvm1"))
             .withWatchdog(15, 0)
-            .with(EngineConfig.Setting.UNPUBLISHED_FIRE_TIMEOUT, 60);
+            .with(EngineConfig.Setting.UNPUBLISHED_FIRE_TIMEOUT, 90);
     LeaseManager manager =
         proxy(LeaseManager.class, Map.of("lockspaces", this::noLockspaces, "config", () -> engine));
 
-    assertThat(membership(manager, config("")).registry().fireTimeoutOf(2)).isEqualTo(60);
-  }
-
-  @Test
-  void aCommandWaitsByItsOwnFilesInAStoreWithoutRecords() {
-    List<HostPublications> given = new ArrayList<>();
-    Object lockspaces =
-        Proxy.newProxyInstance(
-            Lockspaces.class.getClassLoader(),
-            new Class<?>[] {Lockspaces.class},
-            (_, _, arguments) -> given.add((HostPublications) arguments[2]));
-    StoreAddress store = StoreAddress.primary(directory.toString());
-
-    PublicationSnapshot.apply(
-        engineIn("boot", lockspaces), host(), store, 60, Duration.ofMinutes(2));
-
-    assertThat(given).singleElement().returns(60, timeouts -> timeouts.fireTimeoutOf(2));
+    assertThat(membership(manager, config("")).registry().fireTimeoutOf(2)).isEqualTo(90);
   }
 
   /** The daemon was restarted during an outage of an additional store, and prolongs its lease. */
@@ -516,9 +498,11 @@ class StoreMembershipTest {
     Records records = LeaseStore.at(host(), config.primary()).records();
     List<ExpiredRenewal> dead = List.of(new ExpiredRenewal(1, 1, 900));
     HostFacts facts = new HostFacts("test", false, 0);
-    new HostRecord(new Member(3, 7), "kvm3", facts, 60, ClusterSettings.NONE, dead).write(records);
+    new HostRecord(new Member(3, 7), "kvm3", facts, 60, ClusterSettings.NONE, dead, false)
+        .write(records);
     List<HostView> hosts = List.of(seen(1, HostState.UNKNOWN), seen(3, HostState.LIVE));
-    Lockspaces lockspaces = proxy(Lockspaces.class, Map.of("hostsIfKnown", () -> hosts));
+    Lockspaces lockspaces =
+        proxy(Lockspaces.class, Map.of("hostsIfKnown", () -> hosts, "hostStatus", () -> hosts));
     EngineConfig engine = EngineConfig.of(Name.of("kvm3"));
     LeaseManager manager =
         proxy(LeaseManager.class, Map.of("lockspaces", () -> lockspaces, "config", () -> engine));
@@ -535,7 +519,8 @@ class StoreMembershipTest {
     LeaseholdConfig config = config("disk_lease_dir = \"" + directory + "\"\n");
     List<HostView> hosts =
         List.of(seen(1, HostState.LIVE), seen(2, HostState.LIVE), seen(3, HostState.LIVE));
-    Lockspaces lockspaces = proxy(Lockspaces.class, Map.of("hostsIfKnown", () -> hosts));
+    Lockspaces lockspaces =
+        proxy(Lockspaces.class, Map.of("hostsIfKnown", () -> hosts, "hostStatus", () -> hosts));
     LeaseManager manager = proxy(LeaseManager.class, Map.of("lockspaces", () -> lockspaces));
     Object records =
         Proxy.newProxyInstance(

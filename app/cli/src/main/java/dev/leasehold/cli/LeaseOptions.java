@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli;
 
+import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
@@ -54,13 +55,12 @@ final class LeaseOptions {
   /**
    * Returns the watchdog timeout in seconds that is assumed for hosts that publish none, such as
    * those with sanlock's daemon. Such hosts know nothing of the cluster's settings or of fast
-   * failover, so the value comes from this host's own files. A shorter timeout that this daemon has
-   * kept from the previous daemon does not apply to them either.
+   * failover, so the value is the longest that this host's own files have, and at least the
+   * default.
    */
   private static int unpublishedFireTimeout(ConfigFiles files, DaemonOptions sanlockConf) {
-    int ofSanlock = sanlockConf.watchdogFireTimeout();
-    int configured = filesFireTimeout(files, sanlockConf);
-    return files.config().outages().failsOverFast() ? Math.max(configured, ofSanlock) : configured;
+    int longest = Math.max(filesFireTimeout(files, sanlockConf), sanlockConf.watchdogFireTimeout());
+    return Math.max(longest, HostRecord.UNPUBLISHED_FIRE_TIMEOUT);
   }
 
   /** Returns the watchdog timeout in seconds of this host's files, without the cluster's one. */

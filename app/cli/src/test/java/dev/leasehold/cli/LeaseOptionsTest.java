@@ -103,10 +103,12 @@ class LeaseOptionsTest {
 
   /** After fast_failover was switched off, a daemon that takes over guests keeps its 15 s. */
   @Test
-  void hostsThatPublishNoFireTimeoutHaveThatOfTheFiles(@TempDir Path state) throws Exception {
+  void hostsThatPublishNoFireTimeoutHaveThatOfTheFilesAndAMinuteAtLeast(@TempDir Path state)
+      throws Exception {
     DaemonOption unpublished = DaemonOption.UNPUBLISHED_FIRE_TIMEOUT;
-    assertThat(options("", sanlockConf()).number(unpublished)).isEqualTo(30);
-    assertThat(options("watchdog_fire_timeout = 4\n").number(unpublished)).isEqualTo(4);
+    assertThat(options("", sanlockConf()).number(unpublished)).isEqualTo(60);
+    assertThat(options("watchdog_fire_timeout = 4\n").number(unpublished)).isEqualTo(60);
+    assertThat(sanlockConf().number(unpublished)).as("without leasehold.conf").isEqualTo(60);
     assertThat(options("watchdog_fire_timeout = 15\nfast_failover = 1\n").number(unpublished))
         .isEqualTo(60);
 

@@ -6,6 +6,7 @@ import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.engine.spi.StopSwitch;
 import dev.leasehold.lease.Pause;
@@ -46,6 +47,11 @@ public final class HostPorts {
   /** Returns the access to the processes of this host. */
   public static LinuxProcesses processes() {
     return PORTS.processes();
+  }
+
+  /** Returns the port that starts background tasks. */
+  public static Tasks tasks() {
+    return PORTS.tasks();
   }
 
   /** Returns a {@link Pause} that is never cancelled. */

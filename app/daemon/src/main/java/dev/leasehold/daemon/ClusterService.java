@@ -14,7 +14,9 @@ import dev.leasehold.guests.host.ThisMachine;
 import dev.leasehold.guests.leases.DiskLeases;
 import dev.leasehold.guests.leases.Log;
 import dev.leasehold.guests.record.GuestStore;
+import dev.leasehold.linux.Threads;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -26,6 +28,8 @@ import java.util.function.Supplier;
  * socket.
  */
 public final class ClusterService implements Service {
+  private static final Duration WATCHDOG_POLL = Duration.ofSeconds(5);
+
   private final DaemonContext context;
   private final LeaseholdConfig config;
   private final HostSystem host;
@@ -34,6 +38,8 @@ public final class ClusterService implements Service {
   private final Cluster cluster;
   private final OutageReporter outages;
   private final AtomicBoolean hasBegun = new AtomicBoolean();
+  private volatile OtherWatchdogClients watchdogClients = OtherWatchdogClients.NONE;
+  private volatile boolean closed;
 
   /**
    * Creates the cluster of this configuration.
@@ -67,7 +73,7 @@ public final class ClusterService implements Service {
     this.cluster =
         new Cluster(
             context.manager(), host, context.tasks(), config, facts, witnesses, sealed, log());
-    this.outages = new OutageReporter(context, config, cluster, witnesses);
+    this.outages = new OutageReporter(context, config, cluster, witnesses, () -> watchdogClients);
   }
 
   /** Returns the cluster. */
@@ -115,6 +121,14 @@ public final class ClusterService implements Service {
       cluster.start();
       context.kept().dropOtherPorts(config.outages().listen());
       witnesses.start(cluster::needsWitnesses, cluster::receive);
+      Threads.start("leasehold-watchdog-clients", this::pollWatchdogClients);
+    }
+  }
+
+  private void pollWatchdogClients() {
+    while (!closed) {
+      watchdogClients = OtherWatchdogClients.find(context, cluster.outages());
+      context.tasks().sleep(WATCHDOG_POLL);
     }
   }
 
@@ -125,6 +139,7 @@ public final class ClusterService implements Service {
 
   @Override
   public void close() {
+    closed = true;
     cluster.close();
     witnesses.close();
   }

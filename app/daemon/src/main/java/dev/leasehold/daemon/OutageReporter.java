@@ -21,6 +21,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -30,7 +31,11 @@ import java.util.stream.Stream;
  * memory. Thread-safe.
  */
 record OutageReporter(
-    DaemonContext context, LeaseholdConfig config, Cluster cluster, WitnessSocket socket)
+    DaemonContext context,
+    LeaseholdConfig config,
+    Cluster cluster,
+    WitnessSocket socket,
+    Supplier<OtherWatchdogClients> watchdogClients)
     implements LeaseListener {
 
   /**
@@ -133,7 +138,7 @@ record OutageReporter(
   private Optional<String> obstacle(OutageStanding standing) {
     OutageView view = standing.view();
     if (view.survivesOutage()) {
-      return Optional.empty();
+      return watchdogClients.get().obstacleTo(standing.store().lockspacePath());
     }
     return Optional.of(
         view.terms().isPresent() ? withoutPromise(standing) : withoutTerms(standing));

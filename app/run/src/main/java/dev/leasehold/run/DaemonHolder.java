@@ -79,7 +79,7 @@ final class DaemonHolder {
             ExitCode.IO_ERROR,
             "this host's daemon does not answer: "
                 + Printable.line(String.valueOf(e.getMessage()))
-                + "\nCheck its log, or let the run join by itself with --own-engine.",
+                + "\nCheck its log: journalctl -u leasehold",
             e);
       }
     }
@@ -120,6 +120,25 @@ final class DaemonHolder {
         leaseFiles.make(
             disk, reader.geometry(directory).orElse(Geometry.SECTOR_512), highestHostId());
       }
+    }
+  }
+
+  /** Returns the version of the only lease of this holder, which must be exclusive. */
+  long lver(Disk disk) throws IOException, SanlockException {
+    String held;
+    try {
+      held = holder.inquire();
+    } catch (SanlockException e) {
+      if (!e.is(ErrorCode.ELIBSCN)) {
+        throw e;
+      }
+      return leaseFiles.lver(disk); // The daemon cannot show a path with a space.
+    }
+    try {
+      // The answer is LOCKSPACE:RESOURCE:PATH:OFFSET:LVER.
+      return Long.parseLong(held.substring(held.lastIndexOf(':') + 1).strip());
+    } catch (NumberFormatException e) {
+      throw new IOException("it reports no version for the lease: \"" + held + "\"", e);
     }
   }
 

@@ -85,7 +85,7 @@ record DaemonSource(RunOptions options, ServingDaemon found) implements LeaseSou
     if (refused.isPresent()) {
       return new Denial(refused.get().code(), () -> holder.refusal(refused.get()));
     }
-    long lver = lease.mode() == DiskMode.SHARED ? 0 : lver(process.inquire());
+    long lver = lease.mode() == DiskMode.SHARED ? 0 : holder.lver(lease);
     DaemonGrant grant = new DaemonGrant(options.directory(), daemon, process, holder, lver);
     grant.poll(); // the acquisition may have taken long
     Threads.start("leasehold poll " + lease.leaseName(), grant::watch);
@@ -107,15 +107,6 @@ record DaemonSource(RunOptions options, ServingDaemon found) implements LeaseSou
 
   private static boolean keepsLeases(DaemonSpace space) {
     return space.health() != Health.LOST && space.health() != Health.LEAVING;
-  }
-
-  /** Takes the version from the end of {@code LOCKSPACE:RESOURCE:PATH:OFFSET:LVER}. */
-  private static long lver(String held) throws IOException {
-    try {
-      return Long.parseLong(held.substring(held.lastIndexOf(':') + 1).strip());
-    } catch (NumberFormatException e) {
-      throw new IOException("it reports no version for the lease: \"" + held + "\"", e);
-    }
   }
 
   @Override

@@ -174,6 +174,18 @@ final class DirectLeaseAccess {
     }
   }
 
+  /** Reads the version of a lease that the daemon holds exclusively. */
+  long lver(Disk disk) throws IOException {
+    String path = options.leasePath(disk);
+    try (BlockStore store = storage.openReadOnly(path, timeout)) {
+      return held(disk, store)
+          .orElseThrow(() -> new IOException(path + " does not name this host as its owner"))
+          .lver();
+    } catch (StorageException | LeaseException e) {
+      throw new IOException(path + " cannot be read: " + e.getMessage(), e);
+    }
+  }
+
   /**
    * Writes the holder note (docs/internals/holder-note.md), which is used only to name the holder
    * in messages. A repeated call writes only if the hold is still the same, because the daemon may

@@ -36,13 +36,15 @@ final class EngineLeases implements RunLeases {
 
   /**
    * @param watchdog resets this host if the leases are lost and the command cannot be ended
+   * @param unpublishedFire see {@link WatchdogFire#outsideTheCluster}
    */
-  EngineLeases(Needs run, RunWatchdog watchdog) {
+  EngineLeases(Needs run, RunWatchdog watchdog, int unpublishedFire) {
     this.run = run;
     this.engine =
         OwnEngine.start(
             run.options(),
             run.options().grace(),
+            unpublishedFire,
             watchdog,
             run.terminal(),
             run.entry(),
@@ -53,7 +55,7 @@ final class EngineLeases implements RunLeases {
 
   @Override
   public void take(ProcessId command) throws Failure, InterruptedException {
-    LockspaceView view = engine.join(JoinOptions.OnLoss.SIGNAL);
+    LockspaceView view = engine.join(JoinOptions.OnLoss.SIGNAL, run.announcer()::say);
     run.losses().renewed(LOCKSPACE, 0);
     run.interruption().abortWith(manager.leases()::stop);
     HolderId holder;

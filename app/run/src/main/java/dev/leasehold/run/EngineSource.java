@@ -36,17 +36,19 @@ record EngineSource(OwnEngine engine) implements LeaseSource {
     new Reaper(LocalRuns.HERE, options.directory(), options.watchdogFire())
         .reap()
         .forEach(EngineSource::warn);
+    int unpublishedFire = WatchdogFire.outsideTheCluster();
     String path = LocalRuns.realPath(options.directory());
     RunEntry entry =
         LocalRuns.HERE.enter(
             RunRecord.of(path, options.ioTimeout(), options.commandLine(), List.of()));
     int grace = ProcessLease.graceSeconds(options);
     OwnEngine engine =
-        OwnEngine.start(options, grace, new NoWatchdog(), terminal, entry, new Interruption());
+        OwnEngine.start(
+            options, grace, unpublishedFire, new NoWatchdog(), terminal, entry, new Interruption());
     EngineSource source = new EngineSource(engine);
     boolean joined = false;
     try {
-      engine.join(JoinOptions.OnLoss.TELL_THEN_KILL);
+      engine.join(JoinOptions.OnLoss.TELL_THEN_KILL, EngineSource::warn);
       joined = true;
       return source;
     } catch (InterruptedException e) {

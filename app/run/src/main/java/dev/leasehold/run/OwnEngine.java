@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run;
 
-import dev.leasehold.cluster.PublicationSnapshot;
+import dev.leasehold.cluster.RunPublisher;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.engine.EngineConfig;
+import dev.leasehold.engine.EngineConfig.Setting;
 import dev.leasehold.engine.JoinOptions;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
@@ -35,16 +39,19 @@ record OwnEngine(
     RunEntry entry,
     Interruption interruption,
     LeaseManager manager,
+    RunPublisher publisher,
     HostRecords records) {
 
   /**
-   * Starts the engine, without accessing the storage.
+   * Starts the engine, without waiting for the storage.
    *
    * @param grace the seconds from a loss of the leases until the engine kills their holders
+   * @param unpublishedFire see {@link WatchdogFire#outsideTheCluster}
    */
   static OwnEngine start(
       RunOptions options,
       int grace,
+      int unpublishedFire,
       Watchdog watchdog,
       Terminal terminal,
       RunEntry entry,
@@ -53,21 +60,34 @@ record OwnEngine(
         EngineConfig.of(Name.ofOwner(entry.run().owner()))
             .withNodeName(HostName.current())
             .withIoTimeout(options.ioTimeout())
-            .withWatchdog(options.watchdogFire(), grace);
+            .withWatchdog(options.watchdogFire(), grace)
+            .with(Setting.UNPUBLISHED_FIRE_TIMEOUT, unpublishedFire);
+    LeaseManager manager = HostPorts.engine(config, watchdog);
+    RunPublisher publisher =
+        new RunPublisher(
+            manager, HostPorts.system(), HostPorts.tasks(), options.directory().store().address());
     HostRecords records = new HostRecords(options.directory(), options.watchdogFire());
-    return new OwnEngine(
-        options, terminal, entry, interruption, HostPorts.engine(config, watchdog), records);
+    return new OwnEngine(options, terminal, entry, interruption, manager, publisher, records);
   }
 
-  /** Joins the lockspace, and records that this process may write to leases from now on. */
-  LockspaceView join(JoinOptions.OnLoss onLoss) throws Failure, InterruptedException {
-    PublicationSnapshot.apply(
-        manager,
-        HostPorts.system(),
-        options.directory().store().address(),
-        options.directory().isDefault() ? 0 : WatchdogFire.outsideTheCluster(),
-        Duration.ofSeconds(options.ioTimeout()));
+  /**
+   * Joins the lockspace, publishes the watchdog timeout, and records that this process may write to
+   * leases from now on.
+   *
+   * @param warn receives a message if the records of other members cannot be read
+   */
+  LockspaceView join(JoinOptions.OnLoss onLoss, Consumer<String> warn)
+      throws Failure, InterruptedException {
     LockspaceView view = new Joiner(this, onLoss).join();
+    try {
+      publisher.publish(view).map(Printable::line).ifPresent(warn);
+    } catch (LeaseFailure e) {
+      throw new Failure(
+          ExitCode.JOIN_FAILED,
+          "other hosts cannot be told to wait for this host's watchdog_fire_timeout of %d s\n%s"
+              .formatted(options.watchdogFire(), Printable.line(e.words())),
+          e);
+    }
     entry.change(record -> record.in(Phase.ACQUIRING));
     return view;
   }
@@ -79,6 +99,7 @@ record OwnEngine(
    * @param say receives a message for each step that fails
    */
   void leave(BooleanSupplier isLost, Consumer<String> say) {
+    publisher.close();
     RunRecord last = entry.run();
     try {
       if (last.phase() != Phase.JOINING) {

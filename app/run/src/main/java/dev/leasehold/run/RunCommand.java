@@ -37,7 +37,9 @@ public final class RunCommand implements Command {
                 + " who. The exit code is that of COMMAND; docs/reference/cli.md lists the others.",
             "COMMAND must stay in the foreground. Processes that it leaves behind keep the leases"
                 + " held until they end. If the leases are lost because the storage cannot be"
-                + " reached, COMMAND is ended before any other host may take them.")
+                + " reached, COMMAND is ended before any other host may take them.",
+            "If this host's daemon has joined the lease directory, it holds the leases for root and"
+                + " for operators. --host-id, --io-timeout and --no-watchdog have no effect then.")
         .with(
             Option.repeated(
                 "disk",
@@ -101,12 +103,8 @@ public final class RunCommand implements Command {
                 "no-watchdog",
                 "With --lease-dir: run without wdmd, which resets this host if the leases are lost"
                     + " and what COMMAND wrote could still reach a disk."),
-            Option.flag(
-                "own-engine",
-                "Join the lease directory by itself, also if this host's daemon (Leasehold's or"
-                    + " sanlock's) has joined it and could hold the leases. So does a run with"
-                    + " --no-watchdog, --io-timeout or a --host-id."),
             Option.flag("quiet", "Print only errors."))
+        .stillAccepting("own-engine")
         .followedBy("COMMAND [ARG]...")
         .example(
             "leasehold run --disk vm.qcow2 -- qemu-system-x86_64 -drive file=vm.qcow2",

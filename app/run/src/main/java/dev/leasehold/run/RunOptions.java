@@ -29,14 +29,14 @@ import java.util.stream.Stream;
  * @param command the command and its arguments
  * @param hostId the host id to take; empty for one that is free
  * @param ioTimeout the io timeout (N) in seconds
- * @param watchdogFire the watchdog timeout (W) in seconds of the hosts that share the directory
+ * @param watchdogFire the watchdog timeout (W) in seconds that the run obeys
  * @param grace seconds from the loss of the leases, or SIGTERM, to SIGKILL
  * @param maxHosts how many host ids a new lease has room for, at least; empty for the default
  * @param watchdog whether wdmd may reset this host
  * @param patience how long to wait for a lease that is in use; zero to give up at once
  * @param quiet whether to print only errors
- * @param ownEngine whether the run joins the lockspace itself even if this host's daemon has joined
- *     it
+ * @param joinOptions the given options that have an effect only if the run joins the lockspace
+ *     itself
  */
 record RunOptions(
     LeaseDirectory directory,
@@ -51,7 +51,7 @@ record RunOptions(
     boolean watchdog,
     Duration patience,
     boolean quiet,
-    boolean ownEngine) {
+    List<String> joinOptions) {
 
   /** The default grace period in seconds, which is the same as sanlock's. */
   private static final int DEFAULT_GRACE = 40;
@@ -91,7 +91,7 @@ record RunOptions(
         !arguments.flag("no-watchdog"),
         wait,
         arguments.flag("quiet"),
-        saysHowToJoin(arguments));
+        joinOptions(arguments));
   }
 
   /**
@@ -114,8 +114,7 @@ record RunOptions(
         /* watchdog= */ false,
         Duration.ZERO,
         /* quiet= */ true,
-        // The daemon cannot report the version of a lease whose path has a space.
-        /* ownEngine= */ directory.path().contains(" "));
+        List.of());
   }
 
   private static List<Disk> namedLeases(Arguments arguments, LeaseDirectory directory)
@@ -144,12 +143,11 @@ record RunOptions(
     }
   }
 
-  /** Whether an option was given that has an effect only if the run joins the lockspace itself. */
-  private static boolean saysHowToJoin(Arguments arguments) {
-    return arguments.flag("own-engine")
-        || arguments.flag("no-watchdog")
-        || arguments.value("io-timeout").isPresent()
-        || arguments.value("host-id").filter(id -> !id.equals("auto")).isPresent();
+  private static List<String> joinOptions(Arguments arguments) {
+    return Stream.of("host-id", "io-timeout", "no-watchdog", "own-engine")
+        .filter(name -> arguments.value(name).filter(value -> !value.equals("auto")).isPresent())
+        .map(name -> "--" + name)
+        .toList();
   }
 
   private static OptionalLong hostId(Arguments arguments) throws UsageException {

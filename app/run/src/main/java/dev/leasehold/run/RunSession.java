@@ -142,10 +142,16 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
   private int withLeases(RunEntry entry, boolean isNew) throws Failure {
     Optional<ServingDaemon> daemon =
         isNew ? Optional.empty() : ServingDaemon.find(options, System.getenv(), terminal);
-    Optional<DaemonConnection> connection = daemon.flatMap(one -> one.connect(terminal));
+    Optional<DaemonConnection> connection =
+        daemon.isPresent() ? daemon.get().connect(terminal) : Optional.empty();
     if (connection.isPresent()) {
       try (DaemonConnection kept = connection.get()) {
         remark(daemon.get().words());
+        for (String option : options.joinOptions()) {
+          remark(
+              option
+                  + " has no effect, because this run does not join the lease directory by itself");
+        }
         return Supervision.run(
             options, terminal, entry, kept, run -> new DaemonLeases(run, daemon.get(), kept));
       }
@@ -153,10 +159,15 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
     if (isNew) {
       makeLockspace(options);
     }
+    int unpublishedFire = WatchdogFire.outsideTheCluster();
     try (RunWatchdog watchdog = RunWatchdog.of(options)) {
       remark(watchdog.remark());
       return Supervision.run(
-          options, terminal, entry, watchdog, run -> new EngineLeases(run, watchdog));
+          options,
+          terminal,
+          entry,
+          watchdog,
+          run -> new EngineLeases(run, watchdog, unpublishedFire));
     }
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run;
 
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
@@ -13,13 +14,16 @@ import dev.leasehold.console.hostdaemon.DaemonReader;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
+import dev.leasehold.daemon.journal.NotedHolders;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.run.local.LocalRuns;
 import dev.leasehold.sanlock.client.ClientTimeouts;
 import dev.leasehold.sanlock.client.SanlockClient;
 import dev.leasehold.sanlock.client.SanlockException;
 import java.io.IOException;
+import java.net.SocketTimeoutException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
@@ -28,7 +32,8 @@ import java.util.function.Supplier;
 
 /**
  * The daemon of this host, Leasehold's or sanlock's, when it has joined the lockspace in a run's
- * lease directory and therefore holds the run's leases.
+ * lease directory and therefore holds the run's leases. No option overrides that: a run that joins
+ * by itself cannot keep its leases through a storage outage, and its watchdog would reset the host.
  *
  * @param socket where the daemon listens
  * @param report the state that the daemon reported
@@ -43,21 +48,24 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
 
   /**
    * Finds the daemon that has joined the run's lease directory. If the daemon is just joining the
-   * directory, this waits for it, but no longer than the run would need to join by itself.
+   * directory, this waits for it, but no longer than a usual join takes.
    *
    * @param environment the variables that say where the daemon listens
    * @return empty if the run is to join by itself
-   * @throws Failure if the daemon has lost the lockspace: this host may be reset at any moment
+   * @throws Failure if the daemon has lost the lockspace, so that this host may be reset at any
+   *     moment; or if it has joined the directory, but does not answer
    */
   static Optional<ServingDaemon> find(
       RunOptions options, Map<String, String> environment, Terminal terminal) throws Failure {
-    if (options.ownEngine()) {
-      return Optional.empty();
-    }
     LeaseDirectory directory = options.directory();
     DaemonAnswer answer = ask(directory, environment);
     if (answer.said().isPresent() && answer.here().isEmpty() && joins(options, answer, terminal)) {
       answer = ask(directory, environment);
+    }
+    if (answer instanceof DaemonAnswer.Mute mute
+        && isLate(mute)
+        && hasJoined(mute.socket(), directory)) {
+      throw unresponsive(mute.why());
     }
     if (answer instanceof DaemonAnswer.Mute mute && !options.quiet()) {
       terminal.say(
@@ -91,6 +99,22 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
     return answer;
   }
 
+  /** Whether the journal of a running daemon has the lockspace of this directory. */
+  private static boolean hasJoined(Path socket, LeaseDirectory directory) {
+    String real = StoreAddress.primary(LocalRuns.realPath(directory)).lockspacePath();
+    return NotedHolders.read(socket, HostPorts.processes()).filter(NotedHolders::running).stream()
+        .flatMap(journal -> journal.lockspacePaths().stream())
+        .anyMatch(path -> path.equals(directory.lockspacePath()) || path.equals(real));
+  }
+
+  private static Failure unresponsive(String why) {
+    return new Failure(
+        ExitCode.JOIN_FAILED,
+        ("this host's daemon has joined the lease directory, but does not answer (%s); nothing was"
+                + " started\nTry again. If that fails too, \"leasehold status\" says what to do.")
+            .formatted(why));
+  }
+
   private static boolean isLate(DaemonAnswer answer) {
     return answer instanceof DaemonAnswer.Mute mute && !mute.isForbidden();
   }
@@ -100,18 +124,20 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
    */
   private static boolean joins(RunOptions options, DaemonAnswer answer, Terminal terminal) {
     DaemonReader reader = new DaemonReader(answer.socket(), LIMIT);
-    if (!isJoining(reader, options.directory())) {
+    Optional<DaemonSpace> joining = joining(reader, options.directory());
+    if (joining.isEmpty()) {
       return false;
     }
+    int ioTimeout = Math.max(options.ioTimeout(), joining.get().ioTimeout());
     Clock clock = HostPorts.clock();
-    long end = clock.bootNanos() + Duration.ofSeconds(2L * options.ioTimeout() + 2).toNanos();
+    long end = clock.bootNanos() + Duration.ofSeconds(2L * ioTimeout + 2).toNanos();
     String words = " s left: this host's daemon is joining " + options.directory().shown();
     Supplier<Optional<String>> line =
         () -> Optional.of("at most " + Clocks.secondsUntil(clock, end) + words);
     try (Ticker _ = Ticker.start(terminal, options.quiet(), line)) {
       while (clock.bootNanos() < end) {
         Threads.sleep(POLL_MILLIS);
-        if (!isJoining(reader, options.directory())) {
+        if (joining(reader, options.directory()).isEmpty()) {
           return true;
         }
       }
@@ -119,11 +145,11 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
     }
   }
 
-  private static boolean isJoining(DaemonReader reader, LeaseDirectory directory) {
+  private static Optional<DaemonSpace> joining(DaemonReader reader, LeaseDirectory directory) {
     try {
-      return reader.space(directory).filter(one -> one.health() == Health.JOINING).isPresent();
+      return reader.space(directory).filter(one -> one.health() == Health.JOINING);
     } catch (IOException | SanlockException e) {
-      return false;
+      return Optional.empty();
     }
   }
 
@@ -131,8 +157,9 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
    * Registers this process as a holder.
    *
    * @return empty, after a line for the user, if the daemon does not accept the process
+   * @throws Failure if the daemon does not answer
    */
-  Optional<DaemonConnection> connect(Terminal terminal) {
+  Optional<DaemonConnection> connect(Terminal terminal) throws Failure {
     Duration limit = LIMIT.multipliedBy(TRIES);
     String why = "does not see this process (it runs in a container)";
     try {
@@ -149,6 +176,8 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
       if (known) {
         return Optional.of(connection);
       }
+    } catch (SocketTimeoutException e) {
+      throw unresponsive("no answer within " + limit.toSeconds() + " s");
     } catch (IOException | SanlockException e) {
       why = Printable.line("takes no client at " + socket + " (" + e.getMessage() + ")");
     }

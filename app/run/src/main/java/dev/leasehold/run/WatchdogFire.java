@@ -15,9 +15,8 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * Finds the watchdog timeout (W) of the hosts that this host shares leases with: from
- * leasehold.conf, else from sanlock.conf, else 60 s. A command with its own engine must not assume
- * a shorter timeout, or it would take the leases of hosts whose watchdog has not fired yet.
+ * Finds the watchdog timeout (W) of this host: from leasehold.conf, else from sanlock.conf, else 60
+ * s. A command with its own engine obeys and publishes that timeout.
  */
 public final class WatchdogFire {
   private WatchdogFire() {}

@@ -55,14 +55,13 @@ class RunOptionsTest {
     }
   }
 
-  /** What a daemon has no use for must not be ignored. */
+  /** A run says which of its options the daemon has no use for. */
   @Test
-  void whoSaysHowToJoinJoinsByItself() throws Exception {
-    assertThat(options(60, Map.of()).ownEngine()).isFalse();
-    assertThat(options(60, Map.of("host-id", List.of("auto"))).ownEngine()).isFalse();
-    assertThat(options(60, Map.of("host-id", List.of("7"))).ownEngine()).isTrue();
-    assertThat(options(60, Map.of("io-timeout", List.of("5"))).ownEngine()).isTrue();
-    assertThat(options(60, Map.of("no-watchdog", List.of(""))).ownEngine()).isTrue();
-    assertThat(options(60, Map.of("own-engine", List.of(""))).ownEngine()).isTrue();
+  void optionsAboutTheJoinAreKnownByName() throws Exception {
+    assertThat(options(60, Map.of("host-id", List.of("auto"))).joinOptions()).isEmpty();
+    Map<String, List<String>> given =
+        Map.of("host-id", List.of("7"), "io-timeout", List.of("5"), "no-watchdog", List.of(""));
+    assertThat(options(60, given).joinOptions())
+        .containsExactly("--host-id", "--io-timeout", "--no-watchdog");
   }
 }

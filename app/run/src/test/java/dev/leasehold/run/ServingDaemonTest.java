@@ -108,7 +108,7 @@ class ServingDaemonTest {
   private Optional<ServingDaemon> find(String... options) throws Exception {
     PrintStream err = new PrintStream(said, true, StandardCharsets.UTF_8);
     Map<String, List<String>> given =
-        options.length == 0 ? Map.of() : Map.of(options[0], List.of(""));
+        options.length == 0 ? Map.of() : Map.of(options[0], List.of(options[1]));
     return ServingDaemon.find(
         RunOptions.of(
             new Arguments(given, List.of(), List.of("true")),
@@ -125,8 +125,17 @@ class ServingDaemonTest {
     ServingDaemon found = find().orElseThrow();
     assertThat(found.space().hostId()).isEqualTo(5);
     assertThat(found.words()).contains("(host id 5)").contains("its watchdog resets this host");
-    assertThat(find("own-engine")).isEmpty();
     assertThat(said.toString(StandardCharsets.UTF_8)).isEmpty();
+  }
+
+  /** The watchdog of a run that joins by itself would reset the host in a storage outage. */
+  @Test
+  void noOptionMakesTheRunJoinByItself() throws Exception {
+    answers = List.of(space("spaces", 995));
+    assertThat(find("io-timeout", "5")).isPresent();
+    assertThat(find("host-id", "7")).isPresent();
+    assertThat(find("no-watchdog", "")).isPresent();
+    assertThat(find("own-engine", "")).isPresent();
   }
 
   /** The user may look there, and no more. */

@@ -120,7 +120,12 @@ class DaemonWatchdogTest {
         List<String> beside = List.of("nsenter", "-t", Long.toString(wdmd.pid()), "-m");
         // wdmd looks every 10 s: with 3 s a renewal that is late counts as a lost lockspace.
         Cli daemon = box.daemon(beside, 5, 5, "-w", "1");
-        Cli run = box.run("--disk", box.disk("b.img").toString(), "--", "sleep", "300");
+        // A run that does not find the daemon, as one of an ordinary user, joins by itself.
+        List<String> apart = List.of("env", "SANLOCK_RUN_DIR=" + box.directory().resolve("nobody"));
+        List<String> line = new ArrayList<>(List.of("run", "--lease-dir", box.leases().toString()));
+        line.addAll(
+            List.of("--io-timeout", "2", "--disk", "" + box.disk("b.img"), "--", "sleep", "300"));
+        Cli run = box.start(apart, line);
         run.await("the run", () -> leases(box) == 2);
         long before = pings(log);
         daemon.await("being fed", () -> pings(log) > before);

@@ -33,7 +33,11 @@ class LibraryTest {
     private int asked;
 
     User(Sandbox box) throws IOException {
-      process = box.startMain(LibraryUser.class, "" + box.leases(), "" + Sandbox.IO_TIMEOUT);
+      this(box, box.leases());
+    }
+
+    User(Sandbox box, Path leases) throws IOException {
+      process = box.startMain(LibraryUser.class, "" + leases, "" + Sandbox.IO_TIMEOUT);
     }
 
     void send(String command) throws IOException {
@@ -242,6 +246,9 @@ class LibraryTest {
       User paused = user(box, false);
       paused.must("acquire job");
       long first = paused.token("job");
+      assertThat(box.leases().resolve(".leasehold/host-1"))
+          .content()
+          .contains("\nfire_timeout=", "\nrun_generation=1\n");
       paused.process.signal("STOP");
 
       User successor = user(box.otherMachine("two"), false);
@@ -292,6 +299,19 @@ class LibraryTest {
       assertThat(new User(box).ask("share job"))
           .startsWith("LeaseholdException: ")
           .contains(file + " was removed or replaced");
+    }
+  }
+
+  /** The daemon's answers cannot show such a path, so the token comes from the lease file. */
+  @Test
+  void theDaemonAlsoServesAPathWithASpace() throws Exception {
+    try (Sandbox box = Sandbox.create()) {
+      daemon(box);
+      User user =
+          new User(box, Files.createSymbolicLink(box.directory().resolve("a b"), box.leases()));
+      assertThat(user.ask("daemon")).isEqualTo("true");
+      user.must("acquire first");
+      assertThat(user.token("first")).isEqualTo(2);
     }
   }
 

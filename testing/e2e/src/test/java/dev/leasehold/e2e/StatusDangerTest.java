@@ -141,12 +141,15 @@ class StatusDangerTest {
       Cli daemon = host.daemon();
       assertThat(host.start("web1", host.process(), box.disk("a.img"))).isEmpty();
       daemon.signal("STOP");
+      Cli run = box.run("--lease", "job", "--", "true");
       assertThat(status(box, "the daemon hangs"))
           .startsWith("NOT PROTECTED: the daemon hangs, but guest web1 runs: ")
           .endsWith(": systemctl restart leasehold");
       pollFor(box, "the daemon hangs", "status", "--no-wait").expect(1);
       pollFor(box, "the daemon hangs", "status", "--monitor").expect(2);
       pollFor(box, "the daemon hangs", "why", "" + box.disk("b.img")).expect(1);
+      assertThat(run.expect(76).err())
+          .contains("has joined the lease directory, but does not answer");
     }
   }
 

@@ -91,12 +91,17 @@ abstract class RunByDaemon {
   }
 
   private Run leasehold(String user, List<String> words) throws IOException {
+    return leasehold(user, words, daemon.environment());
+  }
+
+  private Run leasehold(String user, List<String> words, Map<String, String> toDaemon)
+      throws IOException {
     Path said = lab.path("said" + ++count);
     ProcessBuilder builder =
         new ProcessBuilder(OurJvm.leasehold(words))
             .redirectErrorStream(true)
             .redirectOutput(said.toFile());
-    Map<String, String> environment = new HashMap<>(daemon.environment());
+    Map<String, String> environment = new HashMap<>(toDaemon);
     environment.put("LEASEHOLD_STATE_DIR", lab.path("state-" + user).toString());
     Path locks = Files.createDirectories(lab.path("locks-" + user));
     environment.put("LEASEHOLD_LOCK_DIR", locks.toString());
@@ -175,7 +180,9 @@ abstract class RunByDaemon {
     processes(first).forEach(ProcessHandle::destroy);
     first.endsWith(128 + 15);
     assertThat(held()).isEmpty();
-    run("two", "--", "sh", "-c", "exit 3").endsWith(3);
+    Run oldScript = run("two", "--own-engine", "--io-timeout", "1", "--", "sh", "-c", "exit 3");
+    assertThat(oldScript.endsWith(3).text())
+        .contains("this host's daemon holds the leases", "--io-timeout has no effect");
   }
 
   private boolean refused(Run first) throws Exception {
@@ -262,10 +269,12 @@ abstract class RunByDaemon {
   void statusShowsRunsOfBothKinds() throws Exception {
     Run first = longRun();
     Path other = Files.createFile(lab.path("b.img"));
-    String[] line = {"run", "--lease-dir", "" + leases, "--own-engine", "--io-timeout", "3"};
+    String[] line = {"run", "--lease-dir", "" + leases, "--io-timeout", "3"};
     List<String> words = new ArrayList<>(Arrays.asList(line));
     words.addAll(List.of("--disk", "" + other, "--", "sh", "-c", "echo begun; exec sleep 300"));
-    Run own = leasehold("one", words).says("begun");
+    // As a run that began before the daemon did.
+    Map<String, String> noDaemon = Map.of("SANLOCK_RUN_DIR", lab.path("nobody").toString());
+    Run own = leasehold("one", words, noDaemon).says("begun");
     assertThat(own.text()).doesNotContain("this host's daemon");
     lab.await(
         "both are shown",

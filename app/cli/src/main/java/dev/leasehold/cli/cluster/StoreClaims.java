@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.cluster;
 
-import dev.leasehold.cluster.PublicationSnapshot;
+import dev.leasehold.cluster.RunPublisher;
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.EngineClaim;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonAnswer;
@@ -18,6 +20,7 @@ import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.daemon.OwnName;
 import dev.leasehold.engine.AutoHostId;
 import dev.leasehold.engine.EngineConfig;
+import dev.leasehold.engine.EngineConfig.Setting;
 import dev.leasehold.engine.JoinOptions;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceSpec;
@@ -28,7 +31,6 @@ import dev.leasehold.ondisk.Name;
 import dev.leasehold.run.WatchdogFire;
 import dev.leasehold.sanlock.client.SanlockClient;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.Optional;
 import java.util.OptionalInt;
 
@@ -44,6 +46,7 @@ final class StoreClaims implements AutoCloseable {
   private final Terminal terminal;
   private final DaemonAnswer daemon;
   private Optional<LeaseManager> engine = Optional.empty();
+  private Optional<RunPublisher> publisher = Optional.empty();
   private long hostId;
 
   /**
@@ -98,14 +101,16 @@ final class StoreClaims implements AutoCloseable {
   private LeaseManager join() throws LeaseException, Failure {
     terminal.progress(
         "no daemon has joined " + directory.shown() + ": joining it, " + 2 * ioTimeout + " s");
-    LeaseManager manager = HostPorts.engine(engine(ioTimeout, WatchdogFire.of(files)));
+    int unpublished = WatchdogFire.of(files.withoutClusterSettings());
+    LeaseManager manager =
+        HostPorts.engine(
+            engine(ioTimeout, WatchdogFire.of(files))
+                .with(Setting.UNPUBLISHED_FIRE_TIMEOUT, unpublished));
     engine = Optional.of(manager);
-    PublicationSnapshot.apply(
-        manager,
-        HostPorts.system(),
-        directory.store().address(),
-        WatchdogFire.of(files.withoutClusterSettings()),
-        Duration.ofSeconds(ioTimeout));
+    RunPublisher times =
+        new RunPublisher(
+            manager, HostPorts.system(), HostPorts.tasks(), directory.store().address());
+    publisher = Optional.of(times);
     OptionalInt own = files.config().hostId();
     JoinOptions options = JoinOptions.DEFAULT.withIoTimeout(ioTimeout);
     String path = directory.lockspacePath();
@@ -117,6 +122,12 @@ final class StoreClaims implements AutoCloseable {
             : lockspaces.addLockspace(
                 Name.of(directory.lockspace()), path, 0, AutoHostId.ANY, options);
     hostId = joined.spec().hostId();
+    try {
+      times.publish(joined).map(Printable::line).ifPresent(terminal::say);
+    } catch (LeaseFailure e) {
+      close();
+      throw new Failure(ExitCode.IO_ERROR, Printable.line(e.words()), e);
+    }
     return manager;
   }
 
@@ -134,6 +145,8 @@ final class StoreClaims implements AutoCloseable {
 
   @Override
   public void close() {
+    publisher.ifPresent(RunPublisher::close);
     engine.ifPresent(LeaseManager::close);
+    engine = Optional.empty();
   }
 }

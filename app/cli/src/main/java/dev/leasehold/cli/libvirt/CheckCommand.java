@@ -5,7 +5,6 @@ import dev.leasehold.cli.cluster.AcceptedRisks;
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.cluster.config.ConfigFiles;
-import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.cluster.fault.Finding.Level;
@@ -40,7 +39,6 @@ import dev.leasehold.guests.check.OutageCheck;
 import dev.leasehold.guests.check.Surroundings;
 import dev.leasehold.guests.host.QemuUser;
 import dev.leasehold.linux.HostName;
-import dev.leasehold.run.WatchdogFire;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
@@ -93,11 +91,6 @@ public final class CheckCommand implements Command {
             directory,
             place -> LocalHost.ask(leases.at(place)).storage() == DaemonInquiry.Answering.SOON);
     List<Finding> findings = endangered(leases, found);
-    // If the cluster sets the timeout, a short one is safe, because the other hosts then wait for
-    // each host by the timeout that it publishes.
-    if (!files.isSetByCluster(Key.WATCHDOG_FIRE_TIMEOUT)) {
-      soon(WatchdogFire.of(files)).ifPresent(findings::add);
-    }
     findings.addAll(found);
     plantedLink().ifPresent(findings::add);
     findings.addAll(FailoverInquiry.check(leases, files.config(), terminal));
@@ -215,23 +208,6 @@ public final class CheckCommand implements Command {
   /** Reports that the watchdog is going to reset this host. */
   static Optional<Finding> comingReset(DaemonWatchdog watchdog) {
     return watchdog.resetIn().map(_ -> Finding.unsafe(Topic.WATCHDOG, watchdog.words(), ""));
-  }
-
-  /**
-   * Reports a watchdog timeout below the default. That is unsafe, because each host assumes that
-   * the other watchdogs fire as soon as its own.
-   */
-  private static Optional<Finding> soon(int fireTimeout) {
-    return fireTimeout >= DaemonWatchdog.USUAL
-        ? Optional.empty()
-        : Optional.of(
-            Finding.unsafe(
-                Topic.WATCHDOG,
-                ("watchdog_fire_timeout = %s: watchdogs usually fire after %s s, so this host could"
-                        + " take the disks of another host before that host is reset")
-                    .formatted(fireTimeout, DaemonWatchdog.USUAL),
-                "set it back to %s, or make it a setting of the cluster: leasehold settings watchdog_fire_timeout %s; if the files of all hosts have this value, add --accept watchdog"
-                    .formatted(DaemonWatchdog.USUAL, fireTimeout)));
   }
 
   private static long count(List<Finding> findings, Level level) {

@@ -15,6 +15,7 @@ import java.util.Optional;
  * @param operands names of the operands, e.g. {@code DISK}; an operand in brackets may be left out
  * @param rest what follows {@code --}, e.g. {@code COMMAND [ARG...]}; empty if nothing may follow
  * @param examples command lines with the sentence that says what they do
+ * @param obsolete the names of former flags, which old scripts may still give, and no help shows
  */
 public record CommandSpec(
     String name,
@@ -23,7 +24,8 @@ public record CommandSpec(
     List<Option> options,
     List<String> operands,
     Optional<String> rest,
-    List<Example> examples) {
+    List<Example> examples,
+    List<String> obsolete) {
 
   /** A command line that works as it is, and what it does. */
   public record Example(String line, String meaning) {}
@@ -31,35 +33,45 @@ public record CommandSpec(
   /** Returns the specification of a command without options or operands. */
   public static CommandSpec of(String name, String summary) {
     return new CommandSpec(
-        name, summary, List.of(), List.of(), List.of(), Optional.empty(), List.of());
+        name, summary, List.of(), List.of(), List.of(), Optional.empty(), List.of(), List.of());
   }
 
   /** Returns a copy with these paragraphs for the help. */
   public CommandSpec described(String... paragraphs) {
-    return new CommandSpec(name, summary, List.of(paragraphs), options, operands, rest, examples);
+    return new CommandSpec(
+        name, summary, List.of(paragraphs), options, operands, rest, examples, obsolete);
   }
 
   /** Returns a copy with these options. */
   public CommandSpec with(Option... all) {
-    return new CommandSpec(name, summary, description, List.of(all), operands, rest, examples);
+    return new CommandSpec(
+        name, summary, description, List.of(all), operands, rest, examples, obsolete);
+  }
+
+  /** Returns a copy that still accepts these former flags. */
+  public CommandSpec stillAccepting(String... flags) {
+    return new CommandSpec(
+        name, summary, description, options, operands, rest, examples, List.of(flags));
   }
 
   /** Returns a copy with these operands. */
   public CommandSpec taking(String... names) {
-    return new CommandSpec(name, summary, description, options, List.of(names), rest, examples);
+    return new CommandSpec(
+        name, summary, description, options, List.of(names), rest, examples, obsolete);
   }
 
   /** Returns a copy that takes arguments after {@code --}, which the help calls {@code what}. */
   public CommandSpec followedBy(String what) {
     return new CommandSpec(
-        name, summary, description, options, operands, Optional.of(what), examples);
+        name, summary, description, options, operands, Optional.of(what), examples, obsolete);
   }
 
   /** Returns a copy with one more example. */
   public CommandSpec example(String line, String meaning) {
     List<Example> more = new ArrayList<>(examples);
     more.add(new Example(line, meaning));
-    return new CommandSpec(name, summary, description, options, operands, rest, List.copyOf(more));
+    return new CommandSpec(
+        name, summary, description, options, operands, rest, List.copyOf(more), obsolete);
   }
 
   /** Returns the usage line, with which the help begins. */

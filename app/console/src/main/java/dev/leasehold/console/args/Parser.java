@@ -78,6 +78,11 @@ public final class Parser {
         return option;
       }
     }
+    for (String flag : spec.obsolete()) {
+      if (dashed.equals("--" + flag)) {
+        return Option.flag(flag, "");
+      }
+    }
     List<String> names = spec.options().stream().map(option -> "--" + option.name()).toList();
     throw new UsageException(
         "leasehold "

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.config;
 
+import dev.leasehold.cluster.HostRecord;
 import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -56,11 +57,9 @@ public enum DaemonOption {
           + " /usr/lib/libvirt/libvirt_sanlock_helper /usr/sbin/lvmlockctl /sbin/lvmlockctl"),
   /** How long guests have to stop, if leasehold.conf sets that; else -1. */
   GRACE_PERIOD(' ', "", -1, 0, Integer.MAX_VALUE),
-  /**
-   * The least watchdog timeout that is assumed for other hosts that publish none; 0 stands for this
-   * host's own timeout.
-   */
-  UNPUBLISHED_FIRE_TIMEOUT(' ', "", 0, 0, 3600),
+  /** The least watchdog timeout that is assumed for other hosts that publish none. */
+  UNPUBLISHED_FIRE_TIMEOUT(
+      ' ', "", HostRecord.UNPUBLISHED_FIRE_TIMEOUT, HostRecord.UNPUBLISHED_FIRE_TIMEOUT, 3600),
   /** The watchdog timeout of this host's files, without the cluster's settings; else 0. */
   FILES_FIRE_TIMEOUT(' ', "", 0, 0, 3600),
   /** The command that notifies the administrator of events. */

@@ -131,7 +131,7 @@ final class FailoverOutlook {
             .filter(host -> !host.equals(hosts.me()) && hosts.liveness(host).isLive())
             .toList();
     for (Member host : warnings.withoutOffer(facts, others, now)) {
-      // A "leasehold run" has a host id too, but publishes no record.
+      // A "leasehold run" has a host id too, but this read leaves its record out.
       HostRecord.read(hostRecords, host.hostId())
           .filter(record -> record.member().equals(host))
           .map(FailoverOutlook::withoutHa)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.run.local;
 
+import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.lease.AbandonedHostId;
@@ -48,6 +49,11 @@ public record HostRecords(LeaseDirectory leases, int watchdogFire) {
       LeaseArea area = area(store, timeout);
       OptionalLong unseen = OptionalLong.of(run.origin().suspendedSince());
       Clock clock = HostPorts.clock();
+      // A run that died while it was joining may not have published a longer timeout yet.
+      int assumed =
+          run.phase() == RunRecord.Phase.JOINING
+              ? Math.min(watchdogFire, HostRecord.UNPUBLISHED_FIRE_TIMEOUT)
+              : watchdogFire;
       for (long id : AbandonedHostId.heldBy(area, LOCKSPACE, name(run), timeout)) {
         if (run.phase() == RunRecord.Phase.JOINING
             && DeltaRecords.read(area, LOCKSPACE, id, timeout).isClaim()) {
@@ -55,7 +61,7 @@ public record HostRecords(LeaseDirectory leases, int watchdogFire) {
         }
         boolean _ =
             AbandonedHostId.giveBack(
-                area, LOCKSPACE, id, name(run), unseen, watchdogFire, run.ioTimeout(), clock);
+                area, LOCKSPACE, id, name(run), unseen, assumed, run.ioTimeout(), clock);
       }
     }
   }

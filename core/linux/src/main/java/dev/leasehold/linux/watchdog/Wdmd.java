@@ -5,10 +5,14 @@ import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.UnixSockets;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.regex.Pattern;
 
 /**
  * A client of wdmd, the daemon that multiplexes the watchdog device (docs/spec/algorithms.md 6).
@@ -27,6 +31,21 @@ public final class Wdmd implements Watchdog {
    * connection.
    */
   private static final int MOST_UNREAD = 4;
+
+  /** The most bytes that are read of wdmd's list of its clients. */
+  private static final int MOST_DUMP = 1 << 20;
+
+  /** A line of that list, for a client whose test is armed. */
+  private static final Pattern ARMED_CLIENT =
+      Pattern.compile("(?m)^client \\d+ name (.*) pid (\\d{1,9}) fd .* expire [1-9]\\d*\\b");
+
+  /**
+   * A client of wdmd whose test is armed.
+   *
+   * @param name the name that the client has chosen for its test
+   * @param pid the process that has connected, which may have passed the connection on
+   */
+  public record ArmedClient(String name, int pid) {}
 
   private final UnixSockets sockets;
   private final Path socket;
@@ -110,6 +129,37 @@ public final class Wdmd implements Watchdog {
     armed.incrementAndGet();
     test.unread = MOST_UNREAD;
     return test;
+  }
+
+  /**
+   * Asks wdmd which of its clients can have the host reset (docs/spec/algorithms.md 6.1).
+   *
+   * @throws IOException if wdmd does not run, or does not answer within {@link #PATIENCE}
+   */
+  public static List<ArmedClient> armedClients(UnixSockets sockets, Path socket)
+      throws IOException {
+    ByteArrayOutputStream text = new ByteArrayOutputStream();
+    try (StreamConnection connection = sockets.connect(socket, PATIENCE)) {
+      // The list has no end mark. The answer to STATUS follows it, and begins with a zero byte.
+      for (int command : List.of(WdmdMessage.DUMP_DEBUG, WdmdMessage.STATUS)) {
+        connection.write(WdmdMessage.of(command).encode(), 0, WdmdMessage.SIZE, PATIENCE);
+      }
+      byte[] buffer = new byte[4096];
+      boolean hasEnded = false;
+      while (!hasEnded && text.size() < MOST_DUMP) {
+        int count = connection.read(buffer, 0, buffer.length, PATIENCE);
+        hasEnded = count < 0;
+        for (int i = 0; i < count && !hasEnded; i++) {
+          hasEnded = buffer[i] == 0;
+          text.write(buffer[i]);
+        }
+      }
+    }
+    return ARMED_CLIENT
+        .matcher(text.toString(StandardCharsets.UTF_8))
+        .results()
+        .map(line -> new ArmedClient(line.group(1), Integer.parseInt(line.group(2))))
+        .toList();
   }
 
   private StreamConnection connect() throws WatchdogException {

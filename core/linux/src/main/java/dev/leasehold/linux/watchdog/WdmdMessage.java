@@ -21,6 +21,7 @@ record WdmdMessage(int command, int fireTimeout, long renewal, long expire, Stri
   static final int REFCOUNT_CLEAR = 3;
   static final int TEST_LIVE = 4;
   static final int STATUS = 5;
+  static final int DUMP_DEBUG = 6;
   static final int OPEN = 7;
 
   private static final int COMMAND_AT = 4;

@@ -98,7 +98,11 @@ class RealWdmdTest {
       now = new LinuxClock().monotonicSeconds();
       test.live(now, now + 80);
       await("the device to be opened again", lines -> lines.lastIndexOf("open") > 0);
+      assertThat(Wdmd.armedClients(sockets, socket))
+          .containsExactly(
+              new Wdmd.ArmedClient("sanlock_LS:1", (int) ProcessHandle.current().pid()));
       test.clear();
+      assertThat(Wdmd.armedClients(sockets, socket)).isEmpty();
       test.close();
       String said = "test_live ci 2 renewal 0 expire 0";
       await("the end of the test", lines -> wdmdSaid(said));

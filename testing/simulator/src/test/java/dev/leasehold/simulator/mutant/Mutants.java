@@ -555,7 +555,7 @@ final class Mutants {
             .patch(
                 "cluster",
                 "HostRegistry",
-                "return mayBeUnaware ? Math.max(longest, assumed) : longest;",
+                "return Math.max(ofMember, clusterFireTimeout.get().orElse(0));",
                 "return 0;")
             .inScene(Scenes.SITE)
             .causing("two-holders"),

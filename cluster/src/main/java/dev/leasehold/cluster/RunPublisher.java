@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.BoundedCalls;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.engine.HostState;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.ondisk.Name;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.OptionalInt;
+
+/**
+ * Drives the {@link HostRegistry} of a member that is no daemon: a {@code leasehold run}, a program
+ * with the library, or another command that joins a store by itself. So that member publishes and
+ * follows times as a daemon does (docs/decisions/0082-hosts-publish-their-times.md). Thread-safe.
+ */
+public final class RunPublisher implements AutoCloseable {
+
+  /**
+   * The pause between two reads while all members renew. No record is needed then, and each of
+   * hundreds of runs would read the records of all others.
+   */
+  private static final Duration QUIET_POLL = Duration.ofMinutes(1);
+
+  private final LeaseManager manager;
+  private final HostSystem host;
+  private final LeaseStore store;
+  private final Name lockspace;
+  private final HostRegistry registry;
+  private final BoundedCalls calls;
+  private final Tasks.Signal closed;
+  private volatile OptionalInt clusterFireTimeout = OptionalInt.empty();
+
+  /** Makes an engine wait by the records of a store. Call this before the engine joins it. */
+  public RunPublisher(LeaseManager manager, HostSystem host, Tasks tasks, StoreAddress address) {
+    this.manager = manager;
+    this.host = host;
+    this.store = LeaseStore.at(host, address);
+    this.lockspace = Name.of(address.lockspace());
+    this.registry = new HostRegistry(manager, host, store, () -> clusterFireTimeout);
+    this.calls = host.calls(ClusterServices.CALL, 1);
+    this.closed = tasks.newSignal();
+    manager.lockspaces().waitBy(lockspace, address.lockspacePath(), registry);
+    tasks.start("host records in " + store.path(), this::keepRecords);
+  }
+
+  /**
+   * Publishes this member's fire timeout. Call this after the join, and before a lease is acquired.
+   *
+   * @return a warning, if the record of some member cannot be read
+   * @throws LeaseFailure if the storage hangs; or if the record cannot be written, and other
+   *     members would then wait less than this member's fire timeout
+   */
+  public Optional<String> publish(LockspaceView member) throws LeaseFailure {
+    refresh(Optional.empty());
+    Optional<String> unreadable = registry.fault();
+    registry.requirePublished(member);
+    return unreadable;
+  }
+
+  private void keepRecords() {
+    Duration poll = ClusterServices.poll(manager.config().ioTimeout());
+    long dueAt = host.clock().bootNanos() + QUIET_POLL.toNanos();
+    while (!closed.await(0, poll)) {
+      long now = host.clock().bootNanos();
+      Optional<LockspaceView> member = manager.lockspaces().find(lockspace);
+      if (now - dueAt >= 0 || member.isEmpty() || isAnyUnresponsive()) {
+        dueAt = now + QUIET_POLL.toNanos();
+        refresh(member.filter(it -> !it.dead() && !it.missing() && it.lastResult().isEmpty()));
+      }
+    }
+  }
+
+  private boolean isAnyUnresponsive() {
+    return registry.seenHosts().stream()
+        .anyMatch(it -> it.state() == HostState.FAIL || it.state() == HostState.DEAD);
+  }
+
+  private void refresh(Optional<LockspaceView> member) {
+    try {
+      clusterFireTimeout = calls.get(store.path(), this::readClusterFireTimeout);
+      registry.refresh(member.filter(_ -> closed.version() == 0));
+    } catch (LeaseFailure e) {
+      // Storage that hangs is reported by the renewals.
+    }
+  }
+
+  private OptionalInt readClusterFireTimeout() {
+    try {
+      return ClusterSettings.read(store.records()).fireTimeout();
+    } catch (IOException e) {
+      return clusterFireTimeout; // The daemons report settings that cannot be read.
+    }
+  }
+
+  /**
+   * Stops reading and publishing. The record stays, because a removal could land late on the record
+   * of the host id's next owner.
+   */
+  @Override
+  public void close() {
+    closed.raise();
+  }
+}
