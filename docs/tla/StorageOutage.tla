@@ -81,7 +81,8 @@ Note(value) ==
   /\ noted' = value
   /\ UNCHANGED <<reset, long, counted, credit, promisedTo, write, question, lag, record, observer>>
 
-\* An announced outage, and a cluster of one host, are renewals that name no witness.
+\* Each renewal may name the observer or not, so the model covers every way to choose witnesses. The
+\* code leaves the observer out for an announced outage, and if only other hosts have answered once.
 BeginRenewal(names) ==
   /\ Good /\ write = NoWrite /\ ~wiped
   /\ Rule("note first") /\ names => noted
@@ -132,8 +133,10 @@ Wipe ==
 \* --- the network -------------------------------------------------------------------------------
 
 \* An answer fits only its own question. Without that rule an old answer can be played again.
+\* The owner also asks an observer that is no witness, to learn whether it answers. That observer may
+\* promise or say farewell, and may be named while its answer is under way.
 Ask ==
-  /\ Good /\ counted
+  /\ Good
   /\ question' = [NoQuestion EXCEPT !.open = TRUE,
                                     !.answer = IF Rule("nonce") THEN "none" ELSE question.answer]
   /\ UNCHANGED <<reset, long, counted, credit, promisedTo, noted, write, lag, record, observer>>

@@ -15,6 +15,7 @@ import java.util.Optional;
  * @param leasesNetworkDisks false if the host starts guests on network disks without their leases,
  *     because it runs version 0.2.0 or uses libvirt's sanlock plugin
  * @param setup empty for a host with version 0.2.0
+ * @param keys the ids of its cluster keys, the newest first; none if it has no key, or runs 0.2.0
  */
 public record HostFacts(
     String version,
@@ -23,13 +24,15 @@ public record HostFacts(
     List<String> addresses,
     boolean isUnprotected,
     boolean leasesNetworkDisks,
-    Optional<HostSetup> setup) {
+    Optional<HostSetup> setup,
+    List<String> keys) {
   /** The most addresses that a host publishes, or accepts from another host. */
   public static final int MOST_ADDRESSES = 8;
 
   /** Keeps only the first {@link #MOST_ADDRESSES} addresses. */
   public HostFacts {
     addresses = addresses.stream().limit(MOST_ADDRESSES).toList();
+    keys = List.copyOf(keys);
   }
 
   /** The facts of a host that publishes nothing about its configuration. */
@@ -41,7 +44,14 @@ public record HostFacts(
       boolean isUnprotected,
       boolean leasesNetworkDisks) {
     this(
-        version, hasWatchdog, room, addresses, isUnprotected, leasesNetworkDisks, Optional.empty());
+        version,
+        hasWatchdog,
+        room,
+        addresses,
+        isUnprotected,
+        leasesNetworkDisks,
+        Optional.empty(),
+        List.of());
   }
 
   /** The facts of a protected host that does not answer as a witness. */

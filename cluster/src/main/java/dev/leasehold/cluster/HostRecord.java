@@ -132,7 +132,8 @@ public record HostRecord(
             fields.all("address"),
             fields.find("unprotected", Boolean::parseBoolean).orElse(false),
             fields.find("network_leases", Boolean::parseBoolean).orElse(false),
-            HostSetup.in(fields)),
+            HostSetup.in(fields),
+            fields.all("key")),
         Math.clamp(fields.get("fire_timeout", Integer::parseInt), 0, LONGEST_FIRE_TIMEOUT),
         new ClusterSettings(settings),
         fields.all("dead", ExpiredRenewal::parse),
@@ -149,6 +150,7 @@ public record HostRecord(
             .put("watchdog", facts.hasWatchdog())
             .put("room", facts.room())
             .putAll("address", facts.addresses())
+            .putAll("key", facts.keys())
             .put("fire_timeout", fireTimeout)
             .putAll("dead", dead.stream().map(ExpiredRenewal::text).toList());
     if (isRun) {
@@ -212,7 +214,8 @@ public record HostRecord(
             facts.addresses(),
             facts.isUnprotected(),
             facts.leasesNetworkDisks(),
-            facts.setup()),
+            facts.setup(),
+            facts.keys()),
         fireTimeout,
         settings,
         dead,

@@ -7,6 +7,7 @@ import dev.leasehold.engine.outage.PeerView;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Predicate;
 
 /**
  * The state of this host in one store with regard to an outage of its storage. It is known from
@@ -27,6 +28,11 @@ public record OutageStanding(
   public OutageStanding {
     peers = List.copyOf(peers);
     hostNames = Map.copyOf(hostNames);
+  }
+
+  /** The display names of the peers that pass a test. */
+  public List<String> namesOf(Predicate<PeerView> test) {
+    return peers.stream().filter(test).map(peer -> nameOf(peer.hostId())).toList();
   }
 
   /** The display name of a host, or its host id if the name is not known. */

@@ -174,9 +174,19 @@ final class StoreOutagePort implements OutagePort {
     return services.manager().state().bootId();
   }
 
-  private static WitnessNotes notesIn(Fields fields) throws DamagedRecordException {
+  private static Member memberIn(Fields fields) throws DamagedRecordException {
     long generation = fields.get("generation", Long::parseUnsignedLong);
-    Member member = fields.get("host_id", hostId -> new Member(Long.parseLong(hostId), generation));
+    return fields.get("host_id", hostId -> new Member(Long.parseLong(hostId), generation));
+  }
+
+  private static Fields fieldsOf(Member member) {
+    return new Fields()
+        .put("host_id", member.hostId())
+        .put("generation", Long.toUnsignedString(member.generation()));
+  }
+
+  private static WitnessNotes notesIn(Fields fields) throws DamagedRecordException {
+    Member member = memberIn(fields);
     Optional<OutageTerms> terms = Optional.empty();
     if (fields.find("short_time").isPresent()) {
       terms =
@@ -186,22 +196,27 @@ final class StoreOutagePort implements OutagePort {
                   fields.get("long_time", Integer::parseInt),
                   Set.copyOf(fields.all("witness", Long::parseLong))));
     }
+    List<Member> answered = new ArrayList<>();
+    for (Fields item : fields.items("answered")) {
+      answered.add(memberIn(item));
+    }
     return new WitnessNotes(
         member,
         terms,
         Set.copyOf(fields.all("doubted", Long::parseLong)),
-        fields.find("reconnecting").isPresent());
+        fields.find("reconnecting").isPresent(),
+        answered);
   }
 
   @Override
   public void saveNotes(WitnessNotes notes) throws IOException {
     Fields fields =
-        new Fields()
-            .put("host_id", notes.member().hostId())
-            .put("generation", Long.toUnsignedString(notes.member().generation()))
+        fieldsOf(notes.member())
             .put("boot_id", bootId())
             .putAll("network_card", services.host().networkCards())
-            .putAll("doubted", notes.doubted());
+            .putAll("doubted", notes.doubted())
+            .putItems(
+                "answered", notes.answered().stream().map(StoreOutagePort::fieldsOf).toList());
     if (notes.isReconnecting()) {
       fields.put("reconnecting", "yes");
     }

@@ -432,7 +432,13 @@ class StoreMembershipTest {
     LeaseholdConfig config = config("disk_lease_dir = \"" + directory + "\"\n");
     StoreOutagePort first = membership(engineIn("first", noLockspaces()), config).outages();
     StoreOutagePort second = membership(engineIn("second", noLockspaces()), config).outages();
-    WitnessNotes notes = new WitnessNotes(new Member(3, 7), Optional.empty(), Set.of(), true);
+    WitnessNotes notes =
+        new WitnessNotes(
+            new Member(3, 7),
+            Optional.empty(),
+            Set.of(),
+            true,
+            List.of(new Member(1, 4), new Member(2, 9)));
     first.saveNotes(notes);
     assertThat(first.loadNotes()).contains(notes);
     assertThat(second.loadNotes()).isEmpty();

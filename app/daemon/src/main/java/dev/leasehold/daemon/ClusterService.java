@@ -68,7 +68,8 @@ public final class ClusterService implements Service {
                 witnesses.addresses(),
                 unprotected.isConfirmed(),
                 unprotected.leasesNetworkDisks(),
-                Optional.of(HostSetup.of(config, context.kept().service().exists())));
+                Optional.of(HostSetup.of(config, context.kept().service().exists())),
+                witnesses.keyIds());
     SealedHaSetting sealed = GuestStore.of(host, state, config.diskLeaseDir()).haSetting();
     this.cluster =
         new Cluster(

@@ -15,12 +15,15 @@ import dev.leasehold.daemon.witness.WitnessSocket;
 import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.outage.PeerView;
+import dev.leasehold.engine.outage.PeerView.Reach;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.ondisk.OutageTerms;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -30,13 +33,28 @@ import java.util.stream.Stream;
  * are surviving one now (docs/guide/outages.md). It also reports split storage. It answers from
  * memory. Thread-safe.
  */
-record OutageReporter(
-    DaemonContext context,
-    LeaseholdConfig config,
-    Cluster cluster,
-    WitnessSocket socket,
-    Supplier<OtherWatchdogClients> watchdogClients)
-    implements LeaseListener {
+final class OutageReporter implements LeaseListener {
+  private final DaemonContext context;
+  private final LeaseholdConfig config;
+  private final Cluster cluster;
+  private final WitnessSocket socket;
+  private final Supplier<OtherWatchdogClients> watchdogClients;
+  private final ProtectionEvents protection;
+
+  OutageReporter(
+      DaemonContext context,
+      LeaseholdConfig config,
+      Cluster cluster,
+      WitnessSocket socket,
+      Supplier<OtherWatchdogClients> watchdogClients) {
+    this.context = context;
+    this.config = config;
+    this.cluster = cluster;
+    this.socket = socket;
+    this.watchdogClients = watchdogClients;
+    this.protection =
+        new ProtectionEvents(context.events(), config.timing(), config.outages().tolerance());
+  }
 
   /**
    * Starts listening to the engine, so that the beginning of each outage is recorded as an event.
@@ -50,6 +68,17 @@ record OutageReporter(
     for (OutageStanding standing : cluster.outages()) {
       if (lockspace.sameName(Name.of(standing.store().lockspace()))) {
         context.events().storageOutage(lockspace, ProblemText.sentence(underWay(standing)));
+      }
+    }
+  }
+
+  /** The protection is judged only after a renewal, because an outage has events of its own. */
+  @Override
+  public void renewed(Name lockspace, long timestamp) {
+    for (OutageStanding standing : cluster.outages()) {
+      if (lockspace.sameName(Name.of(standing.store().lockspace()))) {
+        protection.observe(
+            standing, outageOf(standing), lostProtection(standing), context.clock().bootNanos());
       }
     }
   }
@@ -81,19 +110,58 @@ record OutageReporter(
   void report(Report.Builder report) {
     for (OutageStanding standing : cluster.outages()) {
       splits(standing).forEach(report::addProblem);
-      Report.Outage outage = outageOf(standing);
-      report.addOutage(outage);
+      report.addOutage(outageOf(standing));
       if (standing.view().isSurviving()) {
         report.addProblem(underWay(standing));
-      } else if (isFault(standing)) {
-        outage
-            .obstacle()
-            .map(
-                ProblemKind.OUTAGE_NOT_SURVIVED.problem().with(Field.STORE, outage.store())
-                    ::because)
-            .ifPresent(report::addProblem);
+      } else {
+        lostProtection(standing).ifPresent(report::addProblem);
       }
     }
+  }
+
+  /**
+   * The problem that an outage would stop the guests, or else that a split of the storage would no
+   * longer be detected. A host that has never answered is only worth a note, because a site need
+   * not open the port, and may have hosts with sanlock or version 0.2.0.
+   */
+  private Optional<Problem> lostProtection(OutageStanding standing) {
+    Problem problem =
+        ProblemKind.OUTAGE_NOT_SURVIVED.problem().with(Field.STORE, standing.store().path());
+    String stopped =
+        String.join(", ", standing.namesOf(it -> it.reach() == Reach.STOPPED_ANSWERING));
+    return obstacle(standing)
+        .filter(_ -> isFault(standing))
+        .map(problem::because)
+        .or(
+            () ->
+                Optional.of(stopped)
+                    .filter(hosts -> !hosts.isEmpty())
+                    .map(hosts -> problem.with(Field.HOST, hosts).because(noAnswerFrom(hosts))));
+  }
+
+  /** What follows from the live hosts that do not answer, and what to do. */
+  private Optional<String> note(OutageStanding standing) {
+    List<String> silent = standing.namesOf(PeerView::isUnreachable);
+    if (silent.isEmpty()) {
+      return Optional.empty();
+    }
+    if (standing.view().terms().isPresent() && !standing.view().survivesOutage()) {
+      // The obstacle already says what to do.
+      return Optional.of(
+          "split storage may go undetected too, because no answer comes from "
+              + String.join(", ", silent));
+    }
+    Set<Long> witnesses = standing.view().terms().map(OutageTerms::witnesses).orElse(Set.of());
+    List<String> leftOut =
+        standing.namesOf(it -> it.isUnreachable() && !witnesses.contains(it.hostId()));
+    String slow =
+        witnesses.isEmpty() || leftOut.isEmpty()
+            ? ""
+            : ", and a failover to %s can take the whole tolerated outage"
+                .formatted(String.join(", ", leftOut));
+    return Optional.of(
+        "split storage may go undetected%s: %s"
+            .formatted(slow, noAnswerFrom(String.join(", ", silent))));
   }
 
   /**
@@ -131,7 +199,8 @@ record OutageReporter(
         view.witnesses().stream()
             .map(it -> new Report.Outage.Witness(standing.nameOf(it.hostId()), it.promises()))
             .toList(),
-        standing.announced().map(AnnouncedOutage::until));
+        standing.announced().map(AnnouncedOutage::until),
+        note(standing));
   }
 
   /** Why the guests would not survive an outage, and what to do. */
@@ -176,11 +245,15 @@ record OutageReporter(
           + " can reach the storage and wants the disks of this host; check this host's path to the"
           + " storage";
     }
+    return noAnswerFrom(unresponsive);
+  }
+
+  private String noAnswerFrom(String hosts) {
     return socket
         .fault()
         .orElse(
-            "no answer comes from %s; each host must run, have the same cluster key, and be reachable at its UDP port (here %s)"
-                .formatted(unresponsive, config.outages().listen().orElse("")));
+            "no answer comes from %s; each host must run this version of Leasehold, have the same cluster key, and be reachable at its UDP port (here %s)"
+                .formatted(hosts, config.outages().listen().orElse("")));
   }
 
   private static String names(OutageStanding standing, Stream<Long> hostIds) {

@@ -40,6 +40,7 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.UUID;
 import java.util.function.LongConsumer;
+import java.util.function.Predicate;
 
 /**
  * A store that is a directory on a shared file system. Each lease is a file, and the records are
@@ -51,6 +52,9 @@ final class DirectoryStore extends LeaseStore {
 
   /** The number of parallel removals that keeps the storage busy. */
   private static final int WIDTH = 32;
+
+  /** Whether a record was found through this object, so that the store is known to be set up. */
+  private volatile boolean hasHadRecords;
 
   DirectoryStore(HostSystem host, StoreAddress address) {
     super(host, address);
@@ -369,26 +373,44 @@ final class DirectoryStore extends LeaseStore {
     return recordsIn("guests");
   }
 
+  private void requireLockspace() throws IOException {
+    if (host.typeOf(address.lockspacePath()) == FileType.MISSING) {
+      throw new IOException("there is no lockspace in " + path());
+    }
+  }
+
+  /**
+   * Returns the result of a read of records. An empty mount point, or the empty export of a file
+   * server that boots, must not pass for a store whose records were removed. So once records were
+   * found, a read that finds none counts only if the lockspace is still there.
+   */
+  private <T> T confirmed(T found, Predicate<T> isEmpty) throws IOException {
+    if (!isEmpty.test(found)) {
+      hasHadRecords = true;
+    } else if (hasHadRecords) {
+      requireLockspace();
+    }
+    return found;
+  }
+
   private Records recordsIn(String directory) {
     Records files = host.records(address.leasePath(directory));
     return new Records() {
       @Override
       public Optional<byte[]> read(String name) throws IOException {
-        return files.read(name);
+        return confirmed(files.read(name), Optional::isEmpty);
       }
 
       @Override
       public <T> Optional<T> readPart(String name, PartReader<T> reader) throws IOException {
-        return files.readPart(name, reader);
+        return confirmed(files.readPart(name, reader), Optional::isEmpty);
       }
 
       // If the storage was unmounted, the record would go to the local disk,
       // where no other host sees it.
       @Override
       public void replace(String name, byte[] content) throws IOException {
-        if (host.typeOf(address.lockspacePath()) == FileType.MISSING) {
-          throw new IOException("there is no lockspace in " + path());
-        }
+        requireLockspace();
         files.replace(name, content);
       }
 
@@ -404,12 +426,12 @@ final class DirectoryStore extends LeaseStore {
 
       @Override
       public List<String> names(String prefix) throws IOException {
-        return files.names(prefix);
+        return confirmed(files.names(prefix), List::isEmpty);
       }
 
       @Override
       public SortedMap<String, String> stamps(String prefix) throws IOException {
-        return files.stamps(prefix);
+        return confirmed(files.stamps(prefix), SortedMap::isEmpty);
       }
 
       @Override

@@ -2,6 +2,7 @@
 package dev.leasehold.cluster.store;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Finding;
@@ -9,6 +10,7 @@ import dev.leasehold.cluster.fault.Finding.Level;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.cluster.state.Records;
 import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.linux.io.LinuxStorage;
@@ -35,6 +37,27 @@ class DirectoryCheckTest {
     assertThat(store.withoutSharingBit("gfs2")).isEmpty();
     Files.setAttribute(lockspace, "unix:mode", 02600);
     assertThat(store.withoutSharingBit("nfs4")).isEmpty();
+  }
+
+  /** The directory is empty while its file server boots, or while it is not mounted. */
+  @Test
+  void recordsDoNotSeemRemovedWhileTheLockspaceIsMissing(@TempDir Path top) throws Exception {
+    HostSystem host = new LinuxHost(new LinuxStorage(), new LinuxClock(), top);
+    Path leases = Files.createDirectory(top.resolve("leases"));
+    DirectoryStore store = new DirectoryStore(host, StoreAddress.primary(leases.toString()));
+    Records guests = store.guestRecords(Claim.Source.NONE);
+    assertThat(guests.names("")).as("a store that is not set up yet").isEmpty();
+    Files.createFile(leases.resolve("__LIBVIRT__DISKS__"));
+    guests.replace("web", new byte[1]);
+    assertThat(guests.read("web")).isPresent();
+    assertThat(guests.read("db")).isEmpty();
+
+    Files.move(leases, top.resolve("away"));
+    Files.createDirectory(leases);
+    assertThatIOException().isThrownBy(() -> guests.read("web"));
+    assertThatIOException().isThrownBy(() -> guests.readPart("web", _ -> true));
+    assertThatIOException().isThrownBy(() -> guests.stamps(""));
+    assertThatIOException().isThrownBy(() -> store.records().names(""));
   }
 
   @Test

@@ -2,8 +2,12 @@
 package dev.leasehold.cli.cluster;
 
 import dev.leasehold.cli.view.Table;
+import dev.leasehold.cluster.HostRecord;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.cluster.store.LockspaceSnapshot;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
@@ -15,16 +19,26 @@ import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.console.hostdaemon.DaemonReport;
+import dev.leasehold.console.hostdaemon.DaemonSighting;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.guests.record.GuestStore.Offer;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Instant;
-import java.util.Comparator;
+import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
@@ -38,8 +52,8 @@ public final class KeyCommand implements Command {
   public CommandSpec spec() {
     return CommandSpec.of("key", "show, copy or change the cluster key")
         .described(
-            "With restart_guests, the hosts keep the definitions of their guests on the shared"
-                + " storage, encrypted and authenticated with a key that only the hosts have."
+            "The hosts authenticate their messages with a key that only they have. With HA, they"
+                + " also encrypt the definitions of their guests on the shared storage with it."
                 + " \"leasehold setup\" creates it on the first host. Disk leases need no key."
                 + " Without an ACTION, the command shows the id of the key of each host. It needs"
                 + " root, and no action stops a guest.",
@@ -57,8 +71,8 @@ public final class KeyCommand implements Command {
                     + " GUEST off\", pauses, drains and groups are kept."),
             Option.flag(
                 "force",
-                "With \"retire\": do not wait for hosts that are off or have left the cluster."
-                    + " Such a host needs the import when it is back."),
+                "With \"retire\": do not wait for hosts that are off, have left the cluster,"
+                    + " or publish no key. Such a host needs the import when it is back."),
             Configuration.CONFIG,
             Option.JSON)
         .taking("[ACTION]")
@@ -82,7 +96,7 @@ public final class KeyCommand implements Command {
     }
     try {
       switch (action) {
-        case "" -> show(store(arguments), arguments.flag("json"), terminal);
+        case "" -> show(arguments, terminal);
         case "export" -> terminal.print(ClusterKey.read(ClusterKey.FILE).text());
         case "import" -> {
           importKey(terminal);
@@ -117,13 +131,14 @@ public final class KeyCommand implements Command {
     return WritableGuests.of(Configuration.read(arguments).config());
   }
 
-  private static void show(GuestStore store, boolean json, Terminal terminal) throws IOException {
+  private static void show(Arguments arguments, Terminal terminal) throws Failure, IOException {
+    GuestStore store = store(arguments);
     List<String> own = store.keyIds();
     GuestStore.Survey survey = store.survey();
     List<String> foreign = survey.foreignKeys();
     Instant now = HostPorts.clock().wallTime();
-    List<Offer> hosts = current(survey.offers(), now);
-    if (json) {
+    List<HostKeys> hosts = hosts(arguments, survey.offers(), now);
+    if (arguments.flag("json")) {
       List<Json> all =
           hosts.stream()
               .map(
@@ -131,16 +146,20 @@ public final class KeyCommand implements Command {
                       new Json()
                           .put("host", it.host())
                           .put("keys", it.keys())
-                          .put("last_seen", it.at().toString()))
+                          .put("live", it.isLive())
+                          .put("last_seen", it.lastOffer()))
               .toList();
       terminal.print(new Json().put("keys", own).put("hosts", all).put("foreign_keys", foreign));
       return;
     }
     terminal.print("This host has " + inWords(own) + ".\n");
     Table table = new Table("HOST", "KEY", "OLD KEY");
-    for (Offer host : hosts) {
-      List<String> ids = host.keys();
-      table.row(nameOf(host, now), ids.getFirst(), ids.size() > 1 ? ids.getLast() : "");
+    for (HostKeys host : hosts) {
+      List<String> ids = host.keys().stream().map(Printable::line).toList();
+      table.row(
+          nameOf(host, now),
+          ids.isEmpty() ? "none published" : ids.getFirst(),
+          ids.size() > 1 ? ids.getLast() : "");
     }
     table.text().ifPresent(terminal::print);
     if (!foreign.isEmpty()) {
@@ -148,26 +167,41 @@ public final class KeyCommand implements Command {
     }
   }
 
-  /**
-   * Returns the offers (the hosts' published records) that are to be shown. A reinstalled host
-   * leaves the offer of its former installation behind, which is left out once it is no longer
-   * fresh.
-   */
-  private static List<Offer> current(List<Offer> offers, Instant now) {
-    return offers.stream()
-        .filter(
-            offer ->
-                offer.isFresh(now)
-                    || offers.stream()
-                        .noneMatch(
-                            it -> it.host().equals(offer.host()) && it.at().isAfter(offer.at())))
-        .sorted(Comparator.comparing(Offer::host))
-        .toList();
+  /** Reads which keys the hosts have. A member counts as live unless the daemon knows better. */
+  private static List<HostKeys> hosts(Arguments arguments, List<Offer> offers, Instant now)
+      throws Failure, IOException {
+    LeaseholdConfig config = Configuration.read(arguments).config();
+    LeaseStore primary = LeaseStore.at(HostPorts.system(), config.primary());
+    Map<Long, DaemonSighting> seen =
+        DaemonInquiry.ask(
+                new LeaseDirectory(primary.path(), LeaseDirectory.Origin.DAEMON), System.getenv())
+            .said()
+            .map(DaemonReport::hosts)
+            .orElse(Map.of());
+    List<HostRecord> members = new ArrayList<>();
+    Set<Long> off = new HashSet<>();
+    try {
+      for (LeaderRecord lease :
+          primary.lockspace().map(LockspaceSnapshot::members).orElse(List.of())) {
+        HostRecord.read(primary.records(), lease.ownerId()).ifPresent(members::add);
+        DaemonSighting last = seen.get(lease.ownerId());
+        if (lease.hasFlag(LeaderRecord.DECLARED_DEAD)
+            || (last != null
+                && last.timestamp() == lease.timestamp()
+                && last.changedAgo().compareTo(Timing.longestPause(lease.ioTimeout())) > 0)) {
+          off.add(lease.ownerId());
+        }
+      }
+    } catch (LeaseException e) {
+      throw new IOException(e.detail(), e);
+    }
+    return HostKeys.of(members, it -> !off.contains(it.member().hostId()), offers, now);
   }
 
-  private static String nameOf(Offer host, Instant now) {
-    return Printable.line(host.host())
-        + (host.isFresh(now) ? "" : " (last seen " + ClockTime.of(host.at(), now) + ")");
+  private static String nameOf(HostKeys host, Instant now) {
+    String absence =
+        host.lastOffer().map(at -> "last seen " + ClockTime.of(at, now)).orElse("unresponsive");
+    return Printable.line(host.host()) + (host.isLive() ? "" : " (" + absence + ")");
   }
 
   private static String inWords(List<String> ids) {
@@ -303,31 +337,31 @@ public final class KeyCommand implements Command {
       terminal.print("This host has only " + inWords(newest.ids()) + ", so nothing was changed.\n");
       return;
     }
-    List<Offer> offers = store.offers();
-    if (offers.isEmpty() && Configuration.read(arguments).config().restarts().isOn()) {
+    Instant now = HostPorts.clock().wallTime();
+    List<HostKeys> hosts = hosts(arguments, store.offers(), now);
+    if (hosts.isEmpty() && !arguments.flag("force")) {
       throw new Failure(
           ExitCode.NO,
           "%s has no records of hosts, so it is not known which hosts have the new key\nSee that the storage is mounted and the daemon runs, and try again."
               .formatted(store.directory()));
     }
-    requireOnAllHosts(
-        newest.ids().getFirst(), offers, HostPorts.clock().wallTime(), arguments.flag("force"));
+    requireOnAllHosts(newest.ids().getFirst(), hosts, now, arguments.flag("force"));
     store.sealAllWith(newest);
     write(newest);
     terminal.print("This host has only " + inWords(newest.ids()) + " now.\n");
   }
 
   /**
-   * Fails if a host lacks a key. An offer that is not fresh counts too: its host may be rebooting,
-   * or may have a wrong clock.
+   * Fails if a host lacks a key. A host that is not live counts too, because it may be rebooting.
    *
-   * @param force whether only hosts with a fresh offer count
+   * @param force whether the hosts that {@linkplain HostKeys#mayBeSkipped may be skipped} do not
+   *     count
    */
-  static void requireOnAllHosts(String keyId, List<Offer> offers, Instant now, boolean force)
+  static void requireOnAllHosts(String keyId, List<HostKeys> hosts, Instant now, boolean force)
       throws Failure {
-    List<Offer> lacking =
-        current(offers, now).stream()
-            .filter(offer -> !offer.keys().contains(keyId) && (!force || offer.isFresh(now)))
+    List<HostKeys> lacking =
+        hosts.stream()
+            .filter(host -> !host.keys().contains(keyId) && !(force && host.mayBeSkipped()))
             .toList();
     if (!lacking.isEmpty()) {
       throw new Failure(
@@ -336,11 +370,11 @@ public final class KeyCommand implements Command {
               .formatted(
                   lacking.stream().map(it -> nameOf(it, now)).collect(Collectors.joining(", ")),
                   PUSH,
-                  lacking.stream().allMatch(it -> it.isFresh(now))
+                  lacking.stream().noneMatch(HostKeys::mayBeSkipped)
                       ? ""
                       : "\n"
-                          + "To continue without the hosts that are off: leasehold key retire"
-                          + " --force"));
+                          + "To continue without the hosts that are off or publish no key:"
+                          + " leasehold key retire --force"));
     }
   }
 }

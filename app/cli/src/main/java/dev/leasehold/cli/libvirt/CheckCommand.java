@@ -125,12 +125,9 @@ public final class CheckCommand implements Command {
   /** Whether the guests would survive an outage of each store, as this host's daemon sees it. */
   private static List<Finding> outages(
       LeaseDirectory leases, LeaseholdConfig config, Surroundings host) {
-    List<Report.Outage> outages =
-        DaemonInquiry.ask(leases, System.getenv())
-            .said()
-            .flatMap(DaemonReport::report)
-            .map(Report::outages)
-            .orElse(List.of());
+    Optional<Report> report =
+        DaemonInquiry.ask(leases, System.getenv()).said().flatMap(DaemonReport::report);
+    List<Report.Outage> outages = report.map(Report::outages).orElse(List.of());
     List<Finding> found = new ArrayList<>();
     for (Report.Outage outage : outages) {
       // sanlock's format is no fault by itself, because a site with hosts that run sanlock has to
@@ -142,6 +139,21 @@ public final class CheckCommand implements Command {
       String words =
           "an outage of the storage of " + outage.store() + " " + OutageText.outlook(outage);
       found.add(new Finding(isFault ? Level.WARNING : Level.OK, Topic.OUTAGE, words, ""));
+      // A host that has never answered is no fault: it may run sanlock, or the port may be closed
+      // on purpose.
+      boolean hasStopped =
+          report.stream()
+              .flatMap(it -> it.problemsOf(ProblemKind.OUTAGE_NOT_SURVIVED).stream())
+              .anyMatch(
+                  it ->
+                      it.get(Field.STORE).equals(outage.store()) && !it.get(Field.HOST).isEmpty());
+      outage
+          .note()
+          .map(note -> "in " + outage.store() + ", " + note)
+          .ifPresent(
+              note ->
+                  found.add(
+                      new Finding(hasStopped ? Level.WARNING : Level.OK, Topic.OUTAGE, note, "")));
     }
     List<String> stores =
         outages.stream()

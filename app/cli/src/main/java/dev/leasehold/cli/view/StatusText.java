@@ -55,7 +55,11 @@ public final class StatusText {
     daemon
         .said()
         .flatMap(facts -> facts.outageOf(directory.path()))
-        .ifPresent(outage -> text.append(line("storage outage", OutageText.outlook(outage))));
+        .ifPresent(
+            outage -> {
+              text.append(line("storage outage", OutageText.outlook(outage)));
+              outage.note().ifPresent(note -> text.append(line("note", Printable.line(note))));
+            });
     daemon.said().ifPresent(facts -> others(text, facts, directory));
     host.openLoss().ifPresent(loss -> stopped(text, loss, host));
     return text.toString();

@@ -26,7 +26,7 @@ class SettingWaitTest {
 
   private static Optional<HostRecord> host(String restartGuests, boolean restartsItself) {
     Optional<HostSetup> setup = Optional.of(new HostSetup(List.of(), restartsItself));
-    HostFacts facts = new HostFacts("test", true, 0, List.of(), false, true, setup);
+    HostFacts facts = new HostFacts("test", true, 0, List.of(), false, true, setup, List.of());
     ClusterSettings settings = new ClusterSettings(Map.of(Key.RESTART_GUESTS, restartGuests));
     return Optional.of(new HostRecord(new Member(1, 1), "", facts, 60, settings));
   }

@@ -115,7 +115,11 @@ public enum ProblemKind {
    */
   STORAGE_OUTAGE(Severity.CRITICAL),
 
-  /** A store has Leasehold's format, but the guests would not survive an outage of its storage. */
+  /**
+   * A store has Leasehold's format, but the guests would not survive an outage of its storage. With
+   * the field {@code host}, in either format: those hosts have stopped answering, so that only the
+   * detection of split storage is lost.
+   */
   OUTAGE_NOT_SURVIVED(Severity.WARNING),
 
   /** The primary store is on storage that other hosts do not see. */

@@ -163,7 +163,9 @@ public final class ProblemText {
           "the storage of %s has not answered since %s; guests are kept until %s at most, because %s; bring the storage back"
               .formatted(store, since(problem), time(problem, Field.UNTIL), cause);
       case OUTAGE_NOT_SURVIVED ->
-          "an outage of the storage of %s would stop the guests: %s".formatted(store, cause);
+          problem.get(Field.HOST).isEmpty()
+              ? "an outage of the storage of %s would stop the guests: %s".formatted(store, cause)
+              : "a split of the storage of %s may go undetected: %s".formatted(store, cause);
       case STORE_NOT_SHARED ->
           cause
               + "; set disk_lease_dir in leasehold.conf to a directory that all hosts share, or to"

@@ -75,6 +75,8 @@ public record Report(
    * @param failoverTime for how long after the last renewal they are kept without any promise
    * @param witnesses the hosts that must promise this host to wait for it
    * @param announcedUntil the end of the announced outage that is in progress, if there is one
+   * @param note which live hosts do not answer over the network, what follows from that, and what
+   *     to do, in words for people
    */
   public record Outage(
       String store,
@@ -83,7 +85,8 @@ public record Report(
       Duration tolerance,
       Duration failoverTime,
       List<Witness> witnesses,
-      Optional<Instant> announcedUntil) {
+      Optional<Instant> announcedUntil,
+      Optional<String> note) {
 
     /**
      * A host whose promises this host needs.

@@ -145,7 +145,8 @@ public final class ReportJson {
             "witnesses",
             outage.witnesses(),
             it -> new Json().put("host", it.host()).put("promises", it.promises()))
-        .put("announced_until", outage.announcedUntil());
+        .put("announced_until", outage.announcedUntil())
+        .put("note", outage.note());
   }
 
   private static Report.Outage parseOutage(Json json) {
@@ -160,7 +161,8 @@ public final class ReportJson {
             it ->
                 new Report.Outage.Witness(
                     it.get("host", String.class), it.get("promises", Boolean.class))),
-        json.find("announced_until", String.class).map(StoredTime::parse));
+        json.find("announced_until", String.class).map(StoredTime::parse),
+        json.find("note", String.class));
   }
 
   /** Encodes one guest. */

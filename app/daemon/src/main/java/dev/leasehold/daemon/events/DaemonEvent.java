@@ -71,6 +71,7 @@ public record DaemonEvent(
       case LIBVIRT_UNPROTECTED, LIBVIRT_PROTECTED -> LIBVIRT;
       case RESET_COMING -> "reset";
       case STORAGE_SPLIT, STORAGE_SPLIT_ENDED -> split(lockspace);
+      case STORAGE_PROTECTION_LOST, STORAGE_PROTECTION_BACK -> protection(lockspace);
       // These events have a key of their own, because neither of them ends a loss of leases. Only a
       // new join does.
       case LOCKSPACE_RESUMED, LOCKSPACE_LEFT -> lockspace + " daemon";
@@ -97,6 +98,11 @@ public record DaemonEvent(
   /** The subject key of events about a split of the storage. */
   static String split(String lockspace) {
     return lockspace + " split";
+  }
+
+  /** The subject key of events about the protection against an outage or a split of the storage. */
+  static String protection(String lockspace) {
+    return lockspace + " protection";
   }
 
   /** The subject key of events about a host. */

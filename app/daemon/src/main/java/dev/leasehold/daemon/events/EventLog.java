@@ -385,6 +385,29 @@ public final class EventLog implements LeaseListener {
     }
   }
 
+  /**
+   * Records that an outage or a split of the storage would not be handled, unless the last event
+   * says the same.
+   *
+   * @param hosts the hosts that have stopped answering
+   */
+  public void storageProtectionLost(Name lockspace, List<String> hosts, String words) {
+    Map<String, Object> facts =
+        hosts.isEmpty() ? Map.of() : Map.of("hosts", String.join(" ", hosts));
+    addNews(EventName.STORAGE_PROTECTION_LOST, lockspace, facts, words);
+  }
+
+  /**
+   * Records the end of {@link #storageProtectionLost}, if this or an earlier daemon has begun it,
+   * and none of the hosts that it names is still silent.
+   */
+  public void storageProtectionBack(Name lockspace, List<String> silentHosts, String words) {
+    open(DaemonEvent.protection(lockspace.toString()))
+        .map(lost -> List.of(lost.facts().getOrDefault("hosts", "").toString().split(" ", -1)))
+        .filter(named -> silentHosts.stream().noneMatch(named::contains))
+        .ifPresent(_ -> add(EventName.STORAGE_PROTECTION_BACK, lockspace, words));
+  }
+
   /** Returns " in PATH" for a lockspace, so that a message shows which storage it is about. */
   private String inFileOf(Name lockspace) {
     return engine

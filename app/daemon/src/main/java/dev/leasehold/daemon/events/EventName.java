@@ -24,6 +24,10 @@ public enum EventName {
   LEASE_AT_RISK(System.Logger.Level.WARNING, false),
   /** Renewals fail, but the guests keep running, because the other hosts have promised to wait. */
   STORAGE_OUTAGE(System.Logger.Level.WARNING, false),
+  /** An outage of the storage would stop the guests, or a split of it would not be detected. */
+  STORAGE_PROTECTION_LOST(System.Logger.Level.WARNING, false),
+  /** The cause of {@link #STORAGE_PROTECTION_LOST} is gone. */
+  STORAGE_PROTECTION_BACK(System.Logger.Level.WARNING, true),
   /** The storage lacks renewals that another host has confirmed over the network. */
   STORAGE_SPLIT(System.Logger.Level.ERROR, false),
   /** After {@link #STORAGE_SPLIT}, the renewals have reappeared, or their host is fenced. */

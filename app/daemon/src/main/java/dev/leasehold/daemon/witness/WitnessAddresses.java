@@ -2,12 +2,20 @@
 package dev.leasehold.daemon.witness;
 
 import dev.leasehold.cluster.HostFacts;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.Inet6Address;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.NetworkInterface;
 import java.net.SocketException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -17,6 +25,23 @@ import java.util.stream.Stream;
 final class WitnessAddresses {
   /** Interfaces for guests and containers, which have the same address on every host. */
   private static final Pattern PRIVATE = Pattern.compile("(virbr|docker|podman|lxcbr|cni)[0-9]+");
+
+  private static final Path INTERFACES = Path.of("/sys/class/net");
+
+  /** How likely other hosts reach an address of a network interface, the most likely first. */
+  private enum Link {
+    /** A network card, or a bond, VLAN or bridge above one. */
+    CARD,
+    /** A tunnel, a port of Open vSwitch, or the interface of a container. */
+    OTHER,
+    /** A bridge without a card, such as each of Docker's networks has. */
+    INNER_BRIDGE
+  }
+
+  /**
+   * @param position how many addresses of the same interface come before this one
+   */
+  private record Candidate(String address, Link link, int position) {}
 
   private static final Pattern FORM = Pattern.compile("(?:(.+):)?([0-9]{1,5})");
 
@@ -43,21 +68,73 @@ final class WitnessAddresses {
     }
   }
 
-  /** The addresses at which other hosts may reach a socket; those of IPv4 come first. */
+  /** The addresses at which other hosts may reach a socket, the most useful first. */
   static List<String> of(InetSocketAddress bound) throws SocketException {
-    Stream<InetAddress> addresses =
-        bound.getAddress().isAnyLocalAddress()
-            ? NetworkInterface.networkInterfaces()
-                .filter(card -> !PRIVATE.matcher(card.getName()).matches())
-                .flatMap(NetworkInterface::inetAddresses)
-                .filter(address -> !address.isLoopbackAddress() && !address.isLinkLocalAddress())
-            : Stream.of(bound.getAddress());
-    return addresses
-        .map(address -> text(address) + ":" + bound.getPort())
-        .sorted() // a bracket sorts behind the digits
+    if (!bound.getAddress().isAnyLocalAddress()) {
+      return List.of(text(bound.getAddress()) + ":" + bound.getPort());
+    }
+    Map<String, List<InetAddress>> byInterface = new HashMap<>();
+    NetworkInterface.networkInterfaces()
+        .forEach(it -> byInterface.put(it.getName(), it.inetAddresses().toList()));
+    return choose(byInterface, INTERFACES).stream().map(it -> it + ":" + bound.getPort()).toList();
+  }
+
+  /**
+   * Chooses the addresses to publish. Each interface that may lead to other hosts gets one address
+   * in before any gets a second one, because each may be a path that outlasts the others.
+   *
+   * @param sysfs the directory in which the kernel describes each interface
+   */
+  static List<String> choose(Map<String, List<InetAddress>> byInterface, Path sysfs) {
+    List<Candidate> candidates = new ArrayList<>();
+    byInterface.forEach(
+        (name, all) -> {
+          List<String> addresses =
+              all.stream()
+                  .filter(it -> !it.isLoopbackAddress() && !it.isLinkLocalAddress())
+                  .map(WitnessAddresses::text)
+                  .sorted() // IPv4 comes first, because a bracket sorts behind the digits.
+                  .toList();
+          if (!addresses.isEmpty() && !PRIVATE.matcher(name).matches()) {
+            Link link = linkOf(sysfs.resolve(name));
+            for (int i = 0; i < addresses.size(); i++) {
+              candidates.add(new Candidate(addresses.get(i), link, i));
+            }
+          }
+        });
+    return candidates.stream()
+        .sorted(
+            Comparator.comparing((Candidate it) -> it.link() == Link.INNER_BRIDGE)
+                .thenComparingInt(Candidate::position)
+                .thenComparing(Candidate::link)
+                .thenComparing(Candidate::address))
+        .map(Candidate::address)
         .distinct()
         .limit(HostFacts.MOST_ADDRESSES)
         .toList();
+  }
+
+  private static Link linkOf(Path description) {
+    if (hasCard(description)) {
+      return Link.CARD;
+    }
+    return Files.exists(description.resolve("bridge")) ? Link.INNER_BRIDGE : Link.OTHER;
+  }
+
+  /**
+   * Whether an interface, or one below it, is a device. The kernel allows no loop of interfaces.
+   */
+  private static boolean hasCard(Path description) {
+    if (Files.exists(description.resolve("device"))) {
+      return true;
+    }
+    try (Stream<Path> entries = Files.list(description)) {
+      return entries
+          .filter(it -> String.valueOf(it.getFileName()).startsWith("lower_"))
+          .anyMatch(WitnessAddresses::hasCard);
+    } catch (IOException | UncheckedIOException e) {
+      return false; // The interface was removed meanwhile.
+    }
   }
 
   /** An address without its IPv6 scope, which names an interface of this host and no other's. */

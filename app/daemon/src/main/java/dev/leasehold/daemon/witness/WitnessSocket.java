@@ -70,6 +70,7 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
   private volatile Optional<DatagramChannel> channel = Optional.empty();
   private volatile Optional<MessageTags> tags = Optional.empty();
   private volatile List<String> addresses = List.of();
+  private volatile List<String> keyIds = List.of();
   private volatile Optional<String> fault = Optional.empty();
   private volatile boolean closed;
 
@@ -124,7 +125,9 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
 
   private void maintain(Receiver receiver, boolean readsAddresses) {
     try {
-      tags = Optional.of(ClusterKey.read(keyFile).messageTags());
+      ClusterKey key = ClusterKey.read(keyFile);
+      tags = Optional.of(key.messageTags());
+      keyIds = key.ids();
       if (channel.isEmpty()) {
         open(receiver);
       }
@@ -229,6 +232,11 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
   /** The addresses at which this host can be asked; none while it does not listen. */
   public List<String> addresses() {
     return addresses;
+  }
+
+  /** The ids of the keys with which this host asks and answers, the newest first. */
+  public List<String> keyIds() {
+    return keyIds;
   }
 
   /** Says why the socket could not be opened, and what to do. It is empty if the socket is open. */

@@ -5,12 +5,14 @@ import dev.leasehold.engine.outage.PromiseMessage.RenewalAnswer;
 import dev.leasehold.engine.outage.SplitNotes.StaleRecord;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.HostSighting;
+import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.LeaderRecord;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 
@@ -149,6 +151,13 @@ final class ConfirmedRenewals {
 
   synchronized Set<StaleRecord> stale() {
     return Set.copyOf(stale.values());
+  }
+
+  /** The last renewal that this member has confirmed; empty if it has never answered. */
+  synchronized Optional<RenewalAnswer> lastAnswerOf(Member member) {
+    return Optional.ofNullable(latest.get(member.hostId()))
+        .map(Heard::answer)
+        .filter(it -> it.witness().equals(member));
   }
 
   /** Whether a host has answered after this time. */

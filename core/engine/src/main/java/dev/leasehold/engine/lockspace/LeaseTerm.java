@@ -200,19 +200,20 @@ final class LeaseTerm implements RenewalTerms {
   }
 
   /**
-   * Credits a promise from the moment at which its question was sent.
+   * Credits the promise of a witness from the moment at which its question was sent. The promise of
+   * a host that is no witness gives no credit.
    *
-   * @return false if the answer fits no open question, or is not from a witness
+   * @return false if the answer fits no open question
    */
   synchronized boolean hear(PromiseMessage.Answer answer) {
     Optional<Round> round = rounds.stream().filter(it -> it.nonce() == answer.nonce()).findAny();
-    if (round.isEmpty() || !credits.containsKey(answer.witness())) {
+    if (round.isEmpty()) {
       return false;
     }
     long length = Math.min(answer.length().toNanos(), round.get().length().toNanos());
     boolean isFarewell = answer.verdict() == PromiseMessage.Verdict.FAREWELL;
-    credits.merge(
-        answer.witness(), isFarewell ? FOR_GOOD : round.get().sentAt() + length, Math::max);
+    long until = isFarewell ? FOR_GOOD : round.get().sentAt() + length;
+    credits.computeIfPresent(answer.witness(), (_, credit) -> Math.max(credit, until));
     return true;
   }
 

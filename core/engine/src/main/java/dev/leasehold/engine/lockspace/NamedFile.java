@@ -25,7 +25,11 @@ import java.util.Optional;
  * <p>A new member needs twice its io timeout to join, so a check every io timeout detects another
  * file before any host can use it. While the path does not exist, no host can join, running holders
  * keep their leases, and nothing new is granted. The path is then checked every second, and if the
- * storage answers none of those checks for an io timeout, the lockspace is lost. Thread-safe.
+ * storage answers none of those checks for an io timeout, the lockspace is lost.
+ *
+ * <p>A file server that boots may show an empty directory and then stop answering. So unanswered
+ * checks do not count while renewals fail too, and all witnesses promise
+ * (docs/decisions/0050-a-removed-lockspace-file.md). Thread-safe.
  */
 final class NamedFile {
   private static final int ENOENT = 2;
@@ -33,6 +37,14 @@ final class NamedFile {
   private static final int ESTALE = 116;
   private static final Duration WHILE_MISSING = Duration.ofSeconds(1);
 
+  /**
+   * For how many io timeouts the checks may stay unanswered while no renewal is overdue and all
+   * witnesses promise. A renewal is overdue only after three io timeouts; and after an outage, a
+   * server may answer a renewal earlier than a check.
+   */
+  private static final int PROMISED_IO_TIMEOUTS = 4;
+
+  private final Lockspace lockspace;
   private final LockspaceSpec spec;
   private final Services services;
   private final Optional<LeaseArea> area;
@@ -44,8 +56,8 @@ final class NamedFile {
   private boolean told;
 
   /**
-   * Since when, in boot-time nanoseconds, the checks have had no answer; 0 if the last check had an
-   * answer.
+   * Since when, in boot-time nanoseconds, the checks have had no answer that no outage explains; 0
+   * if the last check had an answer.
    */
   private long blindSince;
 
@@ -62,6 +74,7 @@ final class NamedFile {
    * @param area the area in which the host lease is renewed; empty if it could not be opened
    */
   NamedFile(Lockspace lockspace, Optional<LeaseArea> area, HostLease lease) {
+    this.lockspace = lockspace;
     this.spec = lockspace.spec();
     this.services = lockspace.services();
     this.timing = lockspace.timing();
@@ -75,7 +88,7 @@ final class NamedFile {
    */
   void watch(StopSwitch stop) {
     while (stop.sleep(pause()) && lease.lost().isEmpty()) {
-      PathTarget target = probe(pause());
+      PathTarget target = probe(lockspace.outages().isPromised() ? timing.io() : pause());
       if (!stop.calledOff()) {
         judge(target);
       }
@@ -106,13 +119,21 @@ final class NamedFile {
       case UNKNOWN -> {
         // Normally the renewals deal with unresponsive storage. But if the file was missing, a new
         // file may have been created at the path, and other hosts may be joining there.
-        if (missing && now - blindSince >= timing.io().toNanos()) {
+        if (missing && isBlindForTooLong(now)) {
           lease.lose(
               LossReason.REPLACED,
               gone(spec, "was removed, and whether there is a new one cannot be seen"));
         }
       }
     }
+  }
+
+  private boolean isBlindForTooLong(long now) {
+    boolean isPromised = lockspace.outages().isPromised();
+    if (isPromised && lockspace.term().isOverdue()) {
+      blindSince = now;
+    }
+    return now - blindSince >= (isPromised ? PROMISED_IO_TIMEOUTS : 1) * timing.io().toNanos();
   }
 
   private void warn() {

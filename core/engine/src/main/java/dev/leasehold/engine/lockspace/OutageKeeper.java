@@ -31,7 +31,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -92,6 +94,12 @@ final class OutageKeeper {
   private final Tasks.Signal notesDone;
   private final AtomicBoolean isRunning = new AtomicBoolean();
   private final Map<Long, Heard> heard = new ConcurrentHashMap<>();
+
+  /**
+   * For each host id that has answered, the generation that it had then. A host that joins again
+   * must answer again, because it may have come back without the key, or be another machine.
+   */
+  private final Map<Long, Long> answered = new ConcurrentSkipListMap<>();
 
   private volatile Optional<Member> member = Optional.empty();
   private volatile Optional<WatchdogGuard> watchdog = Optional.empty();
@@ -353,7 +361,7 @@ final class OutageKeeper {
     }
     long nonce = services.ports().random().nextLong();
     Duration length = term.asking(nonce);
-    for (long hostId : terms.get().witnesses()) {
+    for (long hostId : toAsk(terms.get())) {
       port.get()
           .send(
               new Question(
@@ -365,6 +373,18 @@ final class OutageKeeper {
                   length,
                   term.isOverdue()));
     }
+  }
+
+  /**
+   * The witnesses, and the hosts that become witnesses once they answer. Those are not asked during
+   * an outage, where their promises would only delay a failover.
+   */
+  private Set<Long> toAsk(OutageTerms terms) {
+    Set<Long> asked = new TreeSet<>(terms.witnesses());
+    if (!asked.isEmpty() && !term.isOverdue()) {
+      otherDaemons().map(HostView::hostId).limit(OutageTerms.WINDOW).forEach(asked::add);
+    }
+    return asked;
   }
 
   private void noticeTrouble() {
@@ -415,6 +435,10 @@ final class OutageKeeper {
       case Answer answer -> {
         if (member.equals(Optional.of(answer.asker())) && term.hear(answer)) {
           heard.put(answer.witness(), new Heard(answer.verdict(), services.clock().bootNanos()));
+          lockspace
+              .seenHosts()
+              .ifPresent(
+                  hosts -> answered.put(answer.witness(), hosts.generation(answer.witness())));
         }
         yield Optional.empty();
       }
@@ -518,7 +542,13 @@ final class OutageKeeper {
     Set<Long> parting = witness.parting();
     WitnessNotes notes =
         new WitnessNotes(
-            own, terms, witness.doubted(), witness.isReconnecting(services.clock().bootNanos()));
+            own,
+            terms,
+            witness.doubted(),
+            witness.isReconnecting(services.clock().bootNanos()),
+            answered.entrySet().stream()
+                .map(it -> new Member(it.getKey(), it.getValue()))
+                .toList());
     try {
       if (!saved.equals(Optional.of(notes))) {
         saved = Optional.empty();
@@ -553,6 +583,7 @@ final class OutageKeeper {
           witness.troubled();
         }
       }
+      notes.get().answered().forEach(it -> answered.putIfAbsent(it.hostId(), it.generation()));
       witness.doubt(notes.get().doubted());
     } else if (own.generation() == 1 && lockspace.options().former().isEmpty()) {
       witness.doubt(Set.of()); // No machine has had this host id before, so no host is doubted.
@@ -576,6 +607,14 @@ final class OutageKeeper {
     return lockspace.seenHosts().stream()
         .flatMap(hosts -> hosts.views(now).stream())
         .filter(host -> host.hostId() != lockspace.spec().hostId());
+  }
+
+  /**
+   * The other members that may answer questions. A {@code leasehold run} that holds its own leases
+   * answers none, and always waits for the long time.
+   */
+  private Stream<HostView> otherDaemons() {
+    return others().filter(host -> !isGone(host) && !HostNames.isRun(host.ownerName().toString()));
   }
 
   /** The host ids of the other members whose records pass a test. */
@@ -604,7 +643,7 @@ final class OutageKeeper {
       return new Offer(true, Optional.empty());
     }
     Duration usual = lockspace.timing().renewalFail();
-    Set<Long> witnesses = policy.isAnnounced() ? Set.of() : candidates();
+    Set<Long> witnesses = policy.isAnnounced() ? Set.of() : chooseWitnesses();
     // While a witness does not answer, the short time stays at 8 io timeouts, so that a stall of
     // the storage is survived as usual.
     boolean isFast =
@@ -621,20 +660,34 @@ final class OutageKeeper {
   }
 
   /**
-   * The hosts to name as witnesses: all live hosts that can answer. A host is left out if its
-   * record has long been unchanged, or was never seen to change, because a dead host would never
-   * give its promise. A {@code leasehold run} with its own engine is left out too: it answers no
-   * question, and always waits for the long time.
+   * The hosts to name as witnesses: the candidates that have answered once. So a host that lacks
+   * the key does not cost the other hosts their guests in an outage; it waits for the long time
+   * instead. If no candidate has answered, all are named, because a dead host's leases would
+   * otherwise be free only after the long time. Any choice is safe (docs/tla/StorageOutage.tla).
    */
-  private Set<Long> candidates() {
+  private Set<Long> chooseWitnesses() {
+    List<HostView> candidates = candidates();
+    List<HostView> proven = candidates.stream().filter(this::hasAnsweredOnce).toList();
+    return (proven.isEmpty() ? candidates : proven)
+        .stream().map(HostView::hostId).collect(Collectors.toSet());
+  }
+
+  private boolean hasAnsweredOnce(HostView host) {
+    return Long.valueOf(host.generation()).equals(answered.get(host.hostId()));
+  }
+
+  /**
+   * The live hosts that could be witnesses. A host is left out if its record has long been
+   * unchanged, or was never seen to change, because a dead host would never give its promise.
+   */
+  private List<HostView> candidates() {
     Set<Long> named = term.counted().map(OutageTerms::witnesses).orElse(Set.of());
     // A witness counts from the start of a write that names it, even if that write fails. So no
     // witness is added during an outage: an announced outage begins without witnesses, and must not
     // come to depend on any.
     boolean takesNew = !isTroubled() || term.counted().isEmpty();
-    return others()
+    return otherDaemons()
         .filter(host -> takesNew || named.contains(host.hostId()))
-        .filter(host -> !isGone(host) && !HostNames.isRun(host.ownerName().toString()))
         .filter(host -> seen(host.hostId()).filter(it -> outlivesOutage(it.record())).isPresent())
         .filter(host -> host.lastLive() > host.firstCheck() || named.contains(host.hostId()))
         .filter(
@@ -642,8 +695,7 @@ final class OutageKeeper {
                 host.lastCheck() - host.lastLive()
                         <= lockspace.timing().hostDead(host.ioTimeout()).toSeconds()
                     || answerOf(host.hostId()).equals(Optional.of(Verdict.PROMISED)))
-        .map(HostView::hostId)
-        .collect(Collectors.toSet());
+        .toList();
   }
 
   /**
@@ -659,10 +711,14 @@ final class OutageKeeper {
   // ---- status ----
 
   private Optional<Verdict> answerOf(long hostId) {
+    return answerOf(hostId, calmRound().multipliedBy(MISSED_ROUNDS));
+  }
+
+  private Optional<Verdict> answerOf(long hostId, Duration within) {
     if (term.hasFarewellOf(hostId)) {
       return Optional.of(Verdict.FAREWELL);
     }
-    long oldest = services.clock().bootNanos() - MISSED_ROUNDS * calmRound().toNanos();
+    long oldest = services.clock().bootNanos() - within.toNanos();
     return Optional.ofNullable(heard.get(hostId))
         .filter(last -> last.at() >= oldest)
         .map(Heard::verdict);
@@ -680,6 +736,22 @@ final class OutageKeeper {
         && term.counted().stream()
             .anyMatch(
                 terms -> witnessesOf(terms).stream().allMatch(OutageView.WitnessView::promises));
+  }
+
+  /**
+   * Whether this host states outage terms, and every witness has promised within two io timeouts. A
+   * witness promises only as a member of this lockspace, and no longer once it has found another
+   * file at the lockspace's path.
+   */
+  boolean isPromised() {
+    Duration within = lockspace.timing().renewal();
+    return term.counted()
+        .filter(
+            terms ->
+                terms.witnesses().stream()
+                    .map(hostId -> new OutageView.WitnessView(hostId, answerOf(hostId, within)))
+                    .allMatch(OutageView.WitnessView::promises))
+        .isPresent();
   }
 
   private List<OutageView.WitnessView> witnessesOf(OutageTerms terms) {

@@ -5,12 +5,15 @@ import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.outage.OutagePort;
 import dev.leasehold.engine.outage.PeerView;
+import dev.leasehold.engine.outage.PeerView.Reach;
 import dev.leasehold.engine.outage.PromiseMessage.RenewalAnswer;
 import dev.leasehold.engine.outage.PromiseMessage.RenewalQuestion;
 import dev.leasehold.engine.outage.SplitNotes;
 import dev.leasehold.engine.outage.SplitNotes.StaleRecord;
 import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Pause;
+import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
@@ -214,12 +217,41 @@ final class SplitWatch {
 
   /** See {@link dev.leasehold.engine.outage.Outages#peers}. */
   List<PeerView> peers() {
-    long lately = services.clock().bootNanos() - OPEN_ROUNDS * ROUND.toNanos();
     List<Long> split = renewals.stale().stream().map(StaleRecord::hostId).toList();
     return Stream.concat(asked(), split.stream())
         .distinct()
         .sorted()
-        .map(id -> new PeerView(id, renewals.hasAnsweredSince(id, lately), split.contains(id)))
+        .map(id -> new PeerView(id, reachOf(id), split.contains(id)))
         .toList();
+  }
+
+  private Reach reachOf(long hostId) {
+    long now = services.clock().bootNanos();
+    if (renewals.hasAnsweredSince(hostId, now - OPEN_ROUNDS * ROUND.toNanos())) {
+      return Reach.ANSWERS;
+    }
+    return lockspace
+        .seenHosts()
+        .filter(hosts -> hosts.sighting(hostId).filter(it -> !it.record().isClaim()).isPresent())
+        .map(hosts -> hosts.view(hostId, now))
+        .filter(host -> host.state() == HostState.LIVE)
+        .map(this::reachOfSilent)
+        .orElse(Reach.UNDECIDED);
+  }
+
+  /**
+   * A host that dies stops answering too, so only later renewals, by its own clock, prove a fault.
+   */
+  private Reach reachOfSilent(HostView host) {
+    long pause =
+        Timing.longestPause(host.ioTimeout()).plus(ROUND.multipliedBy(OPEN_ROUNDS)).toSeconds();
+    return renewals
+        .lastAnswerOf(new Member(host.hostId(), host.generation()))
+        .map(
+            last ->
+                host.timestamp() - last.timestamp() > pause
+                    ? Reach.STOPPED_ANSWERING
+                    : Reach.UNDECIDED)
+        .orElse(Reach.NEVER_ANSWERED);
   }
 }

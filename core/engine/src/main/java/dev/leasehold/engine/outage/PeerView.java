@@ -4,7 +4,28 @@ package dev.leasehold.engine.outage;
 /**
  * Another host that this host asks for its last renewal, in order to detect split storage.
  *
- * @param answers whether it has answered in the last seconds
  * @param isSplit whether this host's storage lacks a renewal that it has confirmed
  */
-public record PeerView(long hostId, boolean answers, boolean isSplit) {}
+public record PeerView(long hostId, Reach reach, boolean isSplit) {
+  /** Whether a host can be reached over the network. */
+  public enum Reach {
+    /** The host has answered in the last seconds. */
+    ANSWERS,
+    /** The host does not answer, but it may be dead, joining, or restarting its daemon. */
+    UNDECIDED,
+    /** The host renews its lease, and has not answered this daemon since it joined. */
+    NEVER_ANSWERED,
+    /** The host has answered, and has kept renewing its lease long after its last answer. */
+    STOPPED_ANSWERING
+  }
+
+  /** Whether the host has answered in the last seconds. */
+  public boolean answers() {
+    return reach == Reach.ANSWERS;
+  }
+
+  /** Whether the host is alive, and does not answer. */
+  public boolean isUnreachable() {
+    return reach == Reach.NEVER_ANSWERED || reach == Reach.STOPPED_ANSWERING;
+  }
+}

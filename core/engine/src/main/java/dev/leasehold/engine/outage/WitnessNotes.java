@@ -4,6 +4,7 @@ package dev.leasehold.engine.outage;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.OutageTerms;
 import java.util.Collections;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -18,11 +19,17 @@ import java.util.TreeSet;
  *     farewell
  * @param isReconnecting whether this host has recently lost the storage, so that other hosts may
  *     not have it back yet
+ * @param answered the other members that have answered a question of this host at least once
  */
 public record WitnessNotes(
-    Member member, Optional<OutageTerms> terms, Set<Long> doubted, boolean isReconnecting) {
-  /** Copies the set. */
+    Member member,
+    Optional<OutageTerms> terms,
+    Set<Long> doubted,
+    boolean isReconnecting,
+    List<Member> answered) {
+  /** Copies the collections. */
   public WitnessNotes {
     doubted = Collections.unmodifiableSet(new TreeSet<>(doubted));
+    answered = List.copyOf(answered);
   }
 }

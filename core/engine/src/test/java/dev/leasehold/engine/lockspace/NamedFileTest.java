@@ -8,7 +8,10 @@ import dev.leasehold.engine.resource.fake.Op;
 import dev.leasehold.engine.spi.KillPhase;
 import dev.leasehold.engine.spi.LateWriter;
 import dev.leasehold.ondisk.LeaseException;
+import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** A lockspace file that is removed or replaced under its members. */
 class NamedFileTest {
@@ -98,6 +101,62 @@ class NamedFileTest {
           assertThat(host.heard("renewed")).hasSizeGreaterThan(renewed);
           assertThat(host.watchdog.log).hasSize(armed);
           assertThat(host.heard("may land")).hasSize(1);
+        });
+  }
+
+  /** Two hosts that promise each other, and have seen that the lockspace file is missing. */
+  private static TestHost inEmptyDirectory(WitnessLab site, int seconds) throws LeaseException {
+    TestHost host = site.member("a", 1, N);
+    TestHost _ = site.member("b", 2, N);
+    site.lab.sleep(7 * N);
+    site.lab.storage.remove(Lab.PATH);
+    site.lab.sleep(seconds);
+    assertThat(host.membership().file().missing()).isTrue();
+    return host;
+  }
+
+  /** The errors are EIO, EACCES and ESTALE; 0 stands for a server that hangs. */
+  @ParameterizedTest
+  @CsvSource({"7, 0", "7, 5", "7, 13", "7, 116", "11, 0", "15, 5", "300, 0"})
+  void anOutageAfterAnEmptyDirectoryIsSurvivedWhileAllPromise(int emptySeconds, int errno) {
+    WitnessLab.run(
+        site -> {
+          TestHost host = inEmptyDirectory(site, emptySeconds);
+          site.lab.storage.always(_ -> true, errno == 0 ? Fault.HANG : new Fault.Fail(errno));
+          site.lab.sleep(200);
+          assertThat(host.heard("lost")).isEmpty();
+
+          site.withoutKey.add("b");
+          site.lab.sleep(4 * N);
+          assertThat(host.heard("lost REPLACED")).hasSize(1);
+        });
+  }
+
+  @Test
+  void aNewFileAfterSuchAnOutageStopsTheHolders() {
+    WitnessLab.run(
+        site -> {
+          TestHost host = inEmptyDirectory(site, 7);
+          site.away.addAll(List.of("a", "b"));
+          site.lab.sleep(100);
+          site.lab.storage.create(Lab.PATH, Lab.area(Lab.NAME, N));
+          site.away.remove("b");
+          site.lab.sleep(4 * N);
+          assertThat(host.heard("lost REPLACED"))
+              .as("only its witness can see the file")
+              .hasSize(1);
+        });
+  }
+
+  /** The guests can still write, and the storage may show a new file to other hosts. */
+  @Test
+  void promisesDoNotExcuseAnUnreadablePathWhileRenewalsSucceed() {
+    WitnessLab.run(
+        site -> {
+          TestHost host = inEmptyDirectory(site, 7);
+          site.lab.storage.always(op -> isProbe(op) && op.host().equals("a"), new Fault.Fail(13));
+          site.lab.sleep(4 * N + 3);
+          assertThat(host.heard("lost REPLACED")).hasSize(1);
         });
   }
 

@@ -7,6 +7,7 @@ import dev.leasehold.engine.JoinOptions;
 import dev.leasehold.engine.Resumption;
 import dev.leasehold.engine.outage.OutagePolicy;
 import dev.leasehold.engine.outage.OutagePort;
+import dev.leasehold.engine.outage.PromiseMessage;
 import dev.leasehold.engine.outage.PromiseMessage.Question;
 import dev.leasehold.engine.outage.WitnessNotes;
 import dev.leasehold.engine.port.Processes.ProcessId;
@@ -42,6 +43,9 @@ final class WitnessLab {
 
   /** The machines whose own disks are full. */
   final Set<String> full = new HashSet<>();
+
+  /** The machines that lack the cluster key, and so neither ask nor answer. */
+  final Set<String> withoutKey = new HashSet<>();
 
   Duration tolerance = Duration.ofMinutes(15);
 
@@ -136,8 +140,19 @@ final class WitnessLab {
 
     @Override
     public void send(Question question) {
+      broadcast(question);
+    }
+
+    @Override
+    public void sendRenewalQuestion(PromiseMessage.RenewalQuestion question) {
+      broadcast(question);
+    }
+
+    private void broadcast(PromiseMessage question) {
       for (TestHost other : List.copyOf(running)) {
-        if (running.contains(own) && !other.equals(own)) {
+        boolean haveKey =
+            !withoutKey.contains(machine) && !withoutKey.contains(other.name.substring(0, 1));
+        if (haveKey && running.contains(own) && !other.equals(own)) {
           other
               .lockspaces
               .outages()

@@ -49,7 +49,10 @@ class DrainRuns {
             lab.allowDrains();
             await(
                 "both hosts make offers",
-                () -> lab.leasehold("a", "key").output().matches("(?s).*laba.*labb.*"));
+                () ->
+                    lab.leasehold("a", "key", "--json")
+                        .output()
+                        .matches("(?s)(.*\"last_seen\": *\"){2}.*"));
             story.tell(lab);
           });
     }

@@ -8,6 +8,7 @@ import dev.leasehold.interop.Programs;
 import dev.leasehold.testkit.NeedsRoot;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
@@ -94,12 +95,25 @@ class StorageOutageRuns {
 
   private static void byPromises(LibvirtLab lab) {
     awaitStatus(lab, "a", "would stop the guests: this host has no cluster key");
+    lab.awaitEvent("a", "storage_protection_lost");
     lab.run("connect").succeeded();
     lab.shareNewKey();
     awaitStatus(lab, "a", "is survived for 15 min, because labb promises to wait");
     awaitStatus(lab, "b", "is survived for 15 min, because laba promises to wait");
+    lab.awaitEvent("a", "storage_protection_back");
+    changeKeyWithoutHa(lab);
     oneHostIsCutOff(lab);
     bothHostsAreCutOff(lab);
+  }
+
+  private static void changeKeyWithoutHa(LibvirtLab lab) {
+    lab.leasehold("a", "key", "new").succeeded();
+    assertThat(lab.leasehold("a", "key", "retire").failed().output()).contains("labb");
+    lab.bringKey();
+    for (String host : List.of("a", "b")) {
+      eventually(
+          "the old key is retired", LONG, () -> lab.leasehold(host, "key", "retire").code() == 0);
+    }
   }
 
   private static void oneHostIsCutOff(LibvirtLab lab) {

@@ -70,7 +70,8 @@ record ClusterPlan(
   private static final Set<Fault> NEED_TERMS =
       EnumSet.range(Fault.RESTART_IN_OUTAGE, Fault.FORMAT_CHANGE);
 
-  private static final Set<Fault> OF_NETWORK = EnumSet.of(Fault.NETWORK_FAULTS, Fault.PARTITION);
+  private static final Set<Fault> OF_NETWORK =
+      EnumSet.of(Fault.NETWORK_FAULTS, Fault.PARTITION, Fault.MISSING_KEY);
 
   /** Whether the lockspace begins in Leasehold's format, and its hosts publish outage terms. */
   boolean statesTerms() {

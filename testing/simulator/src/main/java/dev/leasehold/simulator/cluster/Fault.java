@@ -117,6 +117,11 @@ public enum Fault {
   NETWORK_FAULTS(false),
   /** The messages of one host do not reach another host for a while. */
   PARTITION(true),
+  /**
+   * One host lacks the cluster key, so it neither asks nor answers. At first that is the last host;
+   * later it gets the key, and another host may lose it.
+   */
+  MISSING_KEY(true),
   /** An outage is announced, or its announcement ends. */
   ANNOUNCEMENT(true),
   /** The administrator asks for the other format of the lockspace. */

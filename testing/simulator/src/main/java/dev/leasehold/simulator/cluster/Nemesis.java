@@ -146,6 +146,7 @@ final class Nemesis {
       case FENCED -> fence(machine, d);
       case COMMON_OUTAGE -> commonOutage.strike();
       case PARTITION -> world.witnesses().cut(machine, d.pick(world.machines()), howLong(d));
+      case MISSING_KEY -> world.witnesses().bringOrLoseKey(machine);
       case ANNOUNCEMENT -> world.witnesses().announce(!world.witnesses().isAnnounced());
       case FORMAT_CHANGE -> world.witnesses().changeFormat();
       case GARBAGE -> garbage(d);

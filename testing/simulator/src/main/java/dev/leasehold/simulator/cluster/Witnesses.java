@@ -63,11 +63,15 @@ final class Witnesses {
   private Optional<Boolean> wishedFormat = Optional.empty();
   private boolean isAnnounced;
 
+  /** The lane of the machine that lacks the cluster key; 0 if all have it. */
+  private int withoutKey;
+
   Witnesses(World world) {
     this.world = world;
     this.dice = Dice.named(world.plan().seed(), "witnesses");
     this.hostDead = world.plan().hostDead() * SECOND;
     this.areDisksWanted = dice.chance(0.6);
+    this.withoutKey = world.plan().has(Fault.MISSING_KEY) ? world.plan().hosts().size() : 0;
   }
 
   /** Connects an engine that has just been started. */
@@ -136,6 +140,12 @@ final class Witnesses {
     say("Leasehold's format is wanted: " + wishedFormat.get());
   }
 
+  /** Brings the key to the machine that lacks it. If all have it, this machine loses it. */
+  void bringOrLoseKey(Machine machine) {
+    say(withoutKey == 0 ? machine + " loses the key" : "h" + withoutKey + " gets the key");
+    withoutKey = withoutKey == 0 ? machine.plan().lane() : 0;
+  }
+
   // ---- the network ----
 
   /** Drops all messages from one machine to another for {@code nanos} nanoseconds. */
@@ -147,11 +157,15 @@ final class Witnesses {
 
   void mend() {
     cuts.clear();
+    withoutKey = 0;
     isAnnounced = false;
   }
 
   private void transmit(int from, int to, PromiseMessage message) {
-    if (cuts.getOrDefault(new Link(from, to), 0L) > world.scheduler().now() || isFaulty(0.05)) {
+    if (from == withoutKey
+        || to == withoutKey
+        || cuts.getOrDefault(new Link(from, to), 0L) > world.scheduler().now()
+        || isFaulty(0.05)) {
       return;
     }
     long delay = isFaulty(0.05) ? dice.around(hostDead / 16) : dice.between(100_000, 2_000_000);

@@ -420,6 +420,42 @@ public enum Scenes {
     }
   },
 
+  /**
+   * The third host has never had the key. The first one loses the storage, and keeps its guest by
+   * the promises of the second one, while the third one waits for the disk.
+   */
+  HOST_WITHOUT_KEY {
+    @Override
+    Optional<String> play(long seed) {
+      try (Stage stage = new Stage(seed, false, WITH_TERMS, 5, 5, 5)) {
+        stage.world().witnesses().alwaysPromise();
+        stage.world().witnesses().bringOrLoseKey(stage.host(3));
+        stage.host(3).powerOn();
+        SimProcess first = cutOff(stage);
+        return outlivesThenYields(stage, first, stage.guest(3));
+      }
+    }
+  },
+
+  /** A file server that boots shows an empty directory, and then does not answer for a while. */
+  BOOTING_FILE_SERVER {
+    @Override
+    Optional<String> play(long seed) {
+      try (Stage stage = withTerms(seed)) {
+        SimProcess first = begin(stage);
+        stage.pass(30);
+        stage.world().machines().forEach(host -> host.loseMount(HOUR));
+        stage.pass(5 + 7 * (seed % 8));
+        stage.world().machines().forEach(host -> host.losePath(DiskFaults.Outage.HANGS, HOUR));
+        stage.pass(120);
+        stage.world().machines().forEach(Machine::mount);
+        stage.world().machines().forEach(Machine::regainPath);
+        stage.pass(60);
+        return stage.violation().or(() -> stoppedForNothing(first));
+      }
+    }
+  },
+
   /** See {@link SplitStorage#untilFenced}. */
   SPLIT_UNTIL_FENCED {
     @Override

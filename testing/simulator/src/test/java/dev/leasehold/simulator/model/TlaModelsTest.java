@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 /** The models of docs/tla are those that TLC has checked, for which it needs a long time. */
 class TlaModelsTest {
   private static final String CHECKED =
-      "589c65450bdf0111dac1f03c6719ae6eb915f07fa9cee44467a851e60b2f7ffc";
+      "82fd9d8e1c892d04dcdd44a55edb532ef0b6ed13a795d591f21a77ba872eb181";
 
   @Test
   void haveNotChangedSinceTlcCheckedThem() throws Exception {

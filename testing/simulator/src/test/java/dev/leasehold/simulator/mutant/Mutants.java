@@ -621,6 +621,22 @@ final class Mutants {
                 "round().multipliedBy(2)")
             .inScene(Scenes.EARLY_FAREWELL)
             .causing("stopped"),
+        Mutant.of("outage: a host that has never answered is a witness")
+            .patch(
+                "engine",
+                "lockspace.OutageKeeper",
+                "proven.isEmpty() ? candidates : proven",
+                "candidates")
+            .inScene(Scenes.HOST_WITHOUT_KEY)
+            .causing("stopped"),
+        Mutant.of("outage: an empty directory before the outage loses the lockspace")
+            .patch(
+                "engine",
+                "lockspace.NamedFile",
+                "isPromised = lockspace.outages().isPromised();",
+                "isPromised = false;")
+            .inScene(Scenes.BOOTING_FILE_SERVER)
+            .causing("stopped"),
         Mutant.of("outage: the watchdog is not told of a promise")
             .patch(
                 "engine",
