@@ -23,7 +23,6 @@ record DebPackage(Path sources, Stage stage, Release release, Control control) {
     Files.writeString(files.resolve("control"), fields());
     if (control == Control.PROGRAM) {
       Path packaging = sources.resolve("packaging/src/main/files/deb");
-      Files.writeString(files.resolve("conffiles"), Control.CONFIGURATION + "\n");
       for (String name : List.of("preinst", "postinst", "prerm", "postrm", "triggers")) {
         Files.writeString(files.resolve(name), Files.readString(packaging.resolve(name)));
       }
@@ -88,6 +87,10 @@ record DebPackage(Path sources, Stage stage, Release release, Control control) {
 
   private void produce(DataConsumer consumer) throws IOException {
     for (Stage.Entry entry : stage.entries(control)) {
+      // The script postinst creates this file instead, and says why it is no conffile.
+      if (entry.path().equals(Control.CONFIGURATION)) {
+        continue;
+      }
       try {
         produce(consumer, entry);
       } catch (IOException | RuntimeException e) {

@@ -44,7 +44,7 @@ class PackagesTest {
           "/usr/lib/systemd/system/leasehold-sanlock.socket",
           "/usr/lib/systemd/system/leasehold-cleanup.service",
           "/usr/lib/systemd/system/leasehold-cleanup.timer",
-          "/etc/leasehold/leasehold.conf",
+          "/usr/share/leasehold/leasehold.conf",
           "/usr/share/augeas/lenses/leasehold.aug",
           "/usr/share/leasehold/monitoring/leasehold-alerts.yml",
           "/usr/share/leasehold/monitoring/leasehold-dashboard.json",
@@ -132,8 +132,8 @@ class PackagesTest {
     assertThat(content.out().lines()).allMatch(line -> line.contains(" root/root "));
     assertThat(content.out().lines().map(line -> line.substring(0, 10)))
         .containsOnly("drwxr-xr-x", "-rw-r--r--", "-rwxr-xr-x", "lrwxrwxrwx");
-    assertThat(Tool.run("dpkg-deb", "-I", Tool.deb(Control.PROGRAM).toString(), "conffiles").out())
-        .isEqualTo("/etc/leasehold/leasehold.conf\n");
+    // An upgrade would replace a file of the package, or ask about it.
+    assertThat(content.out()).contains(" ./etc/leasehold/\n").doesNotContain(Control.CONFIGURATION);
   }
 
   @Test

@@ -67,8 +67,6 @@ class ReleaseRuns {
         test + "/share/earlier");
     String back = "apt-get install -qq -y --allow-downgrades /mnt/share/earlier/*.deb";
     try (DebianHost host = DebianHost.boot(test, "upgrade", release)) {
-      // dpkg asks whether to keep the configuration that setup has changed; an administrator does.
-      host.ok("echo force-confold >/etc/dpkg/dpkg.cfg.d/keep");
       host.ok(back + " && truncate -s 10M /srv/a.img");
       String version = host.ok("leasehold --version");
       host.ok(FreshDebianTest.SETUP + " && " + FreshDebianTest.START);
