@@ -32,14 +32,19 @@ import dev.leasehold.daemon.failover.RecordWithdrawal;
 import dev.leasehold.daemon.fence.FencingService;
 import dev.leasehold.daemon.http.HttpService;
 import dev.leasehold.daemon.http.ListenAddress;
+import dev.leasehold.daemon.status.DaemonView;
+import dev.leasehold.daemon.status.GuestSource;
+import dev.leasehold.daemon.status.StatusMaker;
 import dev.leasehold.guests.host.ThisMachine;
 import dev.leasehold.sanlockcommand.ServiceOptions;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BiPredicate;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
@@ -161,12 +166,24 @@ final class DaemonCommand implements Command {
   private static List<Service.Maker> services(LeaseholdConfig leases, Optional<String> named)
       throws BadOption {
     List<Service.Maker> services = new ArrayList<>();
+    List<FailoverService> restarts = new CopyOnWriteArrayList<>();
+    // The status page and the commands share one maker, so that they show the same.
+    AtomicReference<StatusMaker> made = new AtomicReference<>();
+    Function<DaemonContext, StatusMaker> status =
+        context -> {
+          DaemonView daemon =
+              new DaemonView(context, Path.of(leases.lockspacePath()), Version.TEXT);
+          made.compareAndSet(
+              null,
+              new StatusMaker(
+                  daemon, () -> restarts.stream().findFirst().map(GuestSource.class::cast)));
+          return Objects.requireNonNull(made.get());
+        };
     if (leases.sanlockSocket().isPresent()) {
-      services.add(SanlockService::new);
+      services.add(context -> new SanlockService(context, Optional.of(status.apply(context))));
     }
     // The controllers of guests come before libvirt's socket, because they judge the autostarts.
     List<ClusterService> cluster = new CopyOnWriteArrayList<>();
-    List<FailoverService> restarts = new CopyOnWriteArrayList<>();
     if (leases.virtlockdSocket().isPresent()) {
       BiPredicate<UUID, String> failsOver =
           (guest, name) -> restarts.stream().anyMatch(it -> it.failsOver(guest, name));
@@ -202,8 +219,7 @@ final class DaemonCommand implements Command {
         services.add(
             HttpService.at(
                 address,
-                Path.of(leases.lockspacePath()),
-                Version.TEXT,
+                status,
                 () -> cluster.stream().flatMap(it -> it.cluster().hosts().stream()).toList()));
       } catch (IllegalArgumentException e) {
         throw new BadOption("metrics_listen " + e.getMessage());

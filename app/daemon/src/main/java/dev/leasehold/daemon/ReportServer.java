@@ -2,9 +2,15 @@
 package dev.leasehold.daemon;
 
 import dev.leasehold.console.hostdaemon.ReportSocket;
+import dev.leasehold.console.json.Json;
 import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.console.report.ReportJson;
+import dev.leasehold.daemon.status.Detail;
+import dev.leasehold.daemon.status.FullReport;
+import dev.leasehold.daemon.status.StatusJson;
+import dev.leasehold.daemon.status.StatusMaker;
+import dev.leasehold.daemon.status.StatusSocket;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.linux.Pace;
 import dev.leasehold.linux.Threads;
@@ -25,9 +31,10 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
- * Serves the daemon's {@link Report} at a Unix socket (docs/reference/report.md). A client
- * connects, receives the report as one line of JSON, and then sees the end of the stream. No input
- * is read.
+ * Serves the daemon's report at a Unix socket (docs/reference/report.md). A client connects,
+ * receives the report as one line of JSON, and then sees the end of the stream. Scripts get the
+ * {@link Report}, and send nothing. Commands get the {@link FullReport} at a socket of its own,
+ * after a question ({@link StatusSocket}).
  *
  * <p>Each client is served on a platform thread of its own and for a limited time. A client that
  * does not read therefore delays neither renewals nor other clients.
@@ -35,6 +42,12 @@ import java.util.function.Supplier;
 final class ReportServer implements AutoCloseable {
   /** The most clients that are served at once. Further clients wait in the backlog. */
   private static final int MAX_CLIENTS = 32;
+
+  /** The same for commands, whose answers can be many times as large. */
+  private static final int MOST_COMMANDS = 8;
+
+  /** The most bytes of a question, which has one word and one path. */
+  private static final int LONGEST_QUESTION = 4200;
 
   private static final int CLIENTS_PER_SECOND = 100;
   private static final int BACKLOG = 128;
@@ -44,14 +57,21 @@ final class ReportServer implements AutoCloseable {
 
   private final Path path;
   private final StreamListener listener;
-  private final Supplier<Report> reports;
-  private final Semaphore clients = new Semaphore(MAX_CLIENTS);
+  private final Answerer answerer;
+  private final Semaphore clients;
   private final Pace pace = new Pace(CLIENTS_PER_SECOND);
 
-  private ReportServer(Path path, StreamListener listener, Supplier<Report> reports) {
+  @FunctionalInterface
+  private interface Answerer {
+    /** Returns the maker of a client's answer, or empty if that client gets none. */
+    Optional<Supplier<Json>> answer(StreamConnection client) throws IOException;
+  }
+
+  private ReportServer(Path path, StreamListener listener, Answerer answerer, int mostClients) {
     this.path = path;
     this.listener = listener;
-    this.reports = reports;
+    this.answerer = answerer;
+    this.clients = new Semaphore(mostClients);
   }
 
   /**
@@ -67,7 +87,59 @@ final class ReportServer implements AutoCloseable {
       UnixSockets sockets,
       Tasks tasks,
       Consumer<String> warning) {
-    Path path = ReportSocket.beside(sanlockSocket);
+    Answerer answerer = _ -> Optional.of(() -> ReportJson.encode(reports.get()));
+    return start(
+        sanlockSocket,
+        ReportSocket.beside(sanlockSocket),
+        answerer,
+        MAX_CLIENTS,
+        sockets,
+        tasks,
+        warning);
+  }
+
+  /** Like {@link #start(Path, Supplier, UnixSockets, Tasks, Consumer)}, for commands. */
+  static Optional<ReportServer> startForCommands(
+      Path sanlockSocket,
+      StatusMaker status,
+      UnixSockets sockets,
+      Tasks tasks,
+      Consumer<String> warning) {
+    Answerer answerer = client -> answer(client, status).map(it -> () -> StatusJson.encode(it));
+    return start(
+        sanlockSocket,
+        StatusSocket.beside(sanlockSocket),
+        answerer,
+        MOST_COMMANDS,
+        sockets,
+        tasks,
+        warning);
+  }
+
+  private static Optional<FullReport> answer(StreamConnection client, StatusMaker status)
+      throws IOException {
+    byte[] bytes = new byte[LONGEST_QUESTION];
+    // A command sends its question with one write, so a client cannot hold its thread for long.
+    int length = Math.max(0, client.read(bytes, 0, bytes.length, WRITE_LIMIT));
+    String question = new String(bytes, 0, length, StandardCharsets.UTF_8);
+    for (Detail detail : Detail.values()) {
+      if (question.startsWith(detail.name() + " ") && question.endsWith("\n")) {
+        String store = question.substring(detail.name().length() + 1, question.length() - 1);
+        return status.answer(
+            store, detail, () -> client.write(new byte[] {' '}, 0, 1, WRITE_LIMIT));
+      }
+    }
+    return Optional.empty();
+  }
+
+  private static Optional<ReportServer> start(
+      Path sanlockSocket,
+      Path path,
+      Answerer answerer,
+      int mostClients,
+      UnixSockets sockets,
+      Tasks tasks,
+      Consumer<String> warning) {
     try {
       SocketFile file =
           new SocketFile(
@@ -78,12 +150,14 @@ final class ReportServer implements AutoCloseable {
               BACKLOG);
       StreamListener listener =
           new LastingListener(sockets.listen(file), file, sockets, tasks, warning);
-      ReportServer server = new ReportServer(path, listener, reports);
+      ReportServer server = new ReportServer(path, listener, answerer, mostClients);
       Threads.start("leasehold-report", server::acceptClients);
       return Optional.of(server);
     } catch (IOException e) {
       warning.accept(
-          "\"leasehold status\" cannot show problems, because the report socket cannot be created: "
+          "\"leasehold status\" may not show all problems, because "
+              + path
+              + " cannot be created: "
               + WhyNot.words(e));
       return Optional.empty();
     }
@@ -111,7 +185,7 @@ final class ReportServer implements AutoCloseable {
 
   private void serve(StreamConnection client) {
     try (client) {
-      byte[] bytes = encodedReport();
+      byte[] bytes = answerer.answer(client).map(this::encoded).orElse(new byte[0]);
       client.write(bytes, 0, bytes.length, WRITE_LIMIT);
     } catch (IOException e) {
       // The client has gone or does not read. It can tell an incomplete report by its syntax.
@@ -121,8 +195,8 @@ final class ReportServer implements AutoCloseable {
   }
 
   /** Builds one report at a time, because a large one needs many times its size in heap. */
-  private synchronized byte[] encodedReport() {
-    String line = JsonWriter.line(ReportJson.encode(reports.get())) + "\n";
+  private synchronized byte[] encoded(Supplier<Json> report) {
+    String line = JsonWriter.line(report.get()) + "\n";
     return line.getBytes(StandardCharsets.UTF_8);
   }
 

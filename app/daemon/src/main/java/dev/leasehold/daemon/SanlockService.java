@@ -3,6 +3,7 @@ package dev.leasehold.daemon;
 
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.daemon.config.DaemonOption;
+import dev.leasehold.daemon.status.StatusMaker;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.holder.Lifetime;
@@ -29,7 +30,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 
 /**
- * The sanlock socket of a daemon (docs/spec/wire.md 1.1), and the report socket beside it. If
+ * The sanlock socket of a daemon (docs/spec/wire.md 1.1), and the report sockets beside it. If
  * systemd listens at the sanlock socket, the service uses systemd's descriptor.
  */
 public final class SanlockService implements Service {
@@ -47,8 +48,21 @@ public final class SanlockService implements Service {
   private volatile Optional<SanlockServer> server = Optional.empty();
   private volatile Optional<ReportServer> reportServer = Optional.empty();
 
-  /** Creates the service, which serves nothing before {@link #start}. */
+  private final Optional<StatusMaker> status;
+  private volatile Optional<ReportServer> statusServer = Optional.empty();
+
+  /** Creates the service of a daemon that has no lease store of its own. */
   public SanlockService(DaemonContext context) {
+    this(context, Optional.empty());
+  }
+
+  /**
+   * Creates the service, which serves nothing before {@link #start}.
+   *
+   * @param status answers the commands that show something
+   */
+  public SanlockService(DaemonContext context, Optional<StatusMaker> status) {
+    this.status = status;
     this.context = context;
     this.guests =
         new PluginGuests(
@@ -74,6 +88,15 @@ public final class SanlockService implements Service {
             context.kept().sockets(),
             context.tasks(),
             context.log()::warn);
+    statusServer =
+        status.flatMap(
+            it ->
+                ReportServer.startForCommands(
+                    listener.path(),
+                    it,
+                    context.kept().sockets(),
+                    context.tasks(),
+                    context.log()::warn));
     SanlockServer made =
         new SanlockServer(listener, context.manager(), new Side(), ServerLimits.DEFAULT);
     server = Optional.of(made);
@@ -145,6 +168,7 @@ public final class SanlockService implements Service {
   public void close() {
     server.ifPresent(SanlockServer::close);
     reportServer.ifPresent(ReportServer::close);
+    statusServer.ifPresent(ReportServer::close);
   }
 
   /** The operations that the sanlock server needs from the daemon. */

@@ -56,6 +56,8 @@ public final class GuestScheduler {
   private volatile boolean isRetired;
   private volatile boolean isAnyWaiting;
   private volatile boolean haveLeasesChanged;
+  private volatile boolean isReadWanted;
+  private volatile Optional<ClusterSnapshot> decidedBy = Optional.empty();
 
   // This object's monitor guards the following fields. No port blocks while it is held.
   private List<GuestProcess> processes = List.of();
@@ -126,9 +128,19 @@ public final class GuestScheduler {
 
   /** Reads the hosts, the records and the policies, if that is due. Blocks on storage. */
   public void readCluster() throws IOException {
-    if ((ports.records().isPresent() || isAnyWaiting) && cluster.read(isAnyWaiting)) {
+    boolean isUrgent = isAnyWaiting;
+    if (isReadWanted) {
+      isReadWanted = false;
+      isUrgent = true;
+    }
+    if ((ports.records().isPresent() || isAnyWaiting) && cluster.read(isUrgent)) {
       woken.raise();
     }
+  }
+
+  /** Makes the next {@link #readCluster} read, whether that is due or not. */
+  public void wantRead() {
+    isReadWanted = true;
   }
 
   /** Returns the signal that is raised when the next {@link #round} should begin at once. */
@@ -164,6 +176,7 @@ public final class GuestScheduler {
     isAnyWaiting =
         due.stream().anyMatch(it -> it.decision().flatMap(Decision::downtime).isPresent());
     forgetObsolete(due, host.nanos());
+    decidedBy = applied;
   }
 
   /** Sorts guests as all hosts do. Names are taken first, because an action may change one. */
@@ -320,6 +333,11 @@ public final class GuestScheduler {
   /** Returns the cluster as it was read last, however long ago that was. */
   public Optional<ClusterSnapshot> lastSnapshot() {
     return cluster.last();
+  }
+
+  /** Returns the snapshot on which {@link #status} rests, however long ago that was read. */
+  public Optional<ClusterSnapshot> decidedBy() {
+    return decidedBy;
   }
 
   /** Returns the guests that have a record, with their states. */

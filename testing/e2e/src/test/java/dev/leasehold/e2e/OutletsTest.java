@@ -56,6 +56,29 @@ class OutletsTest {
     }
   }
 
+  /** The commands see an empty directory in place of the store, so all they say is the daemon's. */
+  @Test
+  @NeedsRoot
+  void commandsBesideTheDaemonReadNoStorage() throws Exception {
+    try (Sandbox box = Sandbox.create()) {
+      GuestHost host = GuestHost.of(box, ALONE, "host_name = \"kvm1\"");
+      host.daemon();
+      assertThat(host.start("web1", host.process(), box.disk("a.img"))).isEmpty();
+      Sandbox blind = box.mounting("mount -t tmpfs none " + box.leases());
+      for (String command : List.of("status", "top", "hosts")) {
+        String out =
+            blind.pollUntil(
+                it -> it.contains(" alive ") && !it.contains("NOT "),
+                command,
+                "--lease-dir",
+                host.leases());
+        assertThat(out)
+            .contains(command.equals("hosts") ? "kvm1 (here)" : "a.img")
+            .doesNotContain("__LIBVIRT__DISKS__", "GEN");
+      }
+    }
+  }
+
   /** Each host has leases of its own then. */
   @Test
   @NeedsRoot

@@ -95,8 +95,8 @@ class StatusBesideDaemonTest {
       assertThat(box.pollUntil(out -> ALIVE.matcher(out).find(), "status", "--lease-dir", dir))
           .containsPattern("this host        host id 5, renewed [0-9]+ s ago, its leases are good")
           .contains("watchdog         NONE (-w 0): nothing resets this host\n")
-          .containsPattern("\n5 +alive +[0-9]+ s ago +1 +2 s +\\S+ \\(here\\)\n")
-          .containsPattern("\n9 +alive +[0-9]+ s ago +1 +2 s +\\S+\n");
+          .containsPattern("\n5 +alive +[0-9]+ s ago +2 s +\\S+ \\(here\\)\n")
+          .containsPattern("\n9 +alive +[0-9]+ s ago +2 s +\\S+\n");
 
       there.signal("STOP");
       until(box, all -> "silent".equals(host(all, 9).get("state")), hosts);

@@ -77,11 +77,8 @@ class ViewTest {
           .contains("watchdog         none configured")
           .contains("daemon           none answers at " + box.directory() + "/sanlock-one/")
           .containsPattern(
-              "1 +alive +[0-9]+ s ago +2 +2 s +"
-                  + Pattern.quote(HOST)
-                  + " \\(here, pid "
-                  + here.pid())
-          .containsPattern("2 +alive +[0-9]+ s ago +1 +2 s +" + Pattern.quote(HOST) + "\n")
+              "1 +alive +[0-9]+ s ago +2 s +" + Pattern.quote(HOST) + " \\(here, pid " + here.pid())
+          .containsPattern("2 +alive +[0-9]+ s ago +2 s +" + Pattern.quote(HOST) + "\n")
           .containsPattern("exclusive +1 +[0-9]+ +" + CLOCK + " +" + a + " +sh -c echo started")
           .containsPattern("shared +1 +[0-9]+ +" + CLOCK + " +" + b + " +sh -c echo started")
           .containsPattern("shared +2 +[0-9]+ +" + CLOCK + " +" + b + " +sh -c echo started")
@@ -104,7 +101,8 @@ class ViewTest {
               "leases",
               "report",
               "loss",
-              "fault");
+              "fault",
+              "read_at");
       assertThat(list(seen.get("hosts")))
           .extracting(host -> host.get("host_id"), host -> host.get("state"))
           .containsExactly(

@@ -4,6 +4,8 @@ package dev.leasehold.cli.libvirt;
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.WritableGuests;
 import dev.leasehold.cli.view.GuestTable;
+import dev.leasehold.cli.view.LocalHost;
+import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.console.ClockTime;
@@ -20,12 +22,17 @@ import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.OwnDirectory;
 import dev.leasehold.console.disk.StateDirectory;
-import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.json.Json;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.console.report.Report.Guest;
 import dev.leasehold.console.report.ReportJson;
+import dev.leasehold.daemon.status.Detail;
+import dev.leasehold.daemon.status.FullReport;
+import dev.leasehold.daemon.status.GuestHistory;
+import dev.leasehold.daemon.status.StoreReport;
 import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.control.FirmwareChoice;
 import dev.leasehold.guests.domain.Hardware;
@@ -36,22 +43,20 @@ import dev.leasehold.guests.record.GuestArchive;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.guests.record.Policy;
-import dev.leasehold.guests.record.Unfit;
-import dev.leasehold.linux.Threads;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
-import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /**
  * {@code leasehold guests}: shows the guests of the cluster, and pauses or cancels their failover.
@@ -59,8 +64,6 @@ import java.util.stream.Stream;
 public final class GuestsCommand implements Command {
   private static final String MISSING = "GUEST is missing: give the name or the UUID of a guest";
   private static final long LONGEST_PAUSE = 366L * 86_400;
-  private static final int MOST_INQUIRIES = 8;
-  private static final long INQUIRY_PAUSE_MILLIS = 500;
 
   @Override
   public CommandSpec spec() {
@@ -114,8 +117,21 @@ public final class GuestsCommand implements Command {
       terminal.print(chooseFirmware(arguments, config));
       return ExitCode.OK.number();
     }
+    Optional<LocalHost> host = Optional.empty();
+    if (asked.isEmpty() || arguments.flag("json")) {
+      LeaseDirectory primary =
+          new LeaseDirectory(config.diskLeaseDir(), LeaseDirectory.Origin.DAEMON);
+      host = Optional.of(LocalHost.ask(primary, Detail.GUESTS));
+      if (drawReport(host.get(), config, arguments, terminal)) {
+        return ExitCode.OK.number();
+      }
+    }
     try {
-      carryOut(arguments, config, terminal);
+      carryOut(
+          arguments,
+          config,
+          host.flatMap(it -> it.daemon().said()).flatMap(DaemonReport::report),
+          terminal);
     } catch (ClusterKeyException e) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, Reason.of(e), e);
     } catch (IOException e) {
@@ -152,7 +168,63 @@ public final class GuestsCommand implements Command {
         : GuestFiles.of(name).map(GuestFiles::uuid).or(() -> GuestFiles.uuidOf(name));
   }
 
-  private static void carryOut(Arguments arguments, LeaseholdConfig config, Terminal terminal)
+  /**
+   * Lists the guests of the daemon's report.
+   *
+   * @return false if the records have to be read: the daemon keeps none because it has no HA, or
+   *     only they can tell why the named guest is not listed
+   * @throws Failure if the records would have to be read, and the storage does not answer
+   */
+  private static boolean drawReport(
+      LocalHost host, LeaseholdConfig config, Arguments arguments, Terminal terminal)
+      throws Failure {
+    Optional<Report> report = host.daemon().said().flatMap(DaemonReport::report);
+    Optional<Instant> readAt = host.status().flatMap(FullReport::guestsReadAt);
+    if (!host.storageHangs() && readAt.isEmpty()) {
+      return false;
+    }
+    Optional<String> name = arguments.operands().stream().findFirst();
+    List<Guest> rows =
+        report.map(Report::guests).orElse(List.of()).stream()
+            .filter(guest -> guest.uuid().isPresent() || host.storageHangs())
+            .filter(guest -> name.isEmpty() || isCalled(guest, name.get()))
+            .toList();
+    Instant now = HostPorts.clock().wallTime();
+    Optional<String> staleness =
+        host.reported().isPresent()
+            ? host.reported().get().staleness(readAt.or(host.reported().get()::readAt), now)
+            : Optional.of(StoreReport.Fault.hanging(config.diskLeaseDir()).words());
+    if (name.isPresent() && rows.isEmpty()) {
+      if (host.storageHangs()) {
+        throw new Failure(
+            ExitCode.IO_ERROR,
+            "this host's daemon knows no guest %s, and %s%n\"leasehold guests\" shows those that are known."
+                .formatted(Printable.line(name.get()), staleness.orElseThrow()));
+      }
+      return false;
+    }
+    for (Problem problem :
+        report.map(it -> it.problemsOf(ProblemKind.FAILOVER_FAILS)).orElse(List.of())) {
+      terminal.say(
+          "guests may be missing here: " + Printable.line(problem.get(Problem.Field.CAUSE)));
+    }
+    List<GuestHistory> histories = host.status().map(FullReport::histories).orElse(List.of());
+    new Listing(rows, histories, readAt, staleness).print(config, arguments.flag("json"), terminal);
+    return true;
+  }
+
+  private static boolean isCalled(Guest guest, String nameOrUuid) {
+    return guest.name().equals(nameOrUuid)
+        || guest.uuid().filter(it -> it.toString().equalsIgnoreCase(nameOrUuid)).isPresent();
+  }
+
+  /**
+   * Changes a guest, or lists the guests by their records.
+   *
+   * @param report gives the states of the listed guests, if the daemon has one
+   */
+  private static void carryOut(
+      Arguments arguments, LeaseholdConfig config, Optional<Report> report, Terminal terminal)
       throws IOException, Failure {
     GuestStore store = WritableGuests.of(config);
     Instant now = HostPorts.clock().wallTime();
@@ -204,7 +276,8 @@ public final class GuestsCommand implements Command {
     } else if (name.isPresent() && !guests.getFirst().isListed()) {
       throw new Failure(ExitCode.NO_INPUT, whyNotListed(guests.getFirst()));
     } else {
-      list(byName(guests), store, config, arguments.flag("json"), terminal);
+      Listing.ofRecords(byName(guests), store.policies(), report, now)
+          .print(config, arguments.flag("json"), terminal);
     }
   }
 
@@ -279,100 +352,94 @@ public final class GuestsCommand implements Command {
             + Printable.line(record.run().host());
   }
 
-  private static void list(
-      List<GuestRecord> records,
-      GuestStore store,
-      LeaseholdConfig config,
-      boolean json,
-      Terminal terminal)
-      throws IOException {
-    Instant now = HostPorts.clock().wallTime();
-    String directory = config.diskLeaseDir();
-    Map<List<String>, Guest> reported =
-        awaitRows(
-            config.restarts().isOn()
-                ? records.stream().map(GuestsCommand::keyOf).toList()
-                : List.of(),
-            () -> reportedGuests(directory),
-            () -> Threads.sleep(INQUIRY_PAUSE_MILLIS));
-    Map<String, Policy> policies = store.policies();
-    List<Guest> rows = new ArrayList<>();
-    List<Json> all = new ArrayList<>();
-    for (GuestRecord record : records) {
-      GuestRecord.Run run = record.run();
-      Optional<Instant> paused =
-          Stream.of(record.uuid().toString(), run.machine())
-              .flatMap(what -> policies.getOrDefault(what, Policy.USUAL).pauseAt(now).stream())
-              .max(Comparator.naturalOrder());
-      Guest guest =
-          Optional.ofNullable(reported.get(keyOf(record))).orElseGet(() -> unreported(record));
-      Guest row =
-          paused
-              .map(until -> "its failover is paused until " + ClockTime.of(until, now))
-              .or(() -> record.guest().unfit().map(Unfit::words))
-              .map(guest::because)
-              .orElse(guest);
-      rows.add(row);
-      all.add(
-          ReportJson.encodeGuest(row)
-              .put("since", run.since())
-              .put("restarts", record.restarts())
-              .put("paused_until", paused));
-    }
-    if (!config.restarts().isOn() && !rows.isEmpty()) {
-      terminal.say(
-          "HA is off on this host: its guests do not fail over, and it restarts no guests of other"
-              + " hosts\n"
-              + "The list shows only what hosts with HA have recorded. \"leasehold ha\" says"
-              + " more.");
-    }
-    if (json) {
-      terminal.print(new Json().put("lease_dir", directory).put("guests", all));
-    } else {
-      String advice = config.restarts().isOn() ? "" : "; enable HA: leasehold ha on";
-      terminal.tell(
-          GuestTable.of(rows, now).orElse("no guest is known in " + directory + advice + "\n"));
-    }
-  }
-
-  /** The guests in the report of this host's daemon; empty if that daemon gives no report. */
-  private static Optional<List<Guest>> reportedGuests(String directory) {
-    return DaemonInquiry.ask(
-            new LeaseDirectory(directory, LeaseDirectory.Origin.DAEMON), System.getenv())
-        .said()
-        .flatMap(DaemonReport::report)
-        .map(Report::guests);
-  }
-
   /**
-   * Returns the daemon's rows, by the UUID of the guest and the name of its host. A name does not
-   * identify a guest, because a guest that is defined anew gets a second record. The daemon reads
-   * the records only every few seconds, so it may list a guest that has just been started under its
-   * former host, or not at all. The daemon is then asked again, for a limited time.
+   * The list of guests.
    *
-   * @param expected the UUID and the host in each of the records that this command has read
+   * @param readAt when the daemon has read the records; empty if this command has read them
+   * @param staleness why the records cannot be read now, and how old the rows are
    */
-  static Map<List<String>, Guest> awaitRows(
-      List<List<String>> expected, Supplier<Optional<List<Guest>>> daemon, Runnable pause) {
-    for (int asked = 1; ; asked++) {
-      Optional<List<Guest>> report = daemon.get();
-      Map<List<String>, Guest> rows =
-          report.orElse(List.of()).stream()
-              .filter(row -> row.uuid().isPresent())
-              .collect(
-                  Collectors.toMap(
-                      it -> List.of(it.uuid().orElseThrow().toString(), it.host()),
-                      it -> it,
-                      (first, _) -> first));
-      if (report.isEmpty() || rows.keySet().containsAll(expected) || asked == MOST_INQUIRIES) {
-        return rows;
-      }
-      pause.run();
-    }
-  }
+  record Listing(
+      List<Guest> guests,
+      List<GuestHistory> histories,
+      Optional<Instant> readAt,
+      Optional<String> staleness) {
 
-  private static List<String> keyOf(GuestRecord record) {
-    return List.of(record.uuid().toString(), record.run().host());
+    /**
+     * Lists guests by their records. A row of the report counts only if it has the UUID and the
+     * host of the record, because a guest that is defined anew keeps its name.
+     */
+    static Listing ofRecords(
+        List<GuestRecord> records,
+        Map<String, Policy> policies,
+        Optional<Report> report,
+        Instant now) {
+      Map<UUID, Guest> reported = new HashMap<>();
+      report
+          .map(Report::guests)
+          .orElse(List.of())
+          .forEach(row -> row.uuid().ifPresent(uuid -> reported.put(uuid, row)));
+      return new Listing(
+          records.stream()
+              .map(
+                  record ->
+                      Optional.ofNullable(reported.get(record.uuid()))
+                          .filter(row -> row.host().equals(record.run().host()))
+                          .orElseGet(() -> unreported(record)))
+              .toList(),
+          records.stream()
+              .map(
+                  record ->
+                      GuestHistory.of(record, it -> policies.getOrDefault(it, Policy.USUAL), now))
+              .toList(),
+          Optional.empty(),
+          Optional.empty());
+    }
+
+    void print(LeaseholdConfig config, boolean json, Terminal terminal) {
+      Instant now = HostPorts.clock().wallTime();
+      Map<UUID, GuestHistory> byUuid = new HashMap<>();
+      histories.forEach(history -> byUuid.put(history.uuid(), history));
+      List<Guest> rows = new ArrayList<>();
+      List<Json> all = new ArrayList<>();
+      for (Guest guest : guests) {
+        Optional<GuestHistory> history = guest.uuid().map(byUuid::get);
+        Optional<Instant> paused = history.flatMap(GuestHistory::pausedUntil);
+        Guest row =
+            paused
+                .map(until -> "its failover is paused until " + ClockTime.of(until, now))
+                .or(() -> history.flatMap(GuestHistory::unfit))
+                .map(guest::because)
+                .orElse(guest);
+        rows.add(row);
+        all.add(
+            ReportJson.encodeGuest(row)
+                .put("since", history.map(GuestHistory::since))
+                .put("restarts", history.map(GuestHistory::restarts).orElse(List.of()))
+                .put("paused_until", paused));
+      }
+      if (!config.restarts().isOn() && rows.stream().anyMatch(row -> row.uuid().isPresent())) {
+        terminal.say(
+            "HA is off on this host: its guests do not fail over, and it restarts no guests of"
+                + " other hosts\n"
+                + "The list shows only what hosts with HA have recorded. \"leasehold ha\" says"
+                + " more.");
+      }
+      String directory = config.diskLeaseDir();
+      if (json) {
+        terminal.print(
+            new Json()
+                .put("lease_dir", directory)
+                .put("guests", all)
+                .put("fault", staleness)
+                .put("read_at", readAt.map(at -> at.truncatedTo(ChronoUnit.SECONDS))));
+      } else {
+        String advice = config.restarts().isOn() ? "" : "; enable HA: leasehold ha on";
+        terminal.tell(
+            StatusText.notCurrent(staleness)
+                + GuestTable.of(rows, now)
+                    .orElse("no guest is known in " + directory + advice + "\n"));
+      }
+    }
   }
 
   /**

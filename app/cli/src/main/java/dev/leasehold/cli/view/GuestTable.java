@@ -14,6 +14,10 @@ public final class GuestTable {
 
   /** Returns the table of these guests; empty if there are none. */
   public static Optional<String> of(List<Guest> guests, Instant now) {
+    return table(guests, now).text();
+  }
+
+  static Table table(List<Guest> guests, Instant now) {
     Table table = new Table("GUEST", "STATE", "HOST", "DISKS", "HA", "NOTE");
     for (Guest guest : guests) {
       table.row(
@@ -24,7 +28,7 @@ public final class GuestTable {
           GuestText.ha(guest),
           guest.cause());
     }
-    return table.text();
+    return table;
   }
 
   /**

@@ -38,15 +38,7 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
 
   /** Whether the holder's host has left or rejoined since, which frees the lease for everybody. */
   private boolean isGone() {
-    return !holder.isLocal() && host.map(this::isGone).orElse(true);
-  }
-
-  private boolean isGone(SeenHost seen) {
-    // A damaged record proves nothing, so nobody may take the lease (docs/spec/algorithms.md 8,
-    // item 24).
-    return !seen.isDamaged()
-        && (seen.liveness() == Liveness.LEFT
-            || Long.compareUnsigned(seen.generation(), holder.generation()) > 0);
+    return !holder.isLocal() && host.map(seen -> seen.hasEnded(holder.generation())).orElse(true);
   }
 
   /** When the lease was acquired, according to the holder note. */
@@ -78,10 +70,7 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
 
   /** The holder's label from its note. */
   Optional<HolderLabel> label() {
-    return holder
-        .note()
-        .filter(note -> !note.holderName().isEmpty())
-        .map(note -> new HolderLabel(note.holderName(), note.guest(), Optional.empty()));
+    return holder.label();
   }
 
   /** The holder's label as text: a command line or {@code guest NAME}. */

@@ -5,32 +5,32 @@ import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.HostPorts;
-import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonAnswer;
+import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.ProblemText;
+import dev.leasehold.daemon.status.FullReport;
 import dev.leasehold.daemon.verdict.DaemonStanding;
 import dev.leasehold.daemon.verdict.HostAge;
-import dev.leasehold.daemon.verdict.HostStanding;
 import dev.leasehold.daemon.verdict.RecordedGuests;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.StatusVerdict;
+import dev.leasehold.daemon.verdict.StoreLeases;
 import dev.leasehold.guests.RunningGuest;
 import dev.leasehold.guests.check.LockSocket;
-import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.run.local.RunRecord;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.UUID;
-import java.util.function.BiPredicate;
+import java.util.function.Function;
 
-/** Works out the verdict on this host, which is the first line of {@code status}. */
+/**
+ * The verdict on this host, which is the first line of {@code status}. It is the daemon's wherever
+ * the daemon reports one, and is worked out here only for a host without such a daemon.
+ */
 final class HostVerdict {
   /** The reason for not reading a lease directory whose storage hangs. */
   static final String HANGS = "the storage does not answer, so it was not asked";
@@ -59,10 +59,28 @@ final class HostVerdict {
 
   /** The verdict on this host's guests, regardless of the lease directory. */
   static StatusVerdict ofGuests(LocalHost host) {
+    return ofGuests(host, FullReport::own);
+  }
+
+  /** The verdict that the daemon has reported, which is also that of its status page. */
+  static StatusVerdict reported(LocalHost host) {
+    return ofGuests(host, FullReport::verdict);
+  }
+
+  /**
+   * Returns the daemon's verdict, unless libvirt does not reach that daemon. Where the daemon has
+   * reported none, the verdict is worked out from the sanlock socket and the daemon's files.
+   */
+  private static StatusVerdict ofGuests(
+      LocalHost host, Function<FullReport, StatusVerdict> reported) {
     if (LockSocket.isVirtlockds()) {
       return StatusVerdict.critical(
           "NOT PROTECTED: libvirt asks virtlockd, so its guests here have no leases",
           LockSocket.REMEDY);
+    }
+    if (host.status().isPresent()) {
+      return withDenial(
+          withUnasked(reported.apply(host.status().get()), host.daemon().said().orElseThrow()));
     }
     Instant now = HostPorts.clock().wallTime();
     Optional<LocalHost.Abandoned> abandoned = host.abandoned();
@@ -85,7 +103,7 @@ final class HostVerdict {
         boolean elsewhere = standing.disks().isElsewhere() && !isDaemons;
         yield elsewhere && (standing.others().isEmpty() || standing.othersAreWell(now))
             ? WITHOUT_DAEMON
-            : withDenial(withUnasked(standing, now));
+            : withDenial(withUnasked(standing.verdict(now), told.facts()));
       }
     };
   }
@@ -118,10 +136,9 @@ final class HostVerdict {
    * daemon does not report that, and neither does a daemon without the virtlockd socket. Such a
    * daemon is taken to serve libvirt only if it has joined the lease directory.
    */
-  private static StatusVerdict withUnasked(DaemonStanding standing, Instant now) {
-    StatusVerdict verdict = standing.verdict(now);
-    if (standing.disks().here().isEmpty()
-        || standing.problems().stream()
+  private static StatusVerdict withUnasked(StatusVerdict verdict, DaemonReport facts) {
+    if (facts.here().isEmpty()
+        || facts.problems().stream()
             .anyMatch(problem -> problem.kind() == ProblemKind.LIBVIRT_UNPROTECTED)) {
       return verdict;
     }
@@ -165,63 +182,21 @@ final class HostVerdict {
   /** Reports the guests of hosts that are gone, and the guests that this host has stopped. */
   private static List<StatusVerdict> guestsDown(View view) {
     Instant now = HostPorts.clock().wallTime();
-    if (!HostStanding.hasNews(view.host().lossesHere(), now)
-        && view.hosts().stream().noneMatch(SeenHost::isUnresponsive)) {
-      return List.of(); // no guest can be down, so the leases need not be read
+    if (!StoreLeases.mayGuestsBeDown(view.hosts(), view.host().lossesHere(), now)) {
+      return List.of();
     }
-    // The guests, by the id of the host that holds their leases.
-    Map<Long, HolderNames> guests = new HashMap<>();
-    Map<String, Long> taken = new HashMap<>(); // when each guest last got a lease, in epoch seconds
-    Map<UUID, HolderNote> latest = new HashMap<>(); // the note of each guest's newest lease
-    List<LeaseLine> leases = view.leases(true);
-    for (LeaseLine lease : leases) {
-      lease
-          .guests()
-          .forEach(
-              note -> {
-                taken.merge(note.holderName(), note.acquiredAt(), Math::max);
-                note.guestUuid()
-                    .ifPresent(
-                        guest ->
-                            latest.merge(
-                                guest,
-                                note,
-                                (one, other) ->
-                                    one.acquiredAt() > other.acquiredAt() ? one : other));
-              });
-    }
-    for (LeaseLine lease : leases) {
-      for (Holding one : view.holders(lease)) {
-        boolean hasMoved =
-            one.holder()
-                .note()
-                .flatMap(HolderNote::guestUuid)
-                .map(latest::get)
-                .filter(note -> note.hostId() != one.holder().hostId())
-                .isPresent();
-        if (one.host()
-            .map(host -> host.isDownWith(one.holder().shared(), one.label(), hasMoved))
-            .orElse(true)) {
-          guests
-              .computeIfAbsent(one.holder().hostId(), _ -> new HolderNames())
-              // Hosts that run sanlock do not say who has a lease.
-              .add(one.pid().orElse(0L).intValue(), one.label(), lease.title());
-        }
-      }
-    }
+    StoreLeases store = new StoreLeases(view.hosts(), view.leases(true));
     RecordedGuests recorded = view.host().recordedGuests();
     List<StatusVerdict> matters =
         new ArrayList<>(
-            SeenHost.gone(
+            store.ofGoneHosts(
                 view.hosts().stream().filter(host -> view.run(host).isEmpty()).toList(),
                 host -> view.host().isOwn(host.member()),
-                host -> guests.getOrDefault(host.hostId(), new HolderNames()),
                 recorded,
                 now));
-    BiPredicate<String, Instant> isBack =
-        (guest, at) ->
-            recorded.hasHa(guest) || taken.getOrDefault(guest, 0L) >= at.getEpochSecond();
-    matters.addAll(view.host().stopped(isBack, now));
+    matters.addAll(
+        view.host()
+            .stopped((guest, at) -> recorded.hasHa(guest) || store.hasGotLease(guest, at), now));
     return matters;
   }
 
@@ -267,9 +242,6 @@ final class HostVerdict {
 
   /** The verdict when the directory cannot be read. */
   static StatusVerdict unreadable(StatusVerdict verdict, Failure why) {
-    String remedy = "check the storage of the lease directory";
-    return verdict.isAlarming()
-        ? verdict
-        : StatusVerdict.unknown("NOT KNOWN: " + why.firstLine(), remedy);
+    return verdict.isAlarming() ? verdict : StatusVerdict.unreadable(why);
   }
 }

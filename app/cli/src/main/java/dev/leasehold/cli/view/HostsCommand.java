@@ -15,6 +15,8 @@ import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.console.report.Report;
+import dev.leasehold.daemon.status.Detail;
+import dev.leasehold.daemon.status.StoreReport;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.run.local.RunRecord;
 import java.util.List;
@@ -40,16 +42,26 @@ public final class HostsCommand implements Command {
   @Override
   public int run(Arguments arguments, Terminal terminal) throws Failure {
     LeaseDirectory directory = LeaseDirectories.withHosts(arguments, DaemonInquiry::uses);
-    try (View view = View.open(LocalHost.ask(directory), terminal)) {
+    LocalHost host = LocalHost.ask(directory, Detail.HOSTS);
+    Optional<StoreReport.Fault> fault = host.reported().flatMap(StoreReport::fault);
+    if (fault.isPresent() && !fault.get().hangs()) {
+      throw fault.get().failure();
+    }
+    try (View view = View.of(host, terminal)) {
       if (!arguments.flag("no-wait")) {
         view.observe(_ -> true);
       }
       boolean all = arguments.flag("all");
       if (arguments.flag("json")) {
         terminal.print(
-            new Json().put("lease_dir", directory.path()).put("hosts", ViewJson.hosts(view, all)));
+            new Json()
+                .put("lease_dir", directory.path())
+                .put("hosts", ViewJson.hosts(view, all))
+                .put("fault", fault.map(StoreReport.Fault::words))
+                .put("read_at", ViewJson.readAt(host)));
       } else {
-        terminal.tell(table(view, all).orElse("no host uses " + directory.shown() + "\n"));
+        String none = fault.isPresent() ? "" : "no host uses " + directory.shown() + "\n";
+        terminal.tell(StatusText.notCurrent(host.staleness()) + table(view, all).orElse(none));
       }
     }
     return ExitCode.OK.number();
@@ -57,13 +69,12 @@ public final class HostsCommand implements Command {
 
   /** A table with a row for each host, in which this machine is marked; empty without hosts. */
   static Optional<String> table(View view, boolean all) {
-    Table table = new Table("ID", "STATE", "RENEWED", "GEN", "IO", "NAME");
+    Table table = new Table("ID", "STATE", "RENEWED", "IO", "NAME");
     for (SeenHost host : view.hosts(all)) {
       table.row(
           Long.toString(host.hostId()),
           host.stateWords(),
           host.renewed("> "),
-          Long.toUnsignedString(host.generation()),
           host.ioTimeout() + " s",
           host.name()
               + host.fault().map(fault -> " (" + fault + ")").orElse("")
@@ -75,7 +86,7 @@ public final class HostsCommand implements Command {
     for (Report.OfflineHost host : view.clusterReport().map(Report::offline).orElse(List.of())) {
       if (!listed.contains(host.name())) {
         String since = ClockTime.of(host.since(), HostPorts.clock().wallTime());
-        table.row("-", "offline", since, "-", "-", host.name());
+        table.row("-", "offline", since, "-", host.name());
       }
     }
     return table.text();

@@ -7,11 +7,16 @@ import dev.leasehold.cli.view.TopSnapshot.Kind;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
+import dev.leasehold.daemon.status.StoreReport;
+import dev.leasehold.daemon.verdict.SeenHost;
+import dev.leasehold.lease.Member;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -19,6 +24,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -63,14 +70,7 @@ final class LeaseWatch {
       Function<HolderLine, Holding> holdings,
       Instant now) {
     Set<String> names = new TreeSet<>(files.stream().filter(LeaseName::is).toList());
-    total = names.size();
-    List<Change> changes = new ArrayList<>();
-    for (Known lease : List.copyOf(known.values())) {
-      if (!names.contains(lease.line().name())) {
-        known.remove(lease.line().name());
-        changes.add(change(Kind.REMOVED, lease.line(), Optional.empty(), now));
-      }
-    }
+    List<Change> changes = forgetAllBut(names, now);
     Map<String, LeaseLine> due = new LinkedHashMap<>();
     Stream.concat(names.stream().filter(name -> !known.containsKey(name)), known.keySet().stream())
         .limit(filesPerPoll)
@@ -84,7 +84,61 @@ final class LeaseWatch {
       pause.run();
       nameless.forEach(name -> due.put(name, read.apply(name)));
     }
-    for (LeaseLine line : due.values()) {
+    changes.addAll(update(due.values(), holdings, now));
+    return changes;
+  }
+
+  /**
+   * Like {@link #poll}, with the leases that the daemon has read. While it cannot read the store,
+   * those are this host's leases alone, and the others stay as they were.
+   *
+   * @param isOwn whether a member of the store is this host, now or before a loss of its leases
+   */
+  List<Change> take(
+      StoreReport store,
+      Predicate<Member> isOwn,
+      Function<HolderLine, Holding> holdings,
+      Instant now) {
+    if (store.fault().isPresent()) {
+      // This host's leases that the daemon no longer reports have ended.
+      Set<String> held = store.leases().stream().map(LeaseLine::name).collect(Collectors.toSet());
+      known
+          .values()
+          .removeIf(
+              it ->
+                  !held.contains(it.line().name())
+                      && holders(it.line(), holdings)
+                          .anyMatch(
+                              one -> one.host().map(SeenHost::member).filter(isOwn).isPresent()));
+      boolean knewAll = knowsAll;
+      List<Change> changes = update(store.leases(), holdings, now);
+      knowsAll = knewAll;
+      total = Math.max(total, known.size());
+      return changes;
+    }
+    Set<String> names = new HashSet<>(store.names());
+    store.leases().forEach(line -> names.add(line.name()));
+    List<Change> changes = forgetAllBut(names, now);
+    changes.addAll(update(store.leases(), holdings, now));
+    return changes;
+  }
+
+  private List<Change> forgetAllBut(Set<String> names, Instant now) {
+    total = names.size();
+    List<Change> changes = new ArrayList<>();
+    for (Known lease : List.copyOf(known.values())) {
+      if (!names.contains(lease.line().name())) {
+        known.remove(lease.line().name());
+        changes.add(change(Kind.REMOVED, lease.line(), Optional.empty(), now));
+      }
+    }
+    return changes;
+  }
+
+  private List<Change> update(
+      Collection<LeaseLine> read, Function<HolderLine, Holding> holdings, Instant now) {
+    List<Change> changes = new ArrayList<>();
+    for (LeaseLine line : read) {
       taken(line, holdings)
           .map(one -> one.inWords().words(now, ZoneId.systemDefault()))
           .forEach(who -> changes.add(change(Kind.TAKEN, line, Optional.of(who), now)));

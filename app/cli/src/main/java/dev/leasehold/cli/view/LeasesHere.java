@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
-import dev.leasehold.cluster.Heartbeat;
-import dev.leasehold.cluster.Liveness;
 import dev.leasehold.console.Failure;
-import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.Disk;
@@ -12,16 +9,12 @@ import dev.leasehold.console.disk.DiskMode;
 import dev.leasehold.console.hostdaemon.DaemonHeld;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
-import dev.leasehold.daemon.verdict.HostAge;
-import dev.leasehold.daemon.verdict.HostAge.Known;
-import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.run.local.LocalRuns;
 import dev.leasehold.run.local.RunRecord;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -103,33 +96,5 @@ final class LeasesHere {
             facts.hostName(),
             "");
     return new HolderLine(here.hostId(), here.generation(), held.shared(), 0, Optional.of(note));
-  }
-
-  /** This host as its own daemon reports it. */
-  static SeenHost host(DaemonReport facts) {
-    DaemonSpace here = facts.here().orElseThrow();
-    int fireTimeout = facts.watchdog().fireTimeout();
-    Duration respite =
-        here.remaining()
-            .map(left -> here.unrenewed().plus(left).minusSeconds(8L * here.ioTimeout()))
-            .orElse(Duration.ZERO);
-    HostAge age =
-        HostAge.of(
-            Heartbeat.Mark.HELD,
-            here.unrenewed(),
-            Known.EXACTLY,
-            here.ioTimeout(),
-            fireTimeout,
-            respite,
-            HostPorts.clock().wallTime());
-    return new SeenHost(
-        here.hostId(),
-        facts.hostName(),
-        here.generation(),
-        HostPorts.clock().monotonicSeconds() - here.unrenewed().toSeconds(),
-        here.ioTimeout(),
-        age.isUnresponsive() ? Liveness.UNRESPONSIVE : Liveness.ALIVE,
-        age,
-        Optional.empty());
   }
 }

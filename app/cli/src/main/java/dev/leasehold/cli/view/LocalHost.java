@@ -11,12 +11,15 @@ import dev.leasehold.console.hostdaemon.DaemonAnswer;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonInquiry.Answering;
 import dev.leasehold.console.hostdaemon.DaemonReport;
+import dev.leasehold.console.hostdaemon.DaemonSocket;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
-import dev.leasehold.console.report.Problem;
-import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.daemon.journal.LossBook;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.journal.NotedHolders;
+import dev.leasehold.daemon.status.Detail;
+import dev.leasehold.daemon.status.FullReport;
+import dev.leasehold.daemon.status.StatusSocket;
+import dev.leasehold.daemon.status.StoreReport;
 import dev.leasehold.daemon.verdict.DaemonStanding;
 import dev.leasehold.daemon.verdict.HostStanding;
 import dev.leasehold.daemon.verdict.RecordedGuests;
@@ -29,6 +32,8 @@ import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.guests.RunningGuest;
 import dev.leasehold.lease.Member;
+import java.net.SocketTimeoutException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
@@ -45,36 +50,109 @@ import java.util.stream.Stream;
  * @param storage how the directory's storage answers the daemon; a process that reads hanging
  *     storage hangs too
  * @param losses the losses of leases in this boot of the host, in any lockspace, oldest first
+ * @param status the daemon's report in full, from which a command draws the directory; empty if the
+ *     command has to read the storage itself
  */
 public record LocalHost(
     LeaseDirectory directory,
     DaemonAnswer daemon,
     Optional<NotedHolders> noted,
     Answering storage,
-    List<LossReport> losses) {
+    List<LossReport> losses,
+    Optional<FullReport> status) {
 
-  /** Queries the daemon and reads its files. A daemon that hangs delays this by some seconds. */
+  /**
+   * Asks the daemon for its report in full, with one question, and reads the daemon's files. Where
+   * no such report is given, this is like {@link #ask(LeaseDirectory)}.
+   */
+  public static LocalHost ask(LeaseDirectory directory, Detail detail) {
+    Path socket = DaemonSocket.of(System.getenv());
+    try {
+      Optional<FullReport> status =
+          directory.isDefault()
+              ? Optional.empty()
+              : StatusSocket.ask(socket, directory.path(), detail, DaemonInquiry.LIMIT);
+      return status.isEmpty()
+          ? ask(directory)
+          : of(
+              directory,
+              socket,
+              status.get(),
+              NotedHolders.read(socket, HostPorts.processes()),
+              LossBook.read(socket));
+    } catch (SocketTimeoutException e) {
+      return of(directory, DaemonInquiry.late(socket, DaemonInquiry.LIMIT));
+    }
+  }
+
+  /**
+   * Queries the daemon by the sanlock protocol and reads its files, for a command that then reads
+   * the storage itself. A daemon that hangs delays this by some seconds.
+   */
   public static LocalHost ask(LeaseDirectory directory) {
-    DaemonAnswer daemon = DaemonInquiry.ask(directory, System.getenv());
+    return of(directory, DaemonInquiry.ask(directory, System.getenv()));
+  }
+
+  private static LocalHost of(LeaseDirectory directory, DaemonAnswer daemon) {
     return new LocalHost(
         directory,
         daemon,
         NotedHolders.read(daemon.socket(), HostPorts.processes()),
-        HostStanding.hangs(daemon.here(), daemon.said().flatMap(DaemonReport::obstacle))
-                || daemon.problems(ProblemKind.STORAGE_OUTAGE).stream()
-                    .anyMatch(it -> it.get(Problem.Field.STORE).equals(directory.path()))
+        daemon.said().filter(DaemonReport::storageHangs).isPresent()
             ? Answering.NEVER
             : directory.isDefault() ? Answering.SOON : DaemonInquiry.storage(directory, daemon),
-        LossBook.read(daemon.socket()));
+        LossBook.read(daemon.socket()),
+        Optional.empty());
+  }
+
+  /** Returns what a report, which must have the directory among its stores, says of this host. */
+  static LocalHost of(
+      LeaseDirectory directory,
+      Path socket,
+      FullReport status,
+      Optional<NotedHolders> noted,
+      List<LossReport> losses) {
+    StoreReport store = status.store(directory.path()).orElseThrow();
+    return new LocalHost(
+        directory.at(store.address()),
+        new DaemonAnswer.Told(socket, status.facts().about(store.address().lockspacePath())),
+        noted,
+        store.hangs() ? Answering.NEVER : Answering.SOON,
+        losses,
+        Optional.of(status));
+  }
+
+  /** Returns what is known of this host in another store of the cluster. */
+  LocalHost in(LeaseDirectory store) {
+    return status
+        .filter(it -> it.store(store.path()).isPresent())
+        .map(it -> of(store, daemon.socket(), it, noted, losses))
+        .orElseGet(() -> ask(store));
+  }
+
+  /** What the daemon has reported of the directory; empty if the storage has to be read. */
+  public Optional<StoreReport> reported() {
+    return status.flatMap(it -> it.store(directory.path()));
+  }
+
+  /** Says that the daemon cannot read the directory, and how old its facts are; empty if it can. */
+  public Optional<String> staleness() {
+    return reported()
+        .flatMap(store -> store.staleness(store.readAt(), HostPorts.clock().wallTime()));
   }
 
   /** The additional stores of the cluster, if the directory is its primary store. */
   public List<LeaseDirectory> additional() {
-    return LeaseDirectories.additional(directory, storage == Answering.SOON);
+    if (status.isEmpty() || status.get().report().stores().isEmpty()) {
+      return LeaseDirectories.additional(directory, storage == Answering.SOON);
+    }
+    return status.get().report().isPrimary(directory.lockspacePath())
+        ? status.get().stores().stream().skip(1).map(it -> directory.at(it.address())).toList()
+        : List.of();
   }
 
   /** Whether the directory's storage is known to hang, so that it must not be read. */
-  boolean storageHangs() {
+  public boolean storageHangs() {
     return storage == Answering.NEVER;
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -14,6 +15,9 @@ import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonInquiry.Answering;
 import dev.leasehold.console.json.Json;
+import dev.leasehold.daemon.status.Detail;
+import dev.leasehold.daemon.status.FullReport;
+import dev.leasehold.daemon.status.StoreReport;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.storage.Reason;
 import java.util.List;
@@ -48,10 +52,59 @@ public final class StatusCommand implements Command {
   @Override
   public int run(Arguments arguments, Terminal terminal) throws Failure {
     LeaseDirectory directory = LeaseDirectories.toInspect(arguments, DaemonInquiry::uses);
-    LocalHost host = LocalHost.ask(directory);
     if (arguments.flag("monitor")) {
-      return monitor(host, terminal);
+      return monitor(LocalHost.ask(directory, Detail.VERDICT), terminal);
     }
+    Detail detail =
+        arguments.flag("all") || arguments.flag("json") ? Detail.ALL_LEASES : Detail.STATUS;
+    LocalHost host = LocalHost.ask(directory, detail);
+    if (host.status().isPresent() && !arguments.flag("no-wait") && watchHosts(host, terminal)) {
+      host = LocalHost.ask(directory, detail);
+    }
+    return host.status().isPresent()
+        ? draw(host, arguments, terminal)
+        : read(host, arguments, terminal);
+  }
+
+  /**
+   * Waits until the daemon knows of each host whether it is alive, and returns whether that took
+   * any time. An alarm is not held back for that.
+   */
+  private static boolean watchHosts(LocalHost host, Terminal terminal) throws Failure {
+    FullReport status = host.status().orElseThrow();
+    boolean hasWatched = false;
+    for (StoreReport store : status.stores()) {
+      if (!status.verdict().isAlarming()
+          && store.hosts().stream().anyMatch(it -> it.liveness() == Liveness.UNKNOWN)) {
+        try (View view = View.of(host.in(host.directory().at(store.address())), terminal)) {
+          hasWatched |= view.observe(_ -> true);
+        }
+      }
+    }
+    return hasWatched;
+  }
+
+  /** Prints the daemon's report. */
+  static int draw(LocalHost host, Arguments arguments, Terminal terminal) throws Failure {
+    Optional<StoreReport.Fault> fault = host.reported().flatMap(StoreReport::fault);
+    Answer answer =
+        new Answer(
+            arguments,
+            terminal,
+            /* isTold= */ false,
+            StoreStatus.all(host, terminal, /* wait= */ false));
+    try (View view = View.of(host, terminal)) {
+      int code =
+          answer.print(view, HostVerdict.reported(host), fault.map(StoreReport.Fault::words));
+      if (fault.isPresent() && !fault.get().hangs()) {
+        throw fault.get().failure();
+      }
+      return code;
+    }
+  }
+
+  /** Reads the storage, because no daemon gives a report on it. */
+  private static int read(LocalHost host, Arguments arguments, Terminal terminal) throws Failure {
     StatusVerdict verdict = HostVerdict.of(host);
     boolean isUrgent = verdict.isAlarming() && !arguments.flag("json");
     if (isUrgent) { // print this before the storage is read, because the storage may hang
@@ -110,7 +163,9 @@ public final class StatusCommand implements Command {
       } else {
         terminal.tell(
             (isTold ? "" : verdict.lines() + "\n" + StatusText.head(view.host()))
-                + (fault.isPresent() ? StatusText.ofDaemon(view) : StatusText.text(view, all)));
+                + (fault.isPresent() && view.host().status().isEmpty()
+                    ? StatusText.ofDaemon(view)
+                    : StatusText.text(view, all)));
         stores.forEach(store -> terminal.tell(store.text(all)));
       }
       return (verdict.isSuccess() ? ExitCode.OK : ExitCode.NO).number();
@@ -119,6 +174,9 @@ public final class StatusCommand implements Command {
 
   /** Prints one line in the format of Nagios, from what is known without waiting. */
   private static int monitor(LocalHost host, Terminal terminal) {
+    if (host.status().isPresent()) {
+      return told(terminal, HostVerdict.reported(host));
+    }
     StatusVerdict told = HostVerdict.ofGuests(host);
     if (!told.isAlarming() && host.storage() == Answering.SOON) {
       try (View view = View.open(host, terminal)) {

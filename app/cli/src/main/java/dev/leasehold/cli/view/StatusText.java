@@ -15,9 +15,11 @@ import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.console.report.OutageText;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.console.report.StoreText;
 import dev.leasehold.daemon.journal.LossReport;
+import dev.leasehold.daemon.status.StoreReport;
 import dev.leasehold.daemon.verdict.SeenHost;
-import dev.leasehold.ondisk.Geometry;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -27,10 +29,8 @@ import java.util.stream.Collectors;
 
 /** The lines of {@code status}. */
 public final class StatusText {
+  private static final String NOT_CURRENT = "NOT CURRENT";
   private static final int MOST_NAMES = 60;
-
-  /** Each lease costs several reads of the storage, so a large cluster lists only this host's. */
-  private static final int MOST_LEASES = 200;
 
   private static final String NOBODY =
       "none configured: nothing resets this host if a process cannot be killed";
@@ -63,6 +63,11 @@ public final class StatusText {
     daemon.said().ifPresent(facts -> others(text, facts, directory));
     host.openLoss().ifPresent(loss -> stopped(text, loss, host));
     return text.toString();
+  }
+
+  /** The line above a table whose facts are old, with the reason and their age; else empty. */
+  public static String notCurrent(Optional<String> staleness) {
+    return staleness.map(words -> NOT_CURRENT + ": " + words + "\n").orElse("");
   }
 
   static String line(String label, String words) {
@@ -166,9 +171,9 @@ public final class StatusText {
         continue;
       }
       if (space.health() == Health.WELL) {
-        well.add(Printable.line(space.name()));
+        well.add(nameOf(space));
       } else {
-        text.append(line("lockspace", Printable.line(space.name()) + ": " + health(space)));
+        text.append(line("lockspace", nameOf(space) + ": " + health(space)));
       }
     }
     if (!well.isEmpty()) {
@@ -178,44 +183,69 @@ public final class StatusText {
     }
   }
 
+  /** Names a lockspace for people. That of a lease store is called by the path of the store. */
+  private static String nameOf(DaemonSpace space) {
+    return Printable.line(
+        StoreAddress.isStore(space.name())
+            ? StoreText.path(space.name(), space.path())
+            : space.name());
+  }
+
   /** The remaining lines, which say what the lease directory contains. */
   static String text(View view, boolean all) {
     if (view.directory().isDefault()) {
       return "\n" + allLeases(view, all);
     }
     String guests = guests(view, all);
-    long files = view.files().stream().filter(LeaseName::is).count();
-    boolean isShortened = !all && !guests.isEmpty() && files > MOST_LEASES;
+    long files = view.leaseNames().size();
+    boolean isShortened =
+        !all
+            && StoreReport.isShortened(
+                files, view.clusterReport().map(Report::guests).orElse(List.of()));
+    Optional<String> staleness = view.host().staleness();
     // The daemon's watchdog does not protect a "leasehold run" that holds its own leases.
     boolean armed = view.daemon().joined().filter(facts -> facts.watchdog().isSound()).isPresent();
-    return line("lockspace", lockspace(view))
+    return staleness
+            .map(words -> line(NOT_CURRENT, words))
+            .orElseGet(() -> line("lockspace", lockspace(view)))
         + (armed ? runs(view, false, "no watchdog", "") : "")
         + runs(view, true, "own watchdog", "wdmd, ")
         + guests
         + "\n"
         + HostsCommand.table(view, all).orElse("no hosts\n")
         + "\n"
-        + (isShortened ? ownLeases(view, files) : allLeases(view, all));
+        + (staleness.isPresent()
+            ? heldHere(view)
+            : isShortened ? ownLeases(view, files) : allLeases(view, all));
   }
 
   private static String allLeases(View view, boolean all) {
     long free =
         view.leases(true).stream().filter(one -> view.state(one) == LeaseState.FREE).count();
-    String summary = "leases: %d, of these free: %d%n".formatted(view.leases(true).size(), free);
+    long unread =
+        view.host().reported().map(it -> it.names().size() - it.leases().size()).orElse(0);
+    String summary =
+        "leases: %d, of these free: %d%s%n"
+            .formatted(
+                view.leases(true).size(),
+                free,
+                unread > 0 ? "; " + unread + " more were not read" : "");
     return leaseTable(view, view.leases(all), summary);
   }
 
   /** Reads and lists only the leases that this host's daemon holds. */
   private static String ownLeases(View view, long files) {
     List<LeaseLine> own =
-        view.daemon().said().stream()
-            .flatMap(facts -> facts.held().stream())
-            .map(DaemonHeld::lease)
-            .filter(LeaseName::is)
-            .distinct()
-            .flatMap(name -> view.lease(name).stream())
-            .sorted(Comparator.comparing(LeaseLine::title))
-            .toList();
+        view.host().status().isPresent()
+            ? view.leases(true)
+            : view.daemon().said().stream()
+                .flatMap(facts -> facts.held().stream())
+                .map(DaemonHeld::lease)
+                .filter(LeaseName::is)
+                .distinct()
+                .flatMap(name -> view.lease(name).stream())
+                .sorted(Comparator.comparing(LeaseLine::title))
+                .toList();
     String summary =
         "leases: %d, of these on this host: %d; --all lists the others too%n"
             .formatted(files, own.size());
@@ -232,24 +262,23 @@ public final class StatusText {
    * The table of the leases that this host's daemon holds, for when the directory cannot be read.
    */
   static String ofDaemon(View view) {
+    return view.hosts().isEmpty() ? "" : "\n" + heldHere(view);
+  }
+
+  private static String heldHere(View view) {
     String summary = "leases of this host, as its daemon says: " + view.leases(true).size() + "\n";
-    return view.hosts().isEmpty() ? "" : "\n" + leaseTable(view, view.leases(false), summary);
+    return leaseTable(view, view.leases(false), summary);
   }
 
   private static String lockspace(View view) {
-    if (view.lockspace().isEmpty()) {
+    if (view.description().isEmpty()) {
       return view.daemon().joined().isPresent()
           ? "NOT THERE ANY MORE"
           : view.directory().origin() == LeaseDirectory.Origin.DAEMON
               ? "not created yet: the daemon creates it when it joins"
               : "not created yet: the first \"leasehold run\" creates it";
     }
-    Geometry geometry = view.lockspace().get().geometry();
-    return "%s, %d-byte sectors, host ids 1 to %d"
-        .formatted(
-            view.cluster().orElse(LeaseDirectory.LOCKSPACE),
-            geometry.sectorSize(),
-            geometry.maxHosts());
+    return view.description().get();
   }
 
   /**

@@ -11,27 +11,31 @@ import java.util.Optional;
 /**
  * An additional store of the cluster, open for reading.
  *
- * @param view empty if the store cannot be read
+ * @param view empty if nothing is known of the store
  * @param fault why it cannot be read
  */
 public record StoreStatus(LeaseDirectory store, Optional<View> view, Optional<String> fault) {
   /**
-   * Opens all additional stores. The caller must close them.
+   * Returns all additional stores, from the daemon's report if {@code first} has it. The caller
+   * must close them.
    *
    * @param wait whether hosts are watched until it is known which are alive
    */
   public static List<StoreStatus> all(LocalHost first, Terminal terminal, boolean wait) {
-    return first.additional().stream().map(store -> of(store, terminal, wait)).toList();
+    return first.additional().stream().map(store -> of(first.in(store), terminal, wait)).toList();
   }
 
-  private static StoreStatus of(LeaseDirectory store, Terminal terminal, boolean wait) {
+  private static StoreStatus of(LocalHost host, Terminal terminal, boolean wait) {
+    LeaseDirectory store = host.directory();
     Optional<View> view = Optional.empty();
     try {
-      view = Optional.of(View.ofStore(store, terminal));
+      view =
+          Optional.of(
+              host.reported().isPresent() ? View.of(host, terminal) : View.ofStore(host, terminal));
       if (wait) {
         view.get().observe(_ -> true);
       }
-      return new StoreStatus(store, view, Optional.empty());
+      return new StoreStatus(store, view, host.staleness());
     } catch (Failure e) {
       view.ifPresent(View::close);
       return new StoreStatus(store, Optional.empty(), e.words().lines().findFirst());

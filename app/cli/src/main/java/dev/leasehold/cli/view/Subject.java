@@ -136,7 +136,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     List<Failure> failures = new ArrayList<>();
     for (LeaseDirectory store : Stream.concat(Stream.of(directory), additional.stream()).toList()) {
       Subject there = new Subject(store, operand, lease, disk);
-      try (View view = View.ofStore(store, terminal)) {
+      try (View view = View.ofStore(host.in(store), terminal)) {
         Optional<LeaseLine> line = view.lease(lease).filter(it -> !it.forwarded());
         if (line.isPresent()) {
           return List.of(there);

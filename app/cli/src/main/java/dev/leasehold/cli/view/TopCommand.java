@@ -18,7 +18,7 @@ import java.io.PrintStream;
 import java.time.Duration;
 import java.util.Optional;
 
-/** {@code leasehold top}: shows hosts and leases live. */
+/** {@code leasehold top}: shows guests, hosts and leases live. */
 public final class TopCommand implements Command {
   private static final int USUAL_SECONDS = 2;
   private static final int MOST_SECONDS = 3600;
@@ -29,11 +29,13 @@ public final class TopCommand implements Command {
 
   @Override
   public CommandSpec spec() {
-    return CommandSpec.of("top", "show hosts and leases live")
+    return CommandSpec.of("top", "show guests, hosts and leases live")
         .described(
-            "Shows on the whole terminal, continuously updated, how long renewals take, the age of"
-                + " every host's last renewal against its deadline, and leases coming and going."
-                + " The command changes nothing. Press q or Ctrl-C to quit.",
+            "Shows on the whole terminal, continuously updated, the state of each guest, how long"
+                + " renewals take, the age of every host's last renewal against its deadline, and"
+                + " leases coming and going. While the storage does not answer, it shows what is"
+                + " known, and how old that is. The command changes nothing. Press q or Ctrl-C to"
+                + " quit.",
             "Renewals are those of this host's daemon, if it has joined the lockspace of this"
                 + " directory; without one, the plot shows how long the lockspace took to read. Of"
                 + " other hosts the age is known once they were seen to renew; until then it is"
@@ -68,7 +70,7 @@ public final class TopCommand implements Command {
     long usual = json || size.isPresent() ? Long.MAX_VALUE : 1;
     long polls = arguments.number("count", 1, MOST_POLLS, "a number").orElse(usual);
     TopSampler sampler = new TopSampler(directory, terminal);
-    TopSnapshot first = sampler.poll(); // a faulty directory ends the command here
+    TopSnapshot first = sampler.pollFirst(); // a faulty directory ends the command here
     if (size.isPresent()) {
       new TopLive(sampler, first, terminal.out(), interval, polls).show();
     } else {

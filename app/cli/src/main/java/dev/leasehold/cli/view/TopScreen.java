@@ -4,14 +4,17 @@ package dev.leasehold.cli.view;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Printable;
+import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.verdict.HostAge;
 import dev.leasehold.daemon.verdict.HostAge.Known;
 import dev.leasehold.daemon.verdict.SeenHost;
+import dev.leasehold.daemon.verdict.StatusVerdict;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.stream.Collectors;
 
 /**
@@ -81,8 +84,16 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     String right = ClockTime.of(snapshot.at(), snapshot.at()) + hint + " ";
     String space = " ".repeat(Math.max(0, columns - left.length() - right.length()));
     lines.add(new Line(left + space + right, Style.TITLE));
+    snapshot
+        .verdict()
+        .ifPresent(verdict -> lines.add(new Line(verdict.line(), verdictStyle(verdict))));
+    snapshot
+        .fault()
+        .ifPresent(
+            words ->
+                lines.add(new Line(StatusText.notCurrent(Optional.of(words)).strip(), Style.BAD)));
+    guests(snapshot, lines);
     summary(snapshot, lines);
-    snapshot.fault().ifPresent(words -> lines.add(new Line(words, Style.BAD)));
     plot(snapshot, lines);
     lines.add(new Line("", Style.PLAIN));
     hosts(snapshot, lines);
@@ -117,6 +128,43 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     boolean isLongWord = space < Math.max(0, end - LONGEST_WORD);
     return text.substring(0, isLongWord ? end : space).stripTrailing()
         + (columns < dots.length() ? "" : dots);
+  }
+
+  private static Style verdictStyle(StatusVerdict verdict) {
+    return verdict.isOk() ? Style.GOOD : verdict.isAlarming() ? Style.BAD : Style.WARNING;
+  }
+
+  /** Adds the guests, on a third of the screen at most. Those in trouble come first. */
+  private void guests(TopSnapshot snapshot, List<Line> lines) {
+    if (snapshot.guests().isEmpty()) {
+      return;
+    }
+    List<Report.Guest> shown =
+        snapshot.guests().stream()
+            .sorted(
+                Comparator.comparing((Report.Guest guest) -> guestStyle(guest))
+                    .reversed()
+                    .thenComparing(Report.Guest::name))
+            .limit(fitting(snapshot.guests().size(), rows / 3))
+            .toList();
+    lines.add(new Line("", Style.PLAIN));
+    add(
+        lines,
+        GuestTable.table(shown, snapshot.at()),
+        shown.stream().map(TopScreen::guestStyle).toList(),
+        snapshot.guests().size());
+    lines.add(new Line("", Style.PLAIN));
+  }
+
+  private static Style guestStyle(Report.Guest guest) {
+    return switch (guest.state()) {
+      case RUNNING, ACTIVE, PAUSED, STOPPED ->
+          !guest.isProtected()
+              ? Style.BAD
+              : guest.ha() == Report.Guest.Ha.BLOCKED ? Style.WARNING : Style.PLAIN;
+      case UNKNOWN -> Style.WARNING;
+      case FAILING_OVER, WAITING_FOR_FENCING, WAITING_FOR_HOST, FAILED -> Style.BAD;
+    };
   }
 
   /** Adds the numbers of hosts and leases, in two lines if one is too short for them. */
@@ -155,7 +203,8 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
 
   /** Adds the plot, as high as the screen allows. A very low screen gets none. */
   private void plot(TopSnapshot snapshot, List<Line> lines) {
-    int height = rows >= 24 ? 4 : rows >= 16 ? 2 : rows >= 11 ? 1 : 0;
+    int left = rows - (snapshot.guests().isEmpty() ? 0 : lines.size());
+    int height = left >= 24 ? 4 : left >= 16 ? 2 : left >= 11 ? 1 : 0;
     if (height == 0 || (snapshot.daemon().isEmpty() && snapshot.reads().size() < 2)) {
       return;
     }

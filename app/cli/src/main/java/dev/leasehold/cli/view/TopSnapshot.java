@@ -3,8 +3,12 @@ package dev.leasehold.cli.view;
 
 import dev.leasehold.console.hostdaemon.DaemonWords;
 import dev.leasehold.console.json.Json;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.console.report.ReportJson;
 import dev.leasehold.daemon.verdict.HostAge;
 import dev.leasehold.daemon.verdict.SeenHost;
+import dev.leasehold.daemon.verdict.StatusVerdict;
+import dev.leasehold.engine.RenewalRecord;
 import dev.leasehold.run.local.RunRecord;
 import java.time.Duration;
 import java.time.Instant;
@@ -16,6 +20,8 @@ import java.util.Optional;
  * What {@code leasehold top} knows after one poll.
  *
  * @param directory the lease directory, with control characters escaped
+ * @param verdict the first line of {@code status}, if this host's daemon reports one
+ * @param guests the guests that are not stopped
  * @param hosts the hosts that have not left
  * @param runs the {@code leasehold run} processes of this machine
  * @param held the held leases with their holders, sorted by disk
@@ -23,11 +29,13 @@ import java.util.Optional;
  * @param changes the changes since the last poll, oldest first
  * @param daemon this host's daemon, if it has joined the lockspace
  * @param reads how long the last reads of the lockspace took, oldest first
- * @param fault why this poll failed; the other values are then those of an earlier poll
+ * @param fault why the storage was not read for this poll, and how old the other values are
  */
 record TopSnapshot(
     Instant at,
     String directory,
+    Optional<StatusVerdict> verdict,
+    List<Report.Guest> guests,
     List<SeenHost> hosts,
     List<RunRecord> runs,
     List<ShownLease> held,
@@ -107,6 +115,15 @@ record TopSnapshot(
    * @param failures the failed attempts between this renewal and the next
    */
   record Renewal(long timestamp, long readMillis, long writeMillis, long failures) {
+    /** Converts a renewal of the daemon's report. */
+    static Renewal of(RenewalRecord record) {
+      return new Renewal(
+          record.timestamp(),
+          record.readTime().toMillis(),
+          record.writeTime().toMillis(),
+          (long) record.nextTimeouts() + record.nextErrors());
+    }
+
     /** Parses the fields that the sanlock socket reports for a renewal. */
     static Renewal of(Map<String, String> words) {
       long failures = number(words, "next_timeouts") + number(words, "next_errors");
@@ -122,10 +139,38 @@ record TopSnapshot(
     }
   }
 
+  /** The poll of a directory of which nothing is known. */
+  static TopSnapshot empty(Instant at, String directory) {
+    return new TopSnapshot(
+        at,
+        directory,
+        Optional.empty(),
+        List.of(),
+        List.of(),
+        List.of(),
+        List.of(),
+        new Counts(0, 0, 0, 0, 0),
+        List.of(),
+        Optional.empty(),
+        List.of(),
+        Optional.empty());
+  }
+
   /** A copy that shows this poll's data with the fault of a later poll. */
   TopSnapshot failed(Instant when, String words) {
     return new TopSnapshot(
-        when, directory, hosts, runs, held, counts, List.of(), daemon, reads, Optional.of(words));
+        when,
+        directory,
+        Optional.empty(),
+        guests,
+        hosts,
+        runs,
+        held,
+        counts,
+        List.of(),
+        daemon,
+        reads,
+        Optional.of(words));
   }
 
   /**
@@ -141,6 +186,8 @@ record TopSnapshot(
         .put("fault", fault)
         .put("read_us", lastRead.map(read -> read.toNanos() / 1000))
         .put("daemon", daemon.map(known -> known.json(monotonicSeconds)))
+        .put("verdict", verdict.map(StatusVerdict::json))
+        .put("guests", guests, ReportJson::encodeGuest)
         .put("hosts", hosts, this::json)
         .put(
             "leases",

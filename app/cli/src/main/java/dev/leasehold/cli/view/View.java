@@ -21,12 +21,16 @@ import dev.leasehold.console.hostdaemon.DaemonAnswer;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.report.Report;
+import dev.leasehold.daemon.status.Detail;
+import dev.leasehold.daemon.status.StoreReport;
+import dev.leasehold.daemon.verdict.HostWatch;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.lease.Member;
 import dev.leasehold.run.local.LocalRuns;
 import dev.leasehold.run.local.RunRecord;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -38,7 +42,11 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** A lease directory, open for reading, together with what is known of this host. */
+/**
+ * A lease directory, together with what is known of this host. The hosts come from the daemon's
+ * report if there is one, and else from the storage. So do the leases, unless a command {@linkplain
+ * #open opens} the directory to read them itself.
+ */
 public final class View implements AutoCloseable {
   private static final long POLL_MILLIS = 500;
 
@@ -59,7 +67,7 @@ public final class View implements AutoCloseable {
   private final LeaseReader leases;
   private final HostWatch watch;
   private final List<LeaseLine> locals;
-  private Optional<String> cluster = Optional.empty();
+  private Optional<String> description = Optional.empty();
   private Optional<Duration> readTime = Optional.empty();
   private List<SeenHost> hosts = List.of();
 
@@ -91,16 +99,56 @@ public final class View implements AutoCloseable {
     runs.forEach(run -> run.disks().forEach(disk -> disks.put(disk.leaseName(), disk.path())));
     this.leases = new LeaseReader(host.directory(), HostPorts.storage(), disks);
     this.lockspace =
-        files.contains(LeaseDirectory.LOCKSPACE)
+        host.reported().isEmpty() && files.contains(LeaseDirectory.LOCKSPACE)
             ? Optional.of(LockspaceAreaReader.open(host.directory(), HostPorts.storage()))
             : Optional.empty();
   }
 
-  /** A view of what this host's daemon reports, for when the lease directory cannot be read. */
+  /**
+   * Returns the view of the daemon's report, without touching the storage. Only if there is no such
+   * report, this {@linkplain #open opens} the directory.
+   */
+  static View of(LocalHost host, Terminal terminal) throws Failure {
+    if (host.reported().isEmpty()) {
+      return open(host, terminal);
+    }
+    StoreReport store = host.reported().get();
+    List<LeaseLine> leases = new ArrayList<>(runsBeside(host.directory()));
+    leases.addAll(store.leases());
+    View view =
+        new View(
+            host,
+            terminal,
+            leases,
+            List.of(),
+            LocalRuns.HERE.in(host.directory()),
+            new HostWatch(HostPorts.clock()));
+    view.take(store);
+    return view;
+  }
+
+  private static List<LeaseLine> runsBeside(LeaseDirectory directory) throws Failure {
+    return directory.origin() == LeaseDirectory.Origin.NAMED ? List.of() : LeasesHere.ofRuns();
+  }
+
+  private void take(StoreReport store) {
+    description = store.lockspace();
+    readTime = store.readTime();
+    hosts = store.hosts();
+    shownIds =
+        hosts.stream()
+            .map(SeenHost::hostId)
+            .filter(id -> !store.retired().contains(id))
+            .collect(Collectors.toSet());
+  }
+
+  /** A view of what the sanlock protocol tells, for when the lease directory cannot be read. */
   static View ofDaemon(LocalHost host, Terminal terminal) throws Failure {
     HostWatch nobody = new HostWatch(HostPorts.clock());
     View view = new View(host, terminal, LeasesHere.ofDaemon(host), List.of(), List.of(), nobody);
-    view.hosts = host.daemon().joined().map(LeasesHere::host).stream().toList();
+    view.hosts =
+        host.daemon().joined().map(facts -> SeenHost.ofDaemon(facts, HostPorts.clock())).stream()
+            .toList();
     view.shownIds = view.hosts.stream().map(SeenHost::hostId).collect(Collectors.toSet());
     return view;
   }
@@ -128,13 +176,17 @@ public final class View implements AutoCloseable {
               + " without it.");
     }
     loadMeanwhile();
-    List<LeaseLine> locals =
-        directory.origin() == LeaseDirectory.Origin.NAMED ? List.of() : LeasesHere.ofRuns();
+    Optional<StoreReport.Fault> fault = host.reported().flatMap(StoreReport::fault);
+    if (fault.isPresent()) {
+      throw fault.get().failure();
+    }
+    List<LeaseLine> locals = runsBeside(directory);
     List<String> files =
         directory.isDefault() ? List.of() : LeaseDirectories.list(directory, HostPorts.storage());
     List<RunRecord> runs = directory.isDefault() ? List.of() : LocalRuns.HERE.in(directory);
     View view = new View(host, terminal, locals, files, runs, watch);
     try {
+      host.reported().ifPresent(view::take);
       view.scan();
       return view;
     } catch (Failure e) {
@@ -144,15 +196,14 @@ public final class View implements AutoCloseable {
   }
 
   /** Opens an additional store, and fails instead of waiting if its storage answers late. */
-  static View ofStore(LeaseDirectory store, Terminal terminal) throws Failure {
-    LocalHost host = LocalHost.ask(store);
+  static View ofStore(LocalHost host, Terminal terminal) throws Failure {
+    LeaseDirectory store = host.directory();
     if (host.storage() != DaemonInquiry.Answering.SOON) {
       throw new Failure(ExitCode.IO_ERROR, "the storage of " + store.shown() + " does not answer");
     }
     View view = open(host, terminal);
-    if (view.lockspace.isEmpty()) {
-      throw new Failure(
-          ExitCode.NO_INPUT, "the cluster's lockspace is not in " + store.shown() + "; mount it");
+    if (view.description.isEmpty()) {
+      throw LeaseDirectories.notMounted(store);
     }
     return view;
   }
@@ -163,7 +214,7 @@ public final class View implements AutoCloseable {
       LockspaceImage image = lockspace.get().read();
       readTime = Optional.of(Duration.ofNanos(HostPorts.clock().bootNanos() - start));
       List<Slot> shown = image.notRetired(directory().store().records());
-      cluster = image.cluster(shown, HostPorts.clock().wallTime());
+      description = Optional.of(image.describe(shown, HostPorts.clock().wallTime()));
       shownIds = shown.stream().map(Slot::hostId).collect(Collectors.toSet());
       hosts = image.used().stream().map(this::scan).toList();
     }
@@ -222,14 +273,14 @@ public final class View implements AutoCloseable {
     return host.daemon();
   }
 
-  /** The reader of the lockspace; empty if no lockspace was created yet. */
+  /** The reader of the lockspace; empty if there is none, or if the hosts are the daemon's. */
   public Optional<LockspaceAreaReader> lockspace() {
     return lockspace;
   }
 
-  /** Describes the cluster to which the lockspace belongs, if that is known. */
-  Optional<String> cluster() {
-    return cluster;
+  /** Describes the lockspace for people; empty if no lockspace was created yet. */
+  Optional<String> description() {
+    return description;
   }
 
   /** How long the last read of the lockspace took. */
@@ -237,9 +288,11 @@ public final class View implements AutoCloseable {
     return readTime;
   }
 
-  /** The names of all files in the directory. */
-  List<String> files() {
-    return files;
+  /** The names of all leases in the directory, whether they were read or not. */
+  List<String> leaseNames() {
+    return host.reported()
+        .map(StoreReport::names)
+        .orElseGet(() -> files.stream().filter(LeaseName::is).toList());
   }
 
   /** Reads the lease in a file of the directory. */
@@ -270,9 +323,14 @@ public final class View implements AutoCloseable {
     observe(seen -> ids.contains(seen.hostId()));
   }
 
-  /** Watches hosts until it is known whether they are alive. */
-  public void observe(Predicate<SeenHost> which) throws Failure {
-    while (true) {
+  /**
+   * Watches hosts until it is known whether they are alive.
+   *
+   * @return whether any host had to be watched
+   */
+  public boolean observe(Predicate<SeenHost> which) throws Failure {
+    Optional<StoreReport> reported = host.reported();
+    for (boolean hasWatched = false; ; hasWatched = true) {
       LongSummaryStatistics left =
           hosts.stream()
               .filter(
@@ -280,13 +338,21 @@ public final class View implements AutoCloseable {
                       seen.liveness() == Liveness.UNKNOWN && !seen.isDamaged() && which.test(seen))
               .mapToLong(seen -> seen.age().unresponsiveAfter() + 1 - seen.age().age())
               .summaryStatistics();
-      if (left.getCount() == 0) {
+      boolean isUnreadable =
+          host.reported().isPresent() && reported.filter(it -> it.fault().isEmpty()).isEmpty();
+      if (left.getCount() == 0 || isUnreadable) {
         terminal.endProgress();
-        return;
+        return hasWatched;
       }
       terminal.progress(
-          "at most " + left.getMax() + " s left: watching whether the hosts renew their leases");
+          "at most "
+              + Math.max(1, left.getMax())
+              + " s left: watching whether the hosts renew their leases");
       HostPorts.pause().sleep(Duration.ofMillis(POLL_MILLIS));
+      if (reported.isPresent()) {
+        reported = LocalHost.ask(directory(), Detail.HOSTS).reported();
+        reported.ifPresent(this::take);
+      }
       scan();
     }
   }

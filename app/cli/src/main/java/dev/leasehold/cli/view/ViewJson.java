@@ -12,10 +12,13 @@ import dev.leasehold.console.hostdaemon.DaemonWatchdog;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.console.report.ReportJson;
 import dev.leasehold.daemon.journal.LossReport;
+import dev.leasehold.daemon.status.StoreReport;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.run.local.RunRecord;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Optional;
 
@@ -35,14 +38,22 @@ final class ViewJson {
         .put("verdict", verdict.json())
         .put("lease_dir", directory.path())
         .put("lockspace", directory.lockspace())
-        .put("lockspace_exists", view.lockspace().isPresent() || fault.isPresent())
+        .put("lockspace_exists", view.description().isPresent() || fault.isPresent())
         .put("watchdog", watchdog(directory, host.daemon()))
         .put("daemon", daemon(host.daemon(), directory))
         .put("hosts", hosts(view, all))
         .put("leases", leases(view, all))
         .put("report", host.daemon().said().flatMap(DaemonReport::report).map(ReportJson::encode))
         .put("loss", host.openLoss().map(loss -> loss(loss, host)))
-        .put("fault", fault);
+        .put("fault", fault)
+        .put("read_at", readAt(host));
+  }
+
+  /** When the daemon last read the hosts that are shown; empty if they are not the daemon's. */
+  static Optional<Instant> readAt(LocalHost host) {
+    return host.reported()
+        .flatMap(StoreReport::readAt)
+        .map(at -> at.truncatedTo(ChronoUnit.SECONDS));
   }
 
   private static Json loss(LossReport loss, LocalHost host) {

@@ -14,6 +14,7 @@ import dev.leasehold.console.args.Option;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.console.json.JsonWriter;
+import dev.leasehold.daemon.status.Detail;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.ondisk.ShellWord;
 import java.util.ArrayList;
@@ -62,11 +63,11 @@ public final class WhoCommand implements Command {
 
   private static Answer inAllStores(Subject asked, Arguments arguments, Terminal terminal)
       throws Failure {
-    LocalHost first = LocalHost.ask(asked.directory());
+    LocalHost first = LocalHost.ask(asked.directory(), Detail.HOSTS);
     List<Failure> unread = new ArrayList<>();
     List<Answer> answers = new ArrayList<>();
     for (Subject subject : asked.inStores(first, terminal, unread::add)) {
-      LocalHost host = subject.equals(asked) ? first : LocalHost.ask(subject.directory());
+      LocalHost host = subject.equals(asked) ? first : first.in(subject.directory());
       answers.add(answer(subject, host, arguments, terminal));
     }
     List<Answer> held = answers.stream().filter(one -> one.code() == ExitCode.OK).toList();
@@ -89,6 +90,9 @@ public final class WhoCommand implements Command {
 
   private static Answer answer(
       Subject subject, LocalHost host, Arguments arguments, Terminal terminal) throws Failure {
+    if (host.storageHangs() && host.status().isPresent()) {
+      return inOutage(subject, host, arguments.flag("json"), terminal);
+    }
     try (View view = View.open(host, terminal)) {
       List<LeaseLine> guests = subject.ofGuest(view);
       Optional<LeaseLine> lease = view.lease(subject.lease());
@@ -104,6 +108,39 @@ public final class WhoCommand implements Command {
           ? new Answer(answer.code(), answer.text() + here.lines())
           : answer;
     }
+  }
+
+  /**
+   * Answers without the storage. The daemon still knows its own leases, and on which host each
+   * guest was last. That is never enough to call a disk free.
+   */
+  private static Answer inOutage(Subject subject, LocalHost host, boolean json, Terminal terminal)
+      throws Failure {
+    try (View view = View.of(host, terminal)) {
+      List<LeaseLine> ofGuest = subject.ofGuest(view);
+      Optional<LeaseLine> lease = view.lease(subject.lease());
+      String stale = StatusText.notCurrent(host.staleness());
+      if (lease.filter(it -> !view.holders(it).isEmpty()).isPresent()) {
+        Answer here = disk(subject, lease, view, json);
+        return json ? here : new Answer(here.code(), here.text() + stale);
+      }
+      if (ofGuest.stream()
+          .flatMap(it -> view.holders(it).stream())
+          .anyMatch(it -> it.isGuest(subject.operand()))) {
+        Answer here = guest(subject, ofGuest, view, json);
+        return json ? here : new Answer(here.code(), here.text() + stale);
+      }
+    }
+    throw new Failure(
+        ExitCode.IO_ERROR,
+        "it is not known who has %s, because %s%s"
+            .formatted(
+                Printable.line(subject.operand()),
+                host.staleness().orElseThrow(),
+                host.recordedGuests()
+                    .lastHost(subject.operand())
+                    .map(name -> "\nThe guest was on host " + Printable.line(name) + " then.")
+                    .orElse("")));
   }
 
   /** The answer for a guest, which lists each disk that it holds. */

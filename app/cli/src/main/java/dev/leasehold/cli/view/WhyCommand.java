@@ -14,6 +14,7 @@ import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.daemon.journal.LossReport;
+import dev.leasehold.daemon.status.Detail;
 import dev.leasehold.daemon.verdict.HostStanding;
 import dev.leasehold.daemon.verdict.RecordedGuests;
 import dev.leasehold.daemon.verdict.SeenHost;
@@ -63,11 +64,11 @@ public final class WhyCommand implements Command {
   /** The worst verdict of all stores. A store that shows the guest as running takes precedence. */
   private static StatusVerdict inAllStores(Subject asked, Arguments arguments, Terminal terminal)
       throws Failure {
-    LocalHost first = LocalHost.ask(asked.directory());
+    LocalHost first = LocalHost.ask(asked.directory(), Detail.HOSTS);
     List<Failure> unread = new ArrayList<>();
     List<StatusVerdict> all = new ArrayList<>();
     for (Subject subject : asked.inStores(first, terminal, unread::add)) {
-      LocalHost host = subject.equals(asked) ? first : LocalHost.ask(subject.directory());
+      LocalHost host = subject.equals(asked) ? first : first.in(subject.directory());
       try {
         all.add(inOneStore(subject, host, arguments, terminal));
       } catch (Failure e) {
@@ -97,7 +98,10 @@ public final class WhyCommand implements Command {
   private static StatusVerdict inOneStore(
       Subject subject, LocalHost host, Arguments arguments, Terminal terminal) throws Failure {
     if (host.storageHangs()) {
-      return ofHost(subject, host);
+      StatusVerdict known = ofHost(subject, host);
+      return host.staleness()
+          .map(words -> known.amid(List.of(StatusVerdict.warning(words, ""))))
+          .orElse(known);
     }
     try (View view = View.open(host, terminal)) {
       List<LeaseLine> guests = subject.ofGuest(view);

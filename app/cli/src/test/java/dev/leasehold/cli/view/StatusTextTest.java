@@ -57,7 +57,9 @@ class StatusTextTest {
             Optional.of(report.build()),
             0);
     DaemonAnswer daemon = new DaemonAnswer.Told(leases.resolve("sanlock.sock"), facts);
-    LocalHost host = new LocalHost(directory, daemon, Optional.empty(), Answering.SOON, List.of());
+    LocalHost host =
+        new LocalHost(
+            directory, daemon, Optional.empty(), Answering.SOON, List.of(), Optional.empty());
     PrintStream nowhere =
         new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8);
     try (View view = View.open(host, new Terminal(nowhere, nowhere, true))) {

@@ -37,6 +37,8 @@ class TopScreenTest {
     return new TopSnapshot(
         NOW,
         "/mnt/leases",
+        Optional.empty(),
+        List.of(),
         hosts,
         List.of(),
         List.of(),
@@ -118,6 +120,8 @@ class TopScreenTest {
         new TopSnapshot(
             NOW,
             "/mnt/leases",
+            Optional.empty(),
+            List.of(),
             hosts,
             List.of(),
             held,

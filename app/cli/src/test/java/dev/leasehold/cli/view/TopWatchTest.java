@@ -15,6 +15,7 @@ import dev.leasehold.console.hostdaemon.DaemonSighting;
 import dev.leasehold.console.hostdaemon.DaemonWatchdog;
 import dev.leasehold.daemon.verdict.HostAge;
 import dev.leasehold.daemon.verdict.HostAge.Known;
+import dev.leasehold.daemon.verdict.HostWatch;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.ondisk.AreaImages;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.area;
 
+import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.ondisk.HolderNote;
 import java.util.Optional;
 
@@ -18,5 +19,11 @@ public record HolderLine(
    */
   public boolean isLocal() {
     return hostId == 0;
+  }
+
+  /** The holder's label from its note. */
+  public Optional<HolderLabel> label() {
+    return note.filter(it -> !it.holderName().isEmpty())
+        .map(it -> new HolderLabel(it.holderName(), it.guest(), Optional.empty()));
   }
 }

@@ -74,18 +74,23 @@ public final class LockspaceImage {
   }
 
   /**
-   * Describes which cluster this lockspace belongs to and when it was created; empty if it has no
-   * identity.
+   * Describes the lockspace for people: to which cluster it belongs and when it was created, if it
+   * has an identity, and its sizes.
    *
    * @param named the records of the hosts to name
    */
-  public Optional<String> cluster(List<Slot> named, Instant now) {
+  public String describe(List<Slot> named, Instant now) {
     Stream<Name> hosts =
         named.stream()
             .filter(slot -> slot.fault().isEmpty())
             .map(slot -> slot.record().resourceName());
     return LockspaceIdentity.decode(area, geometry.identityOffset())
-        .map(identity -> identity.inWords(HostNames.ofCluster(hosts), now, ZoneId.systemDefault()));
+            .map(
+                identity ->
+                    identity.inWords(HostNames.ofCluster(hosts), now, ZoneId.systemDefault())
+                        + ", ")
+            .orElse("")
+        + "%d-byte sectors, host ids 1 to %d".formatted(geometry.sectorSize(), geometry.maxHosts());
   }
 
   /** The {@link #used} records without those of retired hosts. Blocks on the store's storage. */

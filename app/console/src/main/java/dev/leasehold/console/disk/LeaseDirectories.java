@@ -194,6 +194,12 @@ public final class LeaseDirectories {
     }
   }
 
+  /** Returns the error for a store of the cluster that has no lockspace. */
+  public static Failure notMounted(LeaseDirectory store) {
+    return new Failure(
+        ExitCode.NO_INPUT, "the cluster's lockspace is not in " + store.shown() + "; mount it");
+  }
+
   private static String missing(LeaseDirectory directory, StorageException e) {
     LeaseStore store = directory.store();
     if (e.errno() == ENOTDIR) {

@@ -32,7 +32,7 @@ public final class DaemonInquiry {
    * The limit for one request. A healthy daemon answers within milliseconds, whatever its storage
    * does, but on an overloaded host both it and this command are slower.
    */
-  private static final Duration LIMIT = Duration.ofSeconds(3);
+  public static final Duration LIMIT = Duration.ofSeconds(3);
 
   /** The limit for all requests together, which only an overloaded host reaches. */
   private static final Duration LIMIT_OF_ALL = Duration.ofSeconds(6);
@@ -137,7 +137,8 @@ public final class DaemonInquiry {
     }
   }
 
-  private static DaemonAnswer late(Path socket, Duration limit) {
+  /** Returns the answer of a daemon that has said nothing within a time. */
+  public static DaemonAnswer late(Path socket, Duration limit) {
     return new DaemonAnswer.Mute(socket, false, "no answer within " + limit.toSeconds() + " s");
   }
 }

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.hostdaemon;
 
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Obstacle;
+import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.Report;
@@ -36,6 +38,65 @@ public record DaemonReport(
     String askedPath,
     Optional<Report> report,
     long askedNanos) {
+
+  /**
+   * Returns the state that Leasehold's daemon tells without the sanlock protocol. It has neither
+   * {@link #hosts} nor {@link #held}.
+   */
+  public static DaemonReport of(
+      String hostName,
+      DaemonWatchdog watchdog,
+      List<DaemonSpace> lockspaces,
+      String resumed,
+      String askedPath,
+      Report report) {
+    Optional<DaemonSpace> here =
+        lockspaces.stream()
+            .filter(
+                space ->
+                    space.health() != DaemonSpace.Health.JOINING && space.path().equals(askedPath))
+            .findFirst();
+    return new DaemonReport(
+        hostName,
+        watchdog,
+        lockspaces,
+        here,
+        Map.of(),
+        List.of(),
+        resumed,
+        askedPath,
+        Optional.of(report),
+        0);
+  }
+
+  /** Returns a state that {@link #of} has made, for the lockspace at another path. */
+  public DaemonReport about(String lockspacePath) {
+    return of(hostName, watchdog, lockspaces, resumed, lockspacePath, report.orElseThrow());
+  }
+
+  /**
+   * Returns the sentence of {@link #resumed}.
+   *
+   * @param away the seconds between the last renewal of the previous daemon and the restart
+   */
+  public static String resumedWords(Instant at, long away) {
+    return "restarted at %s, %s s after a renewal; all leases were kept"
+        .formatted(ClockTime.withDate(at), away);
+  }
+
+  /** Whether the daemon has found out that the storage of the queried store does not answer. */
+  public boolean storageHangs() {
+    return here.filter(space -> space.hangs() && space.health() != DaemonSpace.Health.WELL)
+            .isPresent()
+        || obstacle().filter(Obstacle::hangs).isPresent()
+        || problems().stream()
+            .filter(problem -> problem.kind() == ProblemKind.STORAGE_OUTAGE)
+            .anyMatch(
+                outage ->
+                    StoreAddress.primary(outage.get(Problem.Field.STORE))
+                        .lockspacePath()
+                        .equals(askedPath));
+  }
 
   /** Returns what keeps the daemon from joining the store that it was asked about. */
   public Optional<Obstacle> obstacle() {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.hostdaemon;
 
-import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.ondisk.ErrorCode;
@@ -79,9 +78,7 @@ public final class DaemonWords {
     if (at == 0) {
       return "";
     }
-    return "restarted at %s, %s s after a renewal; all leases were kept"
-        .formatted(
-            ClockTime.withDate(Instant.ofEpochSecond(at)), number(daemon, "resumed_after", 0));
+    return DaemonReport.resumedWords(Instant.ofEpochSecond(at), number(daemon, "resumed_after", 0));
   }
 
   DaemonSpace space(WireState space) {

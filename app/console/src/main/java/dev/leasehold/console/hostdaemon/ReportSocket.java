@@ -37,17 +37,8 @@ public final class ReportSocket {
    * @param limit for the connection, and for each read
    */
   public static Report read(Path socket, Duration limit) {
-    try (UnixSockets sockets = new UnixSockets();
-        StreamConnection connection = sockets.connect(socket, limit)) {
-      DaemonSocket.requireDaemonUser(connection.peer().uid());
-      ByteArrayOutputStream all = new ByteArrayOutputStream();
-      byte[] chunk = new byte[CHUNK];
-      int count = connection.read(chunk, 0, CHUNK, limit);
-      while (count != StreamConnection.END) {
-        all.write(chunk, 0, count);
-        count = connection.read(chunk, 0, CHUNK, limit);
-      }
-      return ReportJson.parse(all.toString(StandardCharsets.UTF_8));
+    try {
+      return ReportJson.parse(exchange(socket, "", limit));
     } catch (IOException e) {
       Report.Builder report = new Report.Builder("");
       report.addProblem(
@@ -56,6 +47,29 @@ public final class ReportSocket {
               .with(Field.FILE, socket)
               .because(String.valueOf(e.getMessage())));
       return report.build();
+    }
+  }
+
+  /**
+   * Sends a question to a socket of the daemon, and returns all that the daemon answers.
+   *
+   * @param limit for the connection, and for each read
+   * @throws IOException also if the listener is no daemon
+   */
+  public static String exchange(Path socket, String question, Duration limit) throws IOException {
+    try (UnixSockets sockets = new UnixSockets();
+        StreamConnection connection = sockets.connect(socket, limit)) {
+      DaemonSocket.requireDaemonUser(connection.peer().uid());
+      byte[] asked = question.getBytes(StandardCharsets.UTF_8);
+      connection.write(asked, 0, asked.length, limit);
+      ByteArrayOutputStream all = new ByteArrayOutputStream();
+      byte[] chunk = new byte[CHUNK];
+      int count = connection.read(chunk, 0, CHUNK, limit);
+      while (count != StreamConnection.END) {
+        all.write(chunk, 0, count);
+        count = connection.read(chunk, 0, CHUNK, limit);
+      }
+      return all.toString(StandardCharsets.UTF_8);
     }
   }
 }

@@ -8,7 +8,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
-import java.util.stream.Stream;
 
 /** A JSON object. Its members keep the order in which they were put. */
 public final class Json {
@@ -68,10 +67,25 @@ public final class Json {
     return items.stream().map(item -> convert.apply(cast(name, item, Json.class))).toList();
   }
 
+  /**
+   * Returns a member that is a list of texts or numbers.
+   *
+   * @throws IllegalArgumentException if the member is missing, or is no list of that type
+   */
+  public <T> List<T> values(String name, Class<T> type) {
+    List<?> items = get(name, List.class);
+    return items.stream().map(item -> cast(name, item, type)).toList();
+  }
+
   /** Returns the constant that {@link #put} writes as the text of this member, if there is one. */
   public <E extends Enum<E>> Optional<E> constant(String name, Class<E> type) {
     String text = get(name, String.class);
-    return Stream.of(type.getEnumConstants()).filter(one -> value(one).equals(text)).findFirst();
+    for (E constant : type.getEnumConstants()) {
+      if (constant.name().equalsIgnoreCase(text)) {
+        return Optional.of(constant);
+      }
+    }
+    return Optional.empty();
   }
 
   private static <T> T cast(String name, Object member, Class<T> type) {

@@ -50,7 +50,15 @@ public final class ReportJson {
    */
   public static Report parse(String text) throws IOException {
     try {
-      Json json = JsonParser.parse(text);
+      return parse(JsonParser.parse(text));
+    } catch (IllegalArgumentException e) {
+      throw new IOException(e.getMessage(), e);
+    }
+  }
+
+  /** Like {@link #parse(String)}, for a report that is a member of another object. */
+  public static Report parse(Json json) throws IOException {
+    try {
       int version = json.get("version", Number.class).intValue();
       if (version != VERSION) {
         throw new IOException(

@@ -18,12 +18,15 @@ import dev.leasehold.daemon.ClusterService;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.Service;
 import dev.leasehold.daemon.events.EventName;
+import dev.leasehold.daemon.status.GuestHistory;
+import dev.leasehold.daemon.status.GuestSource;
 import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.LossReason;
 import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.guests.control.ClusterSnapshot;
 import dev.leasehold.guests.control.GuestNotes;
 import dev.leasehold.guests.control.GuestScheduler;
 import dev.leasehold.guests.control.Ports;
@@ -48,6 +51,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -64,7 +68,7 @@ import java.util.concurrent.TimeUnit;
  * JDK's file calls block the carrier of a virtual thread, and all requests share those carriers.
  * Thread-safe.
  */
-public final class FailoverService implements Service, LeaseListener {
+public final class FailoverService implements Service, LeaseListener, GuestSource {
   static final Name LOCKSPACE = Name.of(LeaseholdConfig.LOCKSPACE);
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
@@ -87,6 +91,7 @@ public final class FailoverService implements Service, LeaseListener {
   private final GuestWatchService libvirt;
   private final HostFitness fitness;
   private final DaemonSite site;
+  private final Tasks.Signal readWanted;
 
   /** The fault that keeps a thread from its work, by the name of the thread. */
   private final Map<String, Problem> faults = new ConcurrentHashMap<>();
@@ -122,6 +127,7 @@ public final class FailoverService implements Service, LeaseListener {
     this.cluster = cluster;
     this.libvirt = libvirt;
     this.fitness = new HostFitness(config, libvirt.watch(), context.clock()::bootNanos);
+    this.readWanted = context.tasks().newSignal();
     this.site = new DaemonSite(context, config, fitness);
   }
 
@@ -236,7 +242,7 @@ public final class FailoverService implements Service, LeaseListener {
           scheduler.readCluster();
           shown.tellOfHosts();
         },
-        context.tasks().newSignal());
+        readWanted);
     repeat(
         "guests",
         () -> {
@@ -385,6 +391,32 @@ public final class FailoverService implements Service, LeaseListener {
   /** Whether failover takes care of a guest of this host. Does not touch the storage. */
   public boolean failsOver(UUID guest, String name) {
     return controllers.filter(it -> it.scheduler().failsOver(guest, name)).isPresent();
+  }
+
+  @Override
+  public void readGuestsSoon() {
+    controllers.ifPresent(it -> it.scheduler().wantRead());
+    readWanted.raise();
+  }
+
+  @Override
+  public Optional<Long> guestsReadAt() {
+    return withRecords().map(ClusterSnapshot::readAt);
+  }
+
+  private Optional<ClusterSnapshot> withRecords() {
+    return controllers.flatMap(it -> it.scheduler().decidedBy()).filter(it -> !it.keys().isEmpty());
+  }
+
+  @Override
+  public List<GuestHistory> histories() {
+    Instant now = context.clock().wallTime();
+    return withRecords().stream()
+        .flatMap(
+            cluster ->
+                controllers.orElseThrow().scheduler().status().stream()
+                    .map(guest -> GuestHistory.of(guest.record(), cluster.facts()::policyOf, now)))
+        .toList();
   }
 
   /** Sets the callback that fences unresponsive hosts. */

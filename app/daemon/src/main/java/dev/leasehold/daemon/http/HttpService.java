@@ -2,18 +2,18 @@
 package dev.leasehold.daemon.http;
 
 import dev.leasehold.cluster.HostRecord;
-import dev.leasehold.cluster.StoreList;
-import dev.leasehold.console.HostPorts;
 import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.daemon.Service;
+import dev.leasehold.daemon.status.DaemonView;
+import dev.leasehold.daemon.status.StatusMaker;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /** Serves {@code /metrics}, {@code /status.json}, {@code /live} and the status page. */
@@ -34,7 +34,6 @@ public final class HttpService implements Service {
   private final ListenAddress address;
   private final DaemonView daemon;
   private final Metrics metrics;
-  private final RemoteLeaseScanner remoteLeases;
   private final Recent state;
   private final Recent numbers;
   private final ConnectionLimit watchers = new ConnectionLimit(WATCHERS);
@@ -44,33 +43,26 @@ public final class HttpService implements Service {
   /**
    * @param records the host records of the primary store; must not block
    */
-  HttpService(ListenAddress address, DaemonView daemon, Supplier<List<HostRecord>> records) {
+  HttpService(ListenAddress address, StatusMaker status, Supplier<List<HostRecord>> records) {
     this.address = address;
-    this.daemon = daemon;
+    this.daemon = status.daemon();
     this.metrics = new Metrics(daemon);
-    this.remoteLeases =
-        new RemoteLeaseScanner(
-            daemon.manager(),
-            daemon.lockspace(),
-            () ->
-                StoreList.Copy.of(HostPorts.system(daemon.context().environment().stateDirectory()))
-                    .stores());
     this.state =
-        new Recent(() -> bytes(new StatusPage(daemon, remoteLeases, records.get()).text()));
+        new Recent(() -> bytes(new StatusPage(daemon, status.current(), records.get()).text()));
     this.numbers = new Recent(metrics::text);
   }
 
   /**
    * Returns the maker of this service for a daemon.
    *
-   * @param lockspace the path of the primary store's lockspace
-   * @param version the version of the program
+   * @param status gives the daemon's one maker of its status
    * @param records the host records of the primary store; must not block
    */
   public static Service.Maker at(
-      ListenAddress address, Path lockspace, String version, Supplier<List<HostRecord>> records) {
-    return (DaemonContext context) ->
-        new HttpService(address, new DaemonView(context, lockspace, version), records);
+      ListenAddress address,
+      Function<DaemonContext, StatusMaker> status,
+      Supplier<List<HostRecord>> records) {
+    return (DaemonContext context) -> new HttpService(address, status.apply(context), records);
   }
 
   @Override
@@ -172,7 +164,6 @@ public final class HttpService implements Service {
   @Override
   public void close() {
     closed = true;
-    remoteLeases.close();
     daemon.manager().removeListener(metrics);
     listener.ifPresent(HttpListener::close);
   }

@@ -7,6 +7,7 @@ import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.events.EventName;
+import dev.leasehold.daemon.status.DaemonView;
 import dev.leasehold.daemon.verdict.DaemonStanding;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.engine.EngineSnapshot;

@@ -5,7 +5,8 @@ import dev.leasehold.cluster.HostFacts;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.console.ClockTime;
-import dev.leasehold.console.HolderNames;
+import dev.leasehold.console.area.HolderLine;
+import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.console.json.JsonWriter;
@@ -14,23 +15,20 @@ import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.console.report.ReportJson;
-import dev.leasehold.daemon.http.RemoteLeaseScanner.HolderState;
-import dev.leasehold.daemon.http.RemoteLeaseScanner.RemoteLease;
 import dev.leasehold.daemon.journal.LossReport;
+import dev.leasehold.daemon.status.DaemonView;
+import dev.leasehold.daemon.status.HostStatus;
+import dev.leasehold.daemon.status.StoreReport;
 import dev.leasehold.daemon.verdict.DaemonStanding;
-import dev.leasehold.daemon.verdict.HostStanding;
-import dev.leasehold.daemon.verdict.RecordedGuests;
 import dev.leasehold.daemon.verdict.SeenHost;
-import dev.leasehold.daemon.verdict.StatusVerdict;
-import dev.leasehold.daemon.verdict.StopOutcomes;
 import dev.leasehold.engine.EngineSnapshot;
 import dev.leasehold.engine.LockspaceView;
-import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.HolderSnapshot;
-import dev.leasehold.engine.resource.LeaseHolder;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.lease.HoldMode;
+import dev.leasehold.ondisk.HolderNote;
+import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.Name;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -40,7 +38,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -49,89 +46,48 @@ import java.util.stream.Stream;
  * has all hosts of the cluster, as their delta leases and their host records show them.
  */
 final class StatusPage {
+  /** The most holders on other hosts that are shown. A shared lease can have 2,000 holders. */
+  private static final int MOST_HOLDERS = 4000;
+
   private final DaemonView daemon;
   private final List<HostRecord> records;
-  private final List<RemoteLease> others;
-  private final int leftOut;
+  private final HostStatus status;
   private final EngineSnapshot state;
   private final Report report;
   private final DaemonStanding standing;
   private final Instant now;
   private final Map<Name, List<SeenHost>> hosts = new LinkedHashMap<>();
 
-  /** Guests that hold a lease on a host that is not dead. A start that was refused holds none. */
-  private final Set<String> withLeases;
-
   private int hostsLeftOut;
-
-  /** Guests that were stopped here, and that nobody has started since. */
-  private final List<LossReport> missing;
 
   /**
    * @param records the host records of the primary store
    */
-  StatusPage(DaemonView daemon, RemoteLeaseScanner scanner, List<HostRecord> records) {
+  StatusPage(DaemonView daemon, HostStatus status, List<HostRecord> records) {
     this.daemon = daemon;
     this.records = records;
-    // read before held(), because a round of the scan may end in between
-    boolean isComplete = scanner.isComplete();
-    this.others = scanner.held();
-    this.leftOut = scanner.leftOut();
-    this.state = daemon.manager().state();
-    this.report = daemon.context().report().get();
-    this.standing = daemon.standing(state, report);
-    this.now = daemon.clock().wallTime();
+    this.status = status;
+    this.state = status.state();
+    this.report = status.report();
+    this.standing = status.standing();
+    this.now = status.now();
     for (LockspaceView view : state.lockspaces()) {
-      List<SeenHost> all = daemon.hosts(view);
+      List<SeenHost> all = status.hosts(view);
       List<SeenHost> named = daemon.named(view, all, state.lockspaces().size());
       hosts.put(view.spec().name(), named);
       hostsLeftOut += all.size() - named.size();
     }
-    Set<String> running = running(_ -> true);
-    Set<HolderId> holders =
-        state.resources().leases().stream()
-            .filter(LeaseSnapshot::granted)
-            .flatMap(lease -> lease.holders().stream())
-            .map(LeaseSnapshot.Share::holder)
-            .collect(Collectors.toSet());
-    this.withLeases = running(holder -> holders.contains(holder.id()));
-    // While this host's leases are lost, it cannot read those of other hosts.
-    boolean isKnown = isComplete || HostStanding.openLoss(standing.losses()).isPresent();
-    this.missing =
-        HostStanding.missing(
-            standing.losses(),
-            standing.disks().outcomes(),
-            (guest, _) -> !isKnown || running.contains(guest),
-            now);
-  }
-
-  /**
-   * Returns the names of the guests that run on any host. A holder on this host counts only if it
-   * passes {@code counts}.
-   */
-  private Set<String> running(Predicate<HolderSnapshot> counts) {
-    Stream<HolderLabel> ours =
-        state.resources().holders().stream()
-            .filter(holder -> holder.killAttempts() == 0 && counts.test(holder))
-            .map(HolderSnapshot::label);
-    Stream<HolderLabel> theirs =
-        others.stream()
-            .filter(one -> one.state() != HolderState.DEAD)
-            .map(one -> HolderLabel.ofWords(one.holding().who().orElse("")));
-    return Stream.concat(ours, theirs)
-        .filter(HolderLabel::guest)
-        .map(HolderLabel::name)
-        .collect(Collectors.toSet());
   }
 
   String text() {
+    List<Json> others = leasesOfOthers();
     return JsonWriter.line(
         new Json()
             .put("host", daemon.manager().config().shownHostName())
             .put("version", daemon.version())
             .put("time", now.toString())
             .put("clock", ClockTime.of(now, now))
-            .put("verdict", verdict().json())
+            .put("verdict", status.verdict().json())
             .put("watchdog", standing.disks().watchdog().words())
             .put("watchdog_protects", standing.disks().watchdog().isSound())
             .put("lockspaces", state.lockspaces(), this::lockspace)
@@ -140,8 +96,10 @@ final class StatusPage {
             .put("drained_hosts", drainedHosts())
             .put("guests", report.guests(), this::guest)
             .put("leases", leases())
-            .put("leases_of_others", others, StatusPage::other)
-            .put("lease_files_left_out", leftOut)
+            .put("leases_of_others", others.stream().limit(MOST_HOLDERS).toList())
+            .put(
+                "lease_files_left_out",
+                status.leftOut() + Math.max(0, others.size() - MOST_HOLDERS))
             .put("stopped", stopped())
             .put(
                 "events",
@@ -164,66 +122,6 @@ final class StatusPage {
         .put("state_words", GuestText.state(guest, now))
         .put("disks_words", GuestText.disks(guest))
         .put("ha_words", GuestText.ha(guest));
-  }
-
-  /** The verdict at the top of the page. */
-  private StatusVerdict verdict() {
-    StatusVerdict own = standing.verdict(now);
-    if (own.isAlarming()) {
-      return own;
-    }
-    List<StatusVerdict> matters = new ArrayList<>();
-    hosts.forEach((lockspace, seen) -> matters.addAll(gone(lockspace, seen)));
-    StopOutcomes outcomes = standing.disks().outcomes();
-    List<LossReport> withoutHa =
-        HostStanding.missing(
-            missing.reversed(), outcomes, (guest, _) -> recorded().hasHa(guest), now);
-    matters.addAll(HostStanding.stopped(withoutHa, outcomes, now));
-    return own.amid(matters);
-  }
-
-  private RecordedGuests recorded() {
-    return new RecordedGuests(Optional.of(report));
-  }
-
-  private List<StatusVerdict> gone(Name lockspace, List<SeenHost> seen) {
-    return SeenHost.gone(
-        seen, host -> isOwn(lockspace, host), host -> guests(lockspace, host), recorded(), now);
-  }
-
-  /** The guests whose disks are leased to a host. */
-  private HolderNames guests(Name lockspace, SeenHost host) {
-    HolderNames guests = new HolderNames();
-    for (RemoteLease one : others) {
-      LeaseHolder holding = one.holding();
-      Optional<HolderLabel> label = holding.who().map(HolderLabel::ofWords);
-      boolean hasMoved =
-          one.state() == HolderState.DEAD
-              && label.filter(it -> it.guest() && withLeases.contains(it.name())).isPresent();
-      if (one.lease().lockspace().sameName(lockspace)
-          && holding.hostId() == host.hostId()
-          && holding.generation() == host.generation()
-          && host.isDownWith(holding.mode() == HoldMode.SHARED, label, hasMoved)) {
-        guests.add(
-            holding.pid().orElse(0),
-            label,
-            holding.disk().orElse(one.lease().resource().toString()));
-      }
-    }
-    return guests;
-  }
-
-  /**
-   * Whether a record is this host's. The name is no proof, since another host may have the same.
-   */
-  private boolean isOwn(Name lockspace, SeenHost host) {
-    return state.lockspaces().stream()
-            .map(LockspaceView::spec)
-            .anyMatch(spec -> spec.name().equals(lockspace) && spec.hostId() == host.hostId())
-        || standing.losses().stream()
-            .filter(loss -> loss.lockspace().equals(lockspace.toString()))
-            .flatMap(loss -> loss.member().stream())
-            .anyMatch(host.member()::equals);
   }
 
   /**
@@ -305,7 +203,7 @@ final class StatusPage {
   /** Guests that lost their leases here, and that nobody has started since. */
   private List<Json> stopped() {
     List<Json> stopped = new ArrayList<>();
-    for (LossReport loss : missing) {
+    for (LossReport loss : status.missing()) {
       for (LossReport.Stopped holder : loss.holders()) {
         stopped.add(
             new Json()
@@ -345,17 +243,46 @@ final class StatusPage {
         .put("being_stopped", holder.filter(one -> one.killAttempts() > 0).isPresent());
   }
 
-  private static Json other(RemoteLease held) {
-    LeaseHolder holding = held.holding();
+  /** The leases that other hosts hold, or have never released. */
+  private List<Json> leasesOfOthers() {
+    List<Json> others = new ArrayList<>();
+    for (StoreReport store : status.stores()) {
+      Set<Long> own =
+          state.lockspaces().stream()
+              .filter(view -> view.spec().path().equals(store.address().lockspacePath()))
+              .map(view -> view.spec().hostId())
+              .collect(Collectors.toSet());
+      for (LeaseLine lease : store.leases()) {
+        for (HolderLine holder : lease.holders()) {
+          store
+              .content()
+              .hostOf(holder)
+              .filter(host -> !own.contains(host.hostId()))
+              // A host that is gone leaves its shared-mode flag in the lease
+              // (docs/decisions/0031-dead-sharers-sectors-stay.md).
+              .filter(host -> !holder.shared() || host.liveness() != Liveness.DEAD)
+              .ifPresent(host -> others.add(other(store, lease, holder, host)));
+        }
+      }
+    }
+    return others;
+  }
+
+  private static Json other(StoreReport store, LeaseLine lease, HolderLine holder, SeenHost host) {
+    // An unresponsive host keeps its leases as a live one does.
+    Liveness state = host.liveness() == Liveness.UNRESPONSIVE ? Liveness.ALIVE : host.liveness();
     return new Json()
-        .put("lockspace", held.lease().lockspace().toString())
-        .put("lease", held.lease().resource().toString())
-        .put("disk", holding.disk().orElse(""))
-        .put("mode", holding.mode())
-        .put("host_id", holding.hostId())
-        .put("host", holding.hostName().orElse(""))
-        .put("state", held.state())
-        .put("pid", holding.pid().orElse(0))
-        .put("name", holding.who().orElse(""));
+        .put("lockspace", store.address().lockspace())
+        .put("lease", lease.name())
+        .put("disk", lease.disk().orElse(""))
+        .put("mode", holder.shared() ? HoldMode.SHARED : HoldMode.EXCLUSIVE)
+        .put("host_id", holder.hostId())
+        .put(
+            "host",
+            HostNames.best(Optional.of(host.signed()), holder.note().map(HolderNote::hostName))
+                .orElse(""))
+        .put("state", state)
+        .put("pid", holder.note().map(HolderNote::pid).orElse(0L))
+        .put("name", holder.label().map(HolderLabel::inWords).orElse(""));
   }
 }

@@ -49,12 +49,6 @@ public record HostStanding(
   /** A join that has longer to go waits by the outage terms of its host id's former owner. */
   private static final Duration LONG_JOIN = Duration.ofMinutes(8);
 
-  /** Whether a daemon has found out that the storage of its directory does not answer. */
-  public static boolean hangs(Optional<DaemonSpace> here, Optional<Obstacle> obstacle) {
-    return here.filter(space -> space.hangs() && space.health() != Health.WELL).isPresent()
-        || obstacle.filter(Obstacle::hangs).isPresent();
-  }
-
   /** Whether the daemon does not use the lease directory at all, and nothing else is wrong. */
   public boolean isElsewhere() {
     return here.isEmpty()

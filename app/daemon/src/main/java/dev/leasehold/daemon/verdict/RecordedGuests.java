@@ -48,6 +48,11 @@ public record RecordedGuests(Optional<Report> report) {
     return named(guest).findAny().isPresent();
   }
 
+  /** Returns the host that has the guest with this name, or that had it last. */
+  public Optional<String> lastHost(String guest) {
+    return named(guest).map(Guest::host).findFirst();
+  }
+
   /** Whether the guest is known to be paused, for example by {@code virsh suspend}. */
   public boolean isPaused(String guest) {
     return named(guest).anyMatch(it -> it.state() == State.PAUSED);

@@ -6,6 +6,8 @@ import dev.leasehold.cluster.Liveness;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.area.LockspaceImage.Slot;
+import dev.leasehold.console.hostdaemon.DaemonReport;
+import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.daemon.verdict.HostAge.Known;
 import dev.leasehold.engine.HostState;
@@ -158,6 +160,82 @@ public record SeenHost(
     } catch (LeaseException e) {
       return List.of();
     }
+  }
+
+  /** Describes this host as its own daemon knows it. That daemon must have joined the lockspace. */
+  public static SeenHost ofDaemon(DaemonReport facts, Clock clock) {
+    DaemonSpace here = facts.here().orElseThrow();
+    Duration respite =
+        here.remaining()
+            .map(left -> here.unrenewed().plus(left).minusSeconds(8L * here.ioTimeout()))
+            .orElse(Duration.ZERO);
+    HostAge age =
+        HostAge.of(
+            Heartbeat.Mark.HELD,
+            here.unrenewed(),
+            Known.EXACTLY,
+            here.ioTimeout(),
+            facts.watchdog().fireTimeout(),
+            respite,
+            clock.wallTime());
+    return new SeenHost(
+        here.hostId(),
+        facts.hostName(),
+        here.generation(),
+        clock.monotonicSeconds() - here.unrenewed().toSeconds(),
+        here.ioTimeout(),
+        age.isUnresponsive() ? Liveness.UNRESPONSIVE : Liveness.ALIVE,
+        age,
+        Optional.empty());
+  }
+
+  /**
+   * Returns this host, which the engine has watched, after a direct read of its record. The read
+   * counts only for what the engine has not seen yet.
+   *
+   * @param isRecent whether the engine has read the record lately, so that a change proves a recent
+   *     renewal
+   */
+  public SeenHost updatedBy(SeenHost read, boolean isRecent) {
+    int order = Long.compareUnsigned(read.generation, generation);
+    if (order < 0 && !read.isDamaged()) {
+      return this;
+    }
+    if (read.isDamaged()
+        || read.age.heartbeat().mark() == Heartbeat.Mark.FENCED
+        || read.liveness == Liveness.LEFT) {
+      return read;
+    }
+    boolean isHeld = liveness != Liveness.LEFT && age.heartbeat().mark() != Heartbeat.Mark.FENCED;
+    boolean hasRenewed = isHeld && liveness != Liveness.ALIVE && read.timestamp > timestamp;
+    if (order == 0 && !hasRenewed) {
+      return this;
+    }
+    return isRecent && read.liveness == Liveness.UNKNOWN ? read.seenToRenew() : read;
+  }
+
+  private SeenHost seenToRenew() {
+    Heartbeat read = age.heartbeat();
+    Heartbeat seen =
+        new Heartbeat(read.mark(), read.age(), /* wasSeen= */ true, read.timing(), read.respite());
+    return new SeenHost(
+        hostId,
+        signed,
+        generation,
+        timestamp,
+        ioTimeout,
+        Liveness.ALIVE,
+        new HostAge(seen, Known.SEEN, age.lastHeartbeat()),
+        fault);
+  }
+
+  /**
+   * Whether one generation of this host has left or was replaced, which frees its leases for
+   * everybody. A damaged record proves nothing (docs/spec/algorithms.md 8, item 24).
+   */
+  public boolean hasEnded(long ofGeneration) {
+    int order = Long.compareUnsigned(generation, ofGeneration);
+    return !isDamaged() && (order > 0 || (order == 0 && liveness == Liveness.LEFT));
   }
 
   /** Returns the host id with its generation. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.verdict;
 
+import dev.leasehold.console.Failure;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.console.report.ProblemText;
 import java.util.ArrayList;
@@ -84,6 +85,11 @@ public record StatusVerdict(
   /** Returns a verdict that the state cannot be found out. */
   public static StatusVerdict unknown(String words, String remedy) {
     return new StatusVerdict(Level.UNKNOWN, words, remedy, List.of(), Claim.NONE);
+  }
+
+  /** Returns the verdict on a host whose lease directory cannot be read. */
+  public static StatusVerdict unreadable(Failure why) {
+    return unknown("NOT KNOWN: " + why.firstLine(), "check the storage of the lease directory");
   }
 
   /** Returns the verdict of a line of problems. */

@@ -15,6 +15,8 @@ import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.journal.ResetKind;
 import dev.leasehold.daemon.journal.Restart;
+import dev.leasehold.daemon.status.DaemonView;
+import dev.leasehold.daemon.status.StatusMaker;
 import dev.leasehold.engine.Engine;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.EnginePorts;
@@ -118,7 +120,8 @@ final class TestHost implements AutoCloseable {
             null,
             Set.of(),
             manager,
-            ports,
+            new LinuxPorts(
+                storage.port(), ports.counts(), ports.clock(), ports.tasks(), ports.processes()),
             watchdog,
             null,
             restart,
@@ -147,8 +150,13 @@ final class TestHost implements AutoCloseable {
 
   /** Its HTTP service, not yet started. */
   HttpService service(ListenAddress address, List<HostRecord> records) {
-    DaemonView daemon = new DaemonView(context, leases.resolve(SPACE), "1.2.3");
-    return new HttpService(address, daemon, () -> records);
+    return new HttpService(address, statusMaker(), () -> records);
+  }
+
+  /** Returns a new maker of its status, on a host without HA. */
+  StatusMaker statusMaker() {
+    return new StatusMaker(
+        new DaemonView(context, leases.resolve(SPACE), "1.2.3"), Optional::empty);
   }
 
   /** The record that this host would publish, or would have published some generations ago. */

@@ -11,6 +11,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -84,12 +86,36 @@ class FrozenStorageTest {
     return last[0];
   }
 
+  /** The guest is stopped 40 s after the storage began to hang, so all commands run at once. */
+  private void viewsAnswerWithTheirAge() {
+    List<CompletableFuture<String>> answers =
+        Stream.of("guests", "hosts", "top --count 2 --interval 1", "who web1", "why web1", "status")
+            .map(
+                line ->
+                    CompletableFuture.supplyAsync(
+                        () -> lab.leasehold("a", line.split(" ", -1)).output(),
+                        task -> Thread.ofPlatform().start(task)))
+            .toList();
+    List<String> said = answers.stream().map(CompletableFuture::join).toList();
+    String age =
+        "the storage of " + LEASES + " does not answer; last read at " + TIME + ", [0-9]+ s ago";
+    assertThat(said)
+        .allSatisfy(
+            it -> assertThat(it).containsPattern(age).doesNotContain("__LIBVIRT__DISKS__", "GEN"));
+    assertThat(said.get(0)).containsPattern("\nweb1 +active +laba");
+    assertThat(said.get(1)).containsPattern("\n1 +alive ");
+    assertThat(said.get(2))
+        .containsPattern("(?s)\nGUEST .*\nweb1 .*\nHOST .* leasehold top .*\nweb1 ");
+    assertThat(said.get(3)).contains("is in use by guest web1");
+  }
+
   @Test
   void statusAndTheRefusalNameTheStorage() {
     lab.define("a", "web1", lab.disk("web1.raw"));
     lab.define("a", "db2", lab.disk("db2.raw"));
     lab.start("a", "web1").succeeded();
     storage("hang");
+    viewsAnswerWithTheirAge();
     assertThat(awaitStatus("AT RISK"))
         .containsPattern(
             "AT RISK: the storage has not answered for [0-9]+ s; guest web1 is stopped at "

@@ -309,7 +309,7 @@ class GuestFailoverTest {
     virsh(lab, "b", "destroy ofb; start ofb");
     assertThat(lab.leasehold("a", "guests", "ofb").succeeded().output())
         .contains(WITHDRAWN, "labb");
-    assertThat(lab.leasehold("b", "guests").output()).contains("are sealed with the key");
+    await(() -> lab.leasehold("b", "guests").output().contains("are sealed with the key"));
     lab.bringKey();
     await(() -> !lab.leasehold("a", "guests", "ofb").succeeded().output().contains(WITHDRAWN));
     await(() -> lab.leasehold("a", "key").output().contains("labb"));

@@ -148,6 +148,11 @@ class StorageOutageRuns {
     lab.fault("hang", LEASES, "a", "b");
     assertThat(awaitStatus(lab, "a", "STORAGE OUTAGE"))
         .contains("guests are kept until", "because labb promises to wait");
+    for (String command : List.of("guests", "top")) {
+      assertThat(lab.leasehold("a", command).succeeded().output())
+          .containsPattern("NOT CURRENT: the storage of \\S+ does not answer; last read at ")
+          .containsPattern("\nmail +(running|active) +laba");
+    }
     assertThat(metrics(lab, "b"))
         .contains("leasehold_outage_survivable{store=\"" + LEASES + "\"} 1.0")
         .containsPattern("leasehold_outage_remaining_seconds\\S+ [1-9]")

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.cli.view;
+package dev.leasehold.daemon.verdict;
 
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.console.area.LockspaceImage.Slot;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSighting;
 import dev.leasehold.daemon.verdict.HostAge.Known;
-import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -22,14 +21,15 @@ import java.util.Optional;
  * run} processes and the daemon of this machine, whose timestamps are of this machine's clock, and
  * for hosts that the daemon has watched. Not thread-safe.
  */
-final class HostWatch {
+public final class HostWatch {
   private final Clock clock;
   private final Map<Long, Seen> seen = new HashMap<>();
 
   /** A record, and since when it is known to be unchanged. */
   private record Seen(LeaderRecord record, long sinceNanos, Known known) {}
 
-  HostWatch(Clock clock) {
+  /** Creates a watch that has seen no record yet. */
+  public HostWatch(Clock clock) {
     this.clock = clock;
   }
 
@@ -41,7 +41,7 @@ final class HostWatch {
    * @param fireTimeout this host's watchdog timeout (W) in seconds; a longer one that the other
    *     host has published counts instead
    */
-  SeenHost judge(Slot slot, boolean isOwn, Optional<DaemonReport> daemon, int fireTimeout) {
+  public SeenHost judge(Slot slot, boolean isOwn, Optional<DaemonReport> daemon, int fireTimeout) {
     Seen now = seen.merge(slot.hostId(), first(slot, daemon), this::follow);
     Instant wallTime = clock.wallTime();
     Duration unchanged =

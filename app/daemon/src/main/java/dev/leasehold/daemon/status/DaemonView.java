@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.daemon.http;
+package dev.leasehold.daemon.status;
 
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.hostdaemon.DaemonReport;
@@ -21,35 +21,36 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * The daemon as the metrics and the status page see it.
+ * The daemon as the metrics, the status page and the commands see it.
  *
  * @param lockspace the path of the primary store's lockspace
  * @param version the version of the program
  */
-record DaemonView(DaemonContext context, Path lockspace, String version) {
+public record DaemonView(DaemonContext context, Path lockspace, String version) {
   /**
    * The most hosts that are listed outside the primary store. The limit is needed because each of
    * 32 stores can have 2,000 forged hosts.
    */
-  private static final int MOST_NAMED = 4000;
+  static final int MOST_NAMED = 4000;
 
-  LeaseManager manager() {
+  /** Returns the engine. */
+  public LeaseManager manager() {
     return context.manager();
   }
 
-  Clock clock() {
+  /** Returns the daemon's clock. */
+  public Clock clock() {
     return context.clock();
   }
 
   /**
    * The hosts of a lockspace. A host is unresponsive from the moment at which its event says so.
    */
-  List<SeenHost> hosts(LockspaceView view) {
+  public List<SeenHost> hosts(LockspaceView view) {
     return SeenHost.all(manager(), view, clock()).stream()
         .map(
             host ->
@@ -66,7 +67,7 @@ record DaemonView(DaemonContext context, Path lockspace, String version) {
    *
    * @param lockspaces how many lockspaces this host has joined
    */
-  List<SeenHost> named(LockspaceView view, List<SeenHost> hosts, int lockspaces) {
+  public List<SeenHost> named(LockspaceView view, List<SeenHost> hosts, int lockspaces) {
     if (Path.of(view.spec().path()).equals(lockspace)) {
       return hosts;
     }
@@ -80,7 +81,7 @@ record DaemonView(DaemonContext context, Path lockspace, String version) {
   }
 
   /** The last renewals of a lockspace, oldest first. */
-  List<RenewalRecord> renewals(LockspaceView view) {
+  public List<RenewalRecord> renewals(LockspaceView view) {
     try {
       return manager().lockspaces().renewalHistory(view.spec().name());
     } catch (LeaseException e) {
@@ -88,33 +89,42 @@ record DaemonView(DaemonContext context, Path lockspace, String version) {
     }
   }
 
-  /** The state of this host, as {@code leasehold status} learns it at the socket. No I/O. */
-  DaemonStanding standing(EngineSnapshot state, Report own) {
+  /**
+   * The daemon's lockspaces and its watchdog, with the primary store as the queried one. No I/O.
+   */
+  DaemonReport facts(EngineSnapshot state, Report own) {
     List<DaemonSpace> spaces =
         state.lockspaces().stream()
             .map(view -> DaemonSpace.of(view, clock().monotonicSeconds()))
             .toList();
-    String path = lockspace.toString();
+    return DaemonReport.of(
+        manager().config().hostName().toString(),
+        watchdog(state, spaces),
+        spaces,
+        context
+            .restart()
+            .resumed()
+            .map(it -> DaemonReport.resumedWords(it.at(), it.away().toSeconds()))
+            .orElse(""),
+        lockspace.toString(),
+        own);
+  }
 
-    DaemonReport report =
-        new DaemonReport(
-            "",
-            watchdog(state, spaces),
-            spaces,
-            spaces.stream()
-                .filter(space -> space.health() != DaemonSpace.Health.JOINING)
-                .filter(space -> space.path().equals(path))
-                .findFirst(),
-            Map.of(),
-            List.of(),
-            "",
-            path,
-            Optional.of(own),
-            0);
+  /** The state of this host in all its lockspaces. No I/O. */
+  public DaemonStanding standing(EngineSnapshot state, Report own) {
+    return standing(state, facts(state, own), /* isReadStuck= */ false);
+  }
+
+  /**
+   * Like {@link #standing(EngineSnapshot, Report)}.
+   *
+   * @param isReadStuck whether a read of the primary store has got no answer for some seconds
+   */
+  DaemonStanding standing(EngineSnapshot state, DaemonReport facts, boolean isReadStuck) {
     return DaemonStanding.of(
-        report,
-        report.here().filter(DaemonSpace::isRenewalOverdue).isPresent(),
-        path,
+        facts,
+        isReadStuck || facts.here().filter(DaemonSpace::isRenewalOverdue).isPresent(),
+        facts.askedPath(),
         joined -> holders(state, joined),
         context.restart().losses(),
         new StopOutcomes(

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.status;
+
+/**
+ * What a command is going to show, and so what the daemon reads before it answers. The daemon reads
+ * the hosts of each store for every question.
+ */
+public enum Detail {
+  /** Only the hosts. The verdict may lack guests that are down on other hosts. */
+  HOSTS,
+  /** The records of the guests, too. */
+  GUESTS,
+  /** The few leases that were read least recently, for a screen that is refreshed again soon. */
+  LIVE,
+  /** All leases if a guest may be down, because the verdict then depends on them. */
+  VERDICT,
+  /** Like {@link #VERDICT}, and all leases unless there are too many to be listed. */
+  STATUS,
+  /** All leases. */
+  ALL_LEASES
+}

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.status;
+
+import dev.leasehold.console.hostdaemon.DaemonReport;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.daemon.verdict.StatusVerdict;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The daemon's answer to a command that shows something: its {@link Report}, its verdict, and what
+ * it knows of each store.
+ *
+ * @param facts the daemon's lockspaces, its watchdog and its report
+ * @param own the verdict on this host alone
+ * @param verdict the first line of {@code status} and of the status page. It adds to {@code own}
+ *     the guests that are down, and the stores that cannot be read
+ * @param stores the primary store first
+ * @param guestsReadAt when the records of the guests were read; empty if the daemon has none
+ * @param histories empty unless the command has asked for {@link Detail#GUESTS}
+ */
+public record FullReport(
+    DaemonReport facts,
+    StatusVerdict own,
+    StatusVerdict verdict,
+    List<StoreReport> stores,
+    Optional<Instant> guestsReadAt,
+    List<GuestHistory> histories) {
+
+  /** Returns the report that scripts get. */
+  public Report report() {
+    return facts.report().orElseThrow();
+  }
+
+  /** Returns what the daemon knows of the store at a path. */
+  public Optional<StoreReport> store(String path) {
+    return stores.stream().filter(store -> store.address().path().equals(path)).findFirst();
+  }
+}

@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.status;
+
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.console.hostdaemon.DaemonReport;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.engine.EngineSnapshot;
+import dev.leasehold.lease.HoldMode;
+import dev.leasehold.ondisk.Name;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Makes the daemon's {@link HostStatus} for the status page and for commands, and has the stores
+ * read for it. Only the stores of the cluster are read: a client of the sanlock socket may join
+ * other lockspaces, but root does not list a directory that a client names. Thread-safe.
+ */
+public final class StatusMaker {
+  /** How many leases are read for each refresh of a live screen. */
+  private static final int LEASES_PER_REFRESH = 64;
+
+  /** How often the stores are read for the status page, however many people watch it. */
+  private static final Duration PAGE_REFRESH = Duration.ofSeconds(3);
+
+  /** The most leases, holders and notes that are kept, of all stores together. */
+  private static final int MOST_RECORDS = 20_000;
+
+  /** How often a command that waits is told that the daemon is at work. */
+  private static final Duration KEEP_ALIVE = Duration.ofMillis(500);
+
+  /** The longest that a command waits for leases which the storage delivers one by one. */
+  private static final Duration LONGEST_WAIT = Duration.ofMinutes(5);
+
+  private static final Duration POLL_INTERVAL = Duration.ofMillis(10);
+
+  private final DaemonView daemon;
+  private final Supplier<Optional<GuestSource>> guests;
+  private final StoreAddress primary;
+
+  // This object's monitor guards the following fields.
+  private final Map<StoreAddress, StoreScanner> scanners = new HashMap<>();
+  private long pageRefreshedAt;
+
+  /** The command that waits for an answer. */
+  @FunctionalInterface
+  public interface Client {
+    /**
+     * Tells the command that the daemon does not hang.
+     *
+     * @throws IOException if the command has gone
+     */
+    void keepWaiting() throws IOException;
+  }
+
+  /**
+   * Creates the maker, which reads nothing until it is asked.
+   *
+   * @param guests gives the service that keeps the states of guests, once it runs
+   */
+  public StatusMaker(DaemonView daemon, Supplier<Optional<GuestSource>> guests) {
+    this.daemon = daemon;
+    this.guests = guests;
+    this.primary = StoreAddress.primary(String.valueOf(daemon.lockspace().getParent()));
+  }
+
+  /** Returns the daemon whose status this is. */
+  public DaemonView daemon() {
+    return daemon;
+  }
+
+  /** Returns what is known now, for the status page, and has more read for its next refresh. */
+  public HostStatus current() {
+    Report report = daemon.context().report().get();
+    Map<StoreAddress, StoreScanner> stores = scannersOf(report);
+    long now = daemon.clock().bootNanos();
+    if (isPageDue(now)) {
+      readHosts(stores, report, now)
+          .forEach(
+              (store, scanner) -> {
+                if (renewsInTime(store)) {
+                  scanner.wantLeases(LEASES_PER_REFRESH);
+                }
+              });
+    }
+    return new HostStatus(daemon, report, stores);
+  }
+
+  /** Whether no renewal of this host is overdue, so that the storage can bear reads for a page. */
+  private boolean renewsInTime(StoreAddress store) {
+    return daemon
+        .manager()
+        .outages()
+        .view(Name.of(store.lockspace()))
+        .filter(view -> !view.isOverdue())
+        .isPresent();
+  }
+
+  private synchronized boolean isPageDue(long now) {
+    boolean isDue = now - pageRefreshedAt >= PAGE_REFRESH.toNanos();
+    if (isDue) {
+      pageRefreshedAt = now;
+    }
+    return isDue;
+  }
+
+  /**
+   * Answers a command with what is read after its question. This waits while the storage answers.
+   * Of storage that does not answer, the result has what was known before.
+   *
+   * @param store the path of the store that the command is about
+   * @return empty if the daemon does not use that store
+   * @throws IOException if the command has gone
+   */
+  public Optional<FullReport> answer(String store, Detail detail, Client client)
+      throws IOException {
+    long askedAt = daemon.clock().bootNanos();
+    Report report = daemon.context().report().get();
+    Map<StoreAddress, StoreScanner> stores = scannersOf(report);
+    EngineSnapshot state = daemon.manager().state();
+    if (stores.keySet().stream().noneMatch(it -> it.path().equals(store))
+        || (stores.size() == 1 && daemon.standing(state, report).disks().isElsewhere())) {
+      return Optional.empty();
+    }
+    Optional<GuestSource> source = guests.get();
+    Map<StoreAddress, StoreScanner> read = readHosts(stores, report, askedAt);
+    if (detail == Detail.GUESTS) {
+      source.ifPresent(GuestSource::readGuestsSoon);
+    }
+    Question question = new Question(client, askedAt, stores.values());
+    question.awaitReads(read.values(), /* withLeases= */ false);
+    HostStatus status = new HostStatus(daemon, report, stores);
+
+    Predicate<StoreReport> isListed = listing(detail, report);
+    boolean isVerdictOpen =
+        (detail == Detail.VERDICT || detail == Detail.STATUS) && status.mayGuestsBeDown();
+    List<StoreScanner> withLeases =
+        status.stores().stream()
+            .filter(it -> it.fault().isEmpty() && (isVerdictOpen || isListed.test(it)))
+            .flatMap(it -> Stream.ofNullable(read.get(it.address())))
+            .toList();
+    for (StoreScanner scanner : withLeases) {
+      if (detail == Detail.LIVE) {
+        scanner.wantLeases(LEASES_PER_REFRESH);
+      } else {
+        scanner.wantAllLeases(askedAt);
+      }
+    }
+    question.awaitReads(withLeases, /* withLeases= */ true);
+    boolean readsGuests =
+        detail == Detail.GUESTS
+            && source.isPresent()
+            && status.stores().getFirst().fault().isEmpty();
+    if (readsGuests) {
+      question.awaitGuests(source.get());
+    }
+    // In a large cluster a report is costly, so it is made again only if it may have changed.
+    if (readsGuests || hasPassed(KEEP_ALIVE, askedAt)) {
+      status = new HostStatus(daemon, daemon.context().report().get(), stores);
+    } else if (!withLeases.isEmpty()) {
+      status = new HostStatus(daemon, report, stores);
+    }
+    return Optional.of(status.answer(detail, isListed, source));
+  }
+
+  /** Says of which stores a command lists the leases of all hosts. */
+  private static Predicate<StoreReport> listing(Detail detail, Report report) {
+    return switch (detail) {
+      case HOSTS, GUESTS, VERDICT -> _ -> false;
+      case LIVE, ALL_LEASES -> _ -> true;
+      case STATUS ->
+          store ->
+              !report.isPrimary(store.address().lockspacePath())
+                  || !StoreReport.isShortened(store.names().size(), report.guests());
+    };
+  }
+
+  /** Returns the scanner of each store of the cluster, the primary store first. */
+  private synchronized Map<StoreAddress, StoreScanner> scannersOf(Report report) {
+    Map<StoreAddress, StoreScanner> current = new LinkedHashMap<>();
+    for (StoreAddress store :
+        Stream.concat(Stream.of(primary), report.stores().stream().skip(1)).toList()) {
+      current.put(
+          store,
+          scanners.computeIfAbsent(
+              store,
+              _ -> new StoreScanner(store, daemon.context().ports().storage(), daemon.clock())));
+    }
+    scanners.keySet().retainAll(current.keySet());
+    return current;
+  }
+
+  /** Has the hosts of each store read that is not known to hang, and returns those stores. */
+  private Map<StoreAddress, StoreScanner> readHosts(
+      Map<StoreAddress, StoreScanner> stores, Report report, long since) {
+    DaemonReport facts = daemon.facts(daemon.manager().state(), report);
+    Map<StoreAddress, StoreScanner> read = new HashMap<>(stores);
+    read.keySet().removeIf(store -> facts.about(store.lockspacePath()).storageHangs());
+    read.forEach(
+        (store, scanner) ->
+            scanner.wantHosts(
+                since,
+                new StoreScanner.Limits(
+                    store.equals(primary)
+                        ? Integer.MAX_VALUE
+                        : DaemonView.MOST_NAMED / (stores.size() - 1),
+                    MOST_RECORDS / stores.size(),
+                    () -> heldExclusivelyIn(store))));
+    return read;
+  }
+
+  private Set<String> heldExclusivelyIn(StoreAddress store) {
+    return daemon.manager().leases().snapshot().leases().stream()
+        .filter(lease -> lease.granted() && lease.mode() == HoldMode.EXCLUSIVE)
+        .filter(lease -> lease.where().id().lockspace().sameName(Name.of(store.lockspace())))
+        .map(lease -> lease.where().id().resource().toString())
+        .collect(Collectors.toSet());
+  }
+
+  /** The wait of one command for the reads that it needs. */
+  private final class Question {
+    private final Client client;
+    private final long askedAt;
+    private final Collection<StoreScanner> all;
+    private long toldAt;
+
+    Question(Client client, long askedAt, Collection<StoreScanner> all) {
+      this.client = client;
+      this.askedAt = askedAt;
+      this.all = all;
+      this.toldAt = askedAt;
+    }
+
+    void awaitReads(Collection<StoreScanner> reading, boolean withLeases) throws IOException {
+      try {
+        for (StoreScanner scanner : reading) {
+          while (!scanner.await(askedAt, withLeases, KEEP_ALIVE.dividedBy(4))
+              && !hasPassed(LONGEST_WAIT, askedAt)) {
+            continueWaiting();
+          }
+        }
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        throw new InterruptedIOException("interrupted while a store was read");
+      }
+      continueWaiting();
+    }
+
+    /** Waits briefly until the states of the guests rest on records read after the question. */
+    void awaitGuests(GuestSource source) throws IOException {
+      long began = daemon.clock().bootNanos();
+      while (source.guestsReadAt().filter(at -> at < askedAt).isPresent()
+          && !hasPassed(StoreScanner.PATIENCE, began)) {
+        daemon.context().tasks().sleep(POLL_INTERVAL);
+        continueWaiting();
+      }
+    }
+
+    private void continueWaiting() throws IOException {
+      all.forEach(StoreScanner::keepResults);
+      if (hasPassed(KEEP_ALIVE, toldAt)) {
+        client.keepWaiting();
+        toldAt = daemon.clock().bootNanos();
+      }
+    }
+  }
+
+  private boolean hasPassed(Duration time, long since) {
+    return daemon.clock().bootNanos() - since >= time.toNanos();
+  }
+}

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.status;
+
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.area.LeaseLine;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.daemon.verdict.SeenHost;
+import dev.leasehold.daemon.verdict.StoreLeases;
+import dev.leasehold.engine.RenewalRecord;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * What the daemon knows of one lease store.
+ *
+ * @param lockspace describes the store's lockspace; empty if there is none, or it was not read
+ * @param hosts every host id that was ever used
+ * @param retired the host ids of retired hosts
+ * @param readAt when the daemon last read the hosts; empty if it never has
+ * @param readTime how long the last read of the lockspace took
+ * @param names the names of all leases
+ * @param leases this host's leases, and the other leases that were read lately
+ * @param renewals this host's last renewals, oldest first
+ * @param fault why the store cannot be read now
+ */
+public record StoreReport(
+    StoreAddress address,
+    Optional<String> lockspace,
+    List<SeenHost> hosts,
+    Set<Long> retired,
+    Optional<Instant> readAt,
+    Optional<Duration> readTime,
+    List<String> names,
+    List<LeaseLine> leases,
+    List<RenewalRecord> renewals,
+    Optional<Fault> fault) {
+
+  /** Each lease costs several reads of the storage, so a larger cluster lists only this host's. */
+  private static final int MOST_LISTED = 200;
+
+  /**
+   * Why a store cannot be read.
+   *
+   * @param words a message with its remedy, for people
+   * @param hangs whether the storage gives no answer at all, not even an error
+   */
+  public record Fault(ExitCode code, String words, boolean hangs) {
+    /** Returns the fault of a store whose storage does not answer. */
+    public static Fault hanging(String store) {
+      return new Fault(
+          ExitCode.IO_ERROR, "the storage of " + Printable.line(store) + " does not answer", true);
+    }
+
+    /** Returns the fault as the error of a command. */
+    public Failure failure() {
+      return new Failure(code, words);
+    }
+  }
+
+  /**
+   * Whether {@code status} lists only this host's leases, because the store has many, and the table
+   * of guests says where each guest runs.
+   */
+  public static boolean isShortened(long leases, List<Report.Guest> guests) {
+    return leases > MOST_LISTED
+        && guests.stream().anyMatch(guest -> guest.state() != Report.Guest.State.ACTIVE);
+  }
+
+  /** Whether the storage does not answer. */
+  public boolean hangs() {
+    return fault.filter(Fault::hangs).isPresent();
+  }
+
+  /**
+   * Says that the store cannot be read, and how old the facts are that are shown instead; empty if
+   * it can be read.
+   *
+   * @param shown when the facts were read
+   */
+  public Optional<String> staleness(Optional<Instant> shown, Instant now) {
+    return fault.map(it -> it.failure().firstLine() + "; " + age(shown, now));
+  }
+
+  /** Says when the storage was read last, and how long ago that is. */
+  public static String age(Optional<Instant> readAt, Instant now) {
+    return readAt
+        .map(
+            at ->
+                "last read at %s, %d s ago"
+                    .formatted(
+                        ClockTime.of(at, now), Math.max(0, Duration.between(at, now).toSeconds())))
+        .orElse("it was not read yet");
+  }
+
+  /** Returns the hosts and the leases, for the verdict on guests that are down. */
+  public StoreLeases content() {
+    return new StoreLeases(hosts, leases);
+  }
+
+  /** Returns this report with other leases and renewals. */
+  StoreReport with(List<LeaseLine> otherLeases, List<RenewalRecord> otherRenewals) {
+    return new StoreReport(
+        address,
+        lockspace,
+        hosts,
+        retired,
+        readAt,
+        readTime,
+        names,
+        otherLeases,
+        otherRenewals,
+        fault);
+  }
+}

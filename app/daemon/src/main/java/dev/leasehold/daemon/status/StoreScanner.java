@@ -1,0 +1,418 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.status;
+
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.area.LeaseLine;
+import dev.leasehold.console.area.LeaseReader;
+import dev.leasehold.console.area.LockspaceAreaReader;
+import dev.leasehold.console.area.LockspaceImage;
+import dev.leasehold.console.area.LockspaceImage.Slot;
+import dev.leasehold.console.disk.LeaseDirectories;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.hostdaemon.DaemonReport;
+import dev.leasehold.daemon.status.StoreReport.Fault;
+import dev.leasehold.daemon.verdict.HostWatch;
+import dev.leasehold.daemon.verdict.SeenHost;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.lease.Member;
+import dev.leasehold.linux.Threads;
+import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.storage.Storage;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SequencedMap;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Reads the hosts and the leases of one store while somebody asks for them. The results are shown,
+ * and decide nothing. One thread makes one read at a time, and the storage may block it for good,
+ * so no other method touches the storage. Times are nanoseconds of the boot-time clock.
+ * Thread-safe.
+ */
+final class StoreScanner {
+  /** The most names that are listed, so that a full directory cannot fill the memory. */
+  static final int MOST_NAMES = 20_000;
+
+  /** A read that takes longer means that the storage does not answer, and nobody waits for it. */
+  static final Duration PATIENCE = Duration.ofSeconds(2);
+
+  /** The results are forgotten after this long without a request, because they become stale. */
+  private static final Duration IDLE = Duration.ofSeconds(10);
+
+  /** A read that is stuck for this long is given up, because its mount may have been replaced. */
+  private static final Duration GIVEN_UP = Duration.ofSeconds(30);
+
+  private static final int MOST_THREADS = 8;
+
+  private final LeaseDirectory directory;
+  private final Storage storage;
+  private final Clock clock;
+
+  // This object's monitor guards all other fields.
+
+  /** The leases that this host does not hold exclusively, the least recently read first. */
+  private final SequencedMap<String, Lease> leases = new LinkedHashMap<>();
+
+  private Optional<Head> head = Optional.empty();
+  private Optional<Fault> fault = Optional.empty();
+  private Optional<Long> lastSuccess = Optional.empty();
+  private Set<Long> retired = Set.of();
+  private HostWatch watch;
+  private Limits limits = new Limits(0, 0, Set::of);
+  private int kept;
+
+  private Optional<Thread> reader = Optional.empty();
+  private int threads;
+  private long readBegan;
+  private long lastUse;
+
+  private long headReadAt;
+  private long headWantedAt;
+  private long leasesWantedAt;
+  private int furtherLeases;
+
+  /**
+   * What bounds a scan. Whoever can write to the storage can forge thousands of hosts in each
+   * store, and thousands of holders in each lease.
+   *
+   * @param hosts the most hosts that are kept
+   * @param records the most leases, holders and notes that are kept, all counted together
+   * @param own gives the leases that this host holds exclusively, which need no read
+   */
+  record Limits(int hosts, int records, Supplier<Set<String>> own) {}
+
+  /**
+   * One read of the store's listing and of its lockspace.
+   *
+   * @param lockspace describes the lockspace; empty if it was not created yet
+   */
+  record Head(
+      List<String> names,
+      Optional<String> lockspace,
+      List<Slot> slots,
+      Set<Long> retired,
+      Duration readTime) {}
+
+  /**
+   * A lease as it was read last.
+   *
+   * @param line empty if the lease was not read lately, or if there is no room to keep it
+   * @param readAt when that read began; 0 if it was not read lately
+   */
+  private record Lease(Optional<LeaseLine> line, long readAt) {
+    static final Lease UNREAD = new Lease(Optional.empty(), 0);
+
+    int size() {
+      return line.map(it -> 1 + it.holders().size() + it.guests().size()).orElse(0);
+    }
+  }
+
+  /**
+   * What is known of the store.
+   *
+   * @param head empty if the store was not read lately
+   * @param hosts the hosts of {@code head}
+   * @param lastSuccess when the hosts were read last, however long ago that was
+   * @param isComplete whether every lease was read lately. Until then, a guest that was not found
+   *     may still run
+   * @param leftOut how many leases were read, and not kept because of the {@link Limits}
+   */
+  record Scan(
+      Optional<Head> head,
+      List<SeenHost> hosts,
+      Set<Long> retired,
+      Optional<Long> lastSuccess,
+      List<LeaseLine> leases,
+      boolean isComplete,
+      int leftOut,
+      Optional<Fault> fault) {}
+
+  StoreScanner(StoreAddress store, Storage storage, Clock clock) {
+    this.directory =
+        new LeaseDirectory(store.path(), LeaseDirectory.Origin.DAEMON, store.lockspace());
+    this.storage = storage;
+    this.clock = clock;
+    this.watch = new HostWatch(clock);
+  }
+
+  // ---- requests ----
+
+  /**
+   * Has the listing and the hosts read, unless a read of them has begun at {@code since} or later.
+   */
+  synchronized void wantHosts(long since, Limits bounds) {
+    forgetIfIdle();
+    limits = bounds;
+    headWantedAt = Math.max(headWantedAt, since);
+    start();
+  }
+
+  /** Has each lease read whose last read began before {@code since}. */
+  synchronized void wantAllLeases(long since) {
+    leasesWantedAt = Math.max(leasesWantedAt, since);
+    start();
+  }
+
+  /** Has this many of the leases read that were read least recently. */
+  synchronized void wantLeases(int count) {
+    furtherLeases = Math.max(furtherLeases, count);
+    start();
+  }
+
+  /**
+   * Waits briefly until the requests up to a time are fulfilled, or cannot be.
+   *
+   * @param withLeases whether the requests for leases count, too
+   * @return false if the storage answers, and reads are left to be made
+   */
+  synchronized boolean await(long askedAt, boolean withLeases, Duration limit)
+      throws InterruptedException {
+    long end = clock.bootNanos() + limit.toNanos();
+    while (!isDone(askedAt, withLeases) && clock.bootNanos() < end) {
+      wait(limit.toMillis());
+    }
+    return isDone(askedAt, withLeases);
+  }
+
+  /** Keeps the results from being forgotten, while a command waits for this store or another. */
+  synchronized void keepResults() {
+    lastUse = clock.bootNanos();
+  }
+
+  private boolean isDone(long askedAt, boolean withLeases) {
+    boolean hasLeases = furtherLeases == 0 && !hasLeaseOlderThan(Math.min(askedAt, leasesWantedAt));
+    return reader.isEmpty()
+        || isStuck(PATIENCE)
+        || (headReadAt >= askedAt && (hasLeases || !withLeases));
+  }
+
+  private boolean hasLeaseOlderThan(long time) {
+    return !leases.isEmpty() && leases.firstEntry().getValue().readAt() < time;
+  }
+
+  private boolean isStuck(Duration time) {
+    return reader.isPresent() && clock.bootNanos() - readBegan > time.toNanos();
+  }
+
+  private void forgetIfIdle() {
+    long now = clock.bootNanos();
+    if (now - lastUse > IDLE.toNanos()) {
+      head = Optional.empty();
+      fault = Optional.empty();
+      watch = new HostWatch(clock);
+      // The order stays, so that a screen which is seldom refreshed still gets to each lease.
+      leases.replaceAll((_, _) -> Lease.UNREAD);
+      kept = 0;
+      leasesWantedAt = 0;
+    }
+    lastUse = now;
+  }
+
+  private void start() {
+    if ((reader.isEmpty() || isStuck(GIVEN_UP)) && threads < MOST_THREADS) {
+      threads++;
+      readBegan = clock.bootNanos();
+      reader = Optional.of(Threads.start("leasehold-store-scan", this::readWhileWanted));
+    }
+  }
+
+  /**
+   * Returns what is known now.
+   *
+   * @param isOwn whether this host has written a record in this boot
+   */
+  synchronized Scan scan(DaemonReport facts, Predicate<Member> isOwn) {
+    forgetIfIdle();
+    Optional<Head> recent =
+        head.filter(_ -> clock.bootNanos() - lastSuccess.orElse(0L) <= IDLE.toNanos());
+    List<SeenHost> hosts =
+        recent.stream()
+            .flatMap(it -> it.slots().stream())
+            .map(
+                slot ->
+                    watch.judge(
+                        slot,
+                        isOwn.test(new Member(slot.hostId(), slot.record().ownerGeneration())),
+                        Optional.of(facts),
+                        facts.watchdog().fireTimeout()))
+            .toList();
+    return new Scan(
+        head,
+        hosts,
+        retired,
+        lastSuccess,
+        leases.values().stream().flatMap(it -> it.line().stream()).toList(),
+        head.isPresent() && !hasLeaseOlderThan(1),
+        (int)
+            leases.values().stream().filter(it -> it.line().isEmpty() && it.readAt() != 0).count(),
+        isStuck(PATIENCE) || (reader.isEmpty() && threads == MOST_THREADS)
+            ? Optional.of(Fault.hanging(directory.path()))
+            : fault);
+  }
+
+  // ---- the reading thread ----
+
+  private void readWhileWanted() {
+    try {
+      for (Optional<Runnable> read = next(); read.isPresent(); read = next()) {
+        read.get().run();
+      }
+    } finally {
+      threadEnds();
+    }
+  }
+
+  private synchronized void threadEnds() {
+    threads--;
+    if (isReader()) {
+      reader = Optional.empty();
+    }
+    notifyAll();
+  }
+
+  /** Whether the calling thread still counts, and was not given up while its read hung. */
+  private boolean isReader() {
+    return reader.equals(Optional.of(Thread.currentThread()));
+  }
+
+  /** Returns the next read that is wanted. If there is none, the calling thread is to end. */
+  private synchronized Optional<Runnable> next() {
+    if (!isReader()) {
+      return Optional.empty();
+    }
+    notifyAll();
+    long now = clock.bootNanos();
+    readBegan = now;
+    if (headReadAt < headWantedAt) {
+      Limits bounds = limits;
+      return Optional.of(() -> readHead(now, bounds));
+    }
+    furtherLeases = Math.min(furtherLeases, leases.size());
+    if (fault.isEmpty() && (furtherLeases > 0 || hasLeaseOlderThan(leasesWantedAt))) {
+      String name = leases.firstEntry().getKey();
+      return Optional.of(() -> keep(new LeaseReader(directory, storage, Map.of()).read(name), now));
+    }
+    furtherLeases = 0;
+    leasesWantedAt = 0;
+    reader = Optional.empty();
+    return Optional.empty();
+  }
+
+  private void readHead(long began, Limits bounds) {
+    try {
+      keep(readHead(bounds), bounds.own().get(), began);
+    } catch (Failure e) {
+      failed(e, began);
+    }
+  }
+
+  private Head readHead(Limits bounds) throws Failure {
+    List<String> files = list();
+    List<String> names = files.stream().filter(LeaseName::is).limit(MOST_NAMES).sorted().toList();
+    if (!files.contains(LeaseDirectory.LOCKSPACE) && files.size() < MOST_NAMES) {
+      if (StoreAddress.isAdditional(directory.lockspace())) {
+        throw LeaseDirectories.notMounted(directory);
+      }
+      return new Head(names, Optional.empty(), List.of(), Set.of(), Duration.ZERO);
+    }
+    try (LockspaceAreaReader area = LockspaceAreaReader.open(directory, storage)) {
+      long began = clock.bootNanos();
+      LockspaceImage image = area.read();
+      Duration readTime = Duration.ofNanos(clock.bootNanos() - began);
+      List<Slot> used = image.used();
+      if (used.size() > bounds.hosts()) {
+        throw new Failure(
+            ExitCode.BAD_DATA,
+            "%s has %d hosts, which are too many to be shown; to see them: leasehold dump %s"
+                .formatted(
+                    directory.shown(),
+                    used.size(),
+                    ShellWord.of(Printable.line(directory.lockspacePath()))));
+      }
+      List<Slot> shown = image.notRetired(directory.store().records());
+      Set<Long> gone =
+          used.stream().map(Slot::hostId).collect(Collectors.toCollection(HashSet::new));
+      shown.forEach(slot -> gone.remove(slot.hostId()));
+      return new Head(
+          names,
+          Optional.of(image.describe(shown, clock.wallTime())),
+          used,
+          Set.copyOf(gone),
+          readTime);
+    }
+  }
+
+  /** Lists the store. Blocks on its storage. */
+  List<String> list() throws Failure {
+    try (Stream<Path> files = Files.list(Path.of(directory.path()))) {
+      return files.limit(MOST_NAMES).map(file -> String.valueOf(file.getFileName())).toList();
+    } catch (IOException | UncheckedIOException e) {
+      return LeaseDirectories.list(directory, storage); // It lists a device, or words the error.
+    }
+  }
+
+  private synchronized void keep(Head read, Set<String> own, long began) {
+    if (!isReader()) {
+      return;
+    }
+    head = Optional.of(read);
+    fault = Optional.empty();
+    retired = read.retired();
+    lastSuccess = Optional.of(began);
+    headReadAt = began;
+    Set<String> others = new HashSet<>(read.names());
+    others.removeAll(own);
+    leases.keySet().retainAll(others);
+    for (String name : read.names().reversed()) {
+      if (others.contains(name) && !leases.containsKey(name)) {
+        leases.putFirst(name, Lease.UNREAD);
+      }
+    }
+    kept = leases.values().stream().mapToInt(Lease::size).sum();
+  }
+
+  private synchronized void failed(Failure why, long began) {
+    if (isReader()) {
+      headReadAt = began;
+      fault =
+          Optional.of(
+              isStuck(PATIENCE)
+                  ? Fault.hanging(directory.path())
+                  : new Fault(why.code(), why.words(), false));
+    }
+  }
+
+  private synchronized void keep(LeaseLine line, long began) {
+    if (!isReader()) {
+      return;
+    }
+    if (line.fault().isPresent() && isStuck(PATIENCE)) {
+      fault = Optional.of(Fault.hanging(directory.path())); // The lease is not damaged.
+      return;
+    }
+    kept -= leases.getOrDefault(line.name(), Lease.UNREAD).size();
+    Lease lease = new Lease(Optional.of(line), began);
+    if (kept + lease.size() > limits.records()) {
+      lease = new Lease(Optional.empty(), began);
+    }
+    kept += lease.size();
+    leases.putLast(line.name(), lease);
+    furtherLeases = Math.max(0, furtherLeases - 1);
+  }
+}

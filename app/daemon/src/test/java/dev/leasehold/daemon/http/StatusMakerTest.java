@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.area.LeaseReader;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.json.JsonWriter;
+import dev.leasehold.daemon.status.Detail;
+import dev.leasehold.daemon.status.FullReport;
+import dev.leasehold.daemon.status.StatusJson;
+import dev.leasehold.daemon.status.StatusMaker;
+import dev.leasehold.daemon.status.StoreReport;
+import dev.leasehold.daemon.verdict.SeenHost;
+import dev.leasehold.engine.EngineConfig;
+import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.testkit.Waiting;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+
+/** What a daemon answers to commands, with a live host, a vanished host, and hanging storage. */
+@Order(1) // This class mostly waits, so it begins first and runs beside the others.
+@Execution(ExecutionMode.CONCURRENT)
+class StatusMakerTest {
+  private static final Duration PATIENCE = Duration.ofMinutes(5);
+
+  @TempDir Path dir;
+  private final List<TestHost> hosts = new ArrayList<>();
+
+  @AfterEach
+  void end() {
+    hosts.forEach(TestHost::close);
+  }
+
+  private TestHost join(int id) throws Exception {
+    // On a busy machine a transfer takes seconds now and then.
+    TestHost host =
+        new TestHost(dir, id, EngineConfig.of(Name.of("kvm" + id)).withIoTimeout(3), true);
+    hosts.add(host);
+    var _ = host.join();
+    return host;
+  }
+
+  /** Returns the answer as a command has it after its way through the socket. */
+  private FullReport ask(StatusMaker daemon, Detail detail) throws IOException {
+    FullReport answer = daemon.answer(dir.toString(), detail, () -> {}).orElseThrow();
+    return StatusJson.parse(JsonWriter.line(StatusJson.encode(answer)));
+  }
+
+  /** Asks again if a busy machine has made the storage seem to hang. */
+  private FullReport askUntilRead(StatusMaker daemon, Detail detail) {
+    List<FullReport> answers = new ArrayList<>();
+    Waiting.until(
+        "a read",
+        PATIENCE,
+        () -> answers.add(ask(daemon, detail)) && !answers.getLast().stores().getFirst().hangs());
+    return answers.getLast();
+  }
+
+  private static List<String> holders(FullReport answer) {
+    return answer.stores().getFirst().leases().stream()
+        .flatMap(
+            lease ->
+                lease.holders().stream()
+                    .map(
+                        it ->
+                            "%s %d %s"
+                                .formatted(
+                                    lease.title(), it.hostId(), it.label().orElseThrow().name())))
+        .toList();
+  }
+
+  @Test
+  void theAnswerIsAsNewAsTheQuestionAndHasTheVerdictOfThePage() throws Exception {
+    TestHost other = join(2);
+    TestHost here = join(1);
+    StatusMaker daemon = here.statusMaker();
+    var _ = here.guest("db", "/srv/db");
+    assertThat(holders(askUntilRead(daemon, Detail.STATUS))).containsExactly("/srv/db 1 db");
+
+    HolderId web = other.guest("web", "/srv/web");
+    Waiting.until("the note of the holder", PATIENCE, () -> hasNote("/srv/web"));
+    assertThat(holders(askUntilRead(daemon, Detail.STATUS)))
+        .containsExactlyInAnyOrder("/srv/db 1 db", "/srv/web 2 web");
+    assertThat(holders(askUntilRead(daemon, Detail.HOSTS))).containsExactly("/srv/db 1 db");
+    assertThat(daemon.answer("/elsewhere", Detail.STATUS, () -> {})).isEmpty();
+
+    other.freeze(true);
+    String down = "GUESTS DOWN: host kvm2 is dead; the disks of guest web are free since ";
+    Waiting.until(
+        "the death of " + web,
+        PATIENCE,
+        () -> askUntilRead(daemon, Detail.VERDICT).verdict().words().startsWith(down));
+    assertThat(daemon.current().verdict().words()).startsWith(down);
+    assertThat(askUntilRead(daemon, Detail.VERDICT).own().words()).doesNotContain("kvm2");
+  }
+
+  private boolean hasNote(String disk) {
+    LeaseReader reader =
+        new LeaseReader(new LeaseDirectory(dir.toString(), false), HostPorts.storage(), Map.of());
+    return reader.read(LeaseName.ofPath(disk)).disk().isPresent();
+  }
+
+  @Test
+  void storageThatHangsLeavesWhatIsKnownWithItsAge() throws Exception {
+    TestHost here = join(1);
+    StatusMaker daemon = here.statusMaker();
+    var _ = here.guest("db", "/srv/db");
+
+    here.freeze(true);
+    Instant frozen = Instant.now();
+    // The first answer comes before the engine has missed a renewal.
+    FullReport answer = ask(daemon, Detail.STATUS);
+
+    StoreReport store = answer.stores().getFirst();
+    assertThat(store.staleness(store.readAt(), Instant.now()).orElseThrow())
+        .matches("the storage of .* does not answer; last read at .*, [0-9]+ s ago");
+    assertThat(store.readAt().orElseThrow())
+        .isBefore(frozen.plusSeconds(2)); // It has whole seconds.
+    assertThat(store.hosts()).extracting(SeenHost::name).containsExactly("kvm1");
+    assertThat(answer.verdict().isOk()).isFalse();
+  }
+}

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.status;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.area.LeaseLine;
+import dev.leasehold.console.hostdaemon.DaemonReport;
+import dev.leasehold.console.hostdaemon.DaemonWatchdog;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.testkit.Waiting;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** How much of a store is read and kept. Each lease file is empty, and so is read as damaged. */
+class StoreScannerTest {
+  private static final DaemonReport NOT_JOINED =
+      DaemonReport.of(
+          "",
+          new DaemonWatchdog(Optional.empty(), true, Optional.empty(), 0, 60, Optional.empty()),
+          List.of(),
+          "",
+          "",
+          new Report.Builder("").build());
+
+  @TempDir Path dir;
+
+  private static String name(int number) {
+    return "%032x".formatted(number);
+  }
+
+  private StoreScanner scannerOf(int leases, StoreScanner.Limits limits) throws IOException {
+    for (int i = 0; i < leases; i++) {
+      Files.createFile(dir.resolve(name(i)));
+    }
+    StoreScanner scanner =
+        new StoreScanner(
+            StoreAddress.primary(dir.toString()), HostPorts.storage(), HostPorts.clock());
+    scanner.wantHosts(HostPorts.clock().bootNanos(), limits);
+    return scanner;
+  }
+
+  private static StoreScanner.Scan await(
+      StoreScanner scanner, Predicate<StoreScanner.Scan> condition) {
+    Waiting.until(
+        "the scan",
+        Duration.ofMinutes(2),
+        () -> condition.test(scanner.scan(NOT_JOINED, _ -> false)));
+    return scanner.scan(NOT_JOINED, _ -> false);
+  }
+
+  @Test
+  void aDirectoryThatIsFilledDoesNotFillTheMemory() throws Exception {
+    StoreScanner scanner =
+        scannerOf(StoreScanner.MOST_NAMES + 10, new StoreScanner.Limits(1, 1, Set::of));
+    assertThat(scanner.list()).hasSize(StoreScanner.MOST_NAMES);
+  }
+
+  @Test
+  void leasesBeyondTheLimitAreCountedAndNotKept() throws Exception {
+    StoreScanner scanner = scannerOf(5, new StoreScanner.Limits(1, 3, Set::of));
+    scanner.wantAllLeases(HostPorts.clock().bootNanos());
+    StoreScanner.Scan scan = await(scanner, StoreScanner.Scan::isComplete);
+    assertThat(scan.leases()).hasSize(3);
+    assertThat(scan.leftOut()).isEqualTo(2);
+  }
+
+  @Test
+  void aLiveScreenReadsTheLeasesInTurnButNotThoseOfThisHost() throws Exception {
+    StoreScanner scanner = scannerOf(5, new StoreScanner.Limits(1, 100, () -> Set.of(name(1))));
+    scanner.wantLeases(2);
+    StoreScanner.Scan first = await(scanner, scan -> scan.leases().size() >= 2);
+    assertThat(first.leases()).extracting(LeaseLine::name).containsExactly(name(0), name(2));
+    assertThat(first.isComplete()).isFalse();
+
+    scanner.wantLeases(2);
+    assertThat(await(scanner, StoreScanner.Scan::isComplete).leases())
+        .extracting(LeaseLine::name)
+        .containsExactly(name(0), name(2), name(3), name(4));
+  }
+}
