@@ -177,6 +177,7 @@ class StorageOutageRuns {
     String before = processes(lab);
     assertThat(lab.leasehold("b", "maintenance", "storage", "20m").succeeded().output())
         .contains("Every live host has confirmed", "failover waits");
+    aRunBesideTheDaemonIsNamed(lab);
     lab.fault("hang", LEASES, "a", "b");
     assertThat(awaitStatus(lab, "a", "STORAGE OUTAGE")).contains("an outage is announced until");
     lab.awaitEvent("b", "storage_outage");
@@ -204,6 +205,18 @@ class StorageOutageRuns {
                 .output())
         .contains("laba", "labb");
     awaitStatus(lab, "b", "the store is not converted");
+  }
+
+  /** The run does not find the daemon, as if it had begun before the daemon joined. */
+  private static void aRunBesideTheDaemonIsNamed(LibvirtLab lab) {
+    String run =
+        "SANLOCK_RUN_DIR=/nobody setsid %s run --lease-dir %s --io-timeout %d --lease job -- sleep 2999 </dev/null >/dev/null 2>&1 &"
+            .formatted(lab.leasehold(), LEASES, IO_TIMEOUT);
+    lab.on("a", "sh", "-c", run).succeeded();
+    awaitStatus(lab, "a", "the watchdog also guards \"leasehold run\" (pid ");
+    eventually(
+        "the command is ended", LONG, () -> lab.on("a", "pkill", "-xf", "sleep 2999").code() == 0);
+    awaitStatus(lab, "a", "is survived for");
   }
 
   /** The process ids of the guests, and of the command of {@code leasehold run}. */
