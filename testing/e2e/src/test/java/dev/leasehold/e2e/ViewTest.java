@@ -237,8 +237,8 @@ class ViewTest {
       assertThat(Files.readAllBytes(box.lockspace())).isEqualTo(lockspaceBefore);
       assertThat(Files.readAllBytes(lease)).isEqualTo(leaseBefore);
       assertThat(other.locks()).isEmptyDirectory();
-      try (var files = Files.list(box.leases())) {
-        assertThat(files).hasSize(2);
+      try (var files = Files.walk(box.leases())) {
+        assertThat(files.filter(Files::isRegularFile)).as("with the record of the run").hasSize(3);
       }
     }
   }
