@@ -15,6 +15,7 @@ import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.console.report.ReportJson;
+import dev.leasehold.console.report.StoreText;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.status.DaemonView;
 import dev.leasehold.daemon.status.HostStatus;
@@ -149,24 +150,38 @@ final class StatusPage {
 
   private Json lockspace(LockspaceView view) {
     DaemonSpace space = DaemonSpace.of(view, daemon.clock().monotonicSeconds());
+    List<SeenHost> all = hosts.getOrDefault(view.spec().name(), List.of());
+    Map<SeenHost, List<SeenHost>> rows = SeenHost.byHost(all);
     return new Json()
         .put("name", space.name())
         .put("path", space.path())
+        .put("store", StoreText.path(space.name(), space.path()))
         .put("host_id", space.hostId())
         .put("health", space.health())
         .put("io_timeout", space.ioTimeout())
         .put("remaining_seconds", view.remaining().toMillis() / 1000.0)
         .put("renewed_seconds_ago", space.unrenewed().toSeconds())
-        .put("hosts", hosts.getOrDefault(view.spec().name(), List.of()), host -> host(view, host))
+        .put("hosts", all, host -> host(view, host, rows))
         .put("renewals", renewals(view));
   }
 
-  private Json host(LockspaceView view, SeenHost host) {
+  /**
+   * @param rows the result of {@link SeenHost#byHost} for the lockspace
+   */
+  private Json host(LockspaceView view, SeenHost host, Map<SeenHost, List<SeenHost>> rows) {
     boolean own = host.hostId() == view.spec().hostId();
     Optional<HostFacts> facts = published(view, host);
     return host.json()
         .put("name", own ? daemon.manager().config().shownHostName() : host.name())
         .put("own", own)
+        .put("listed", own || rows.containsKey(host))
+        .put("of_run", HostNames.isRun(host.signed()))
+        .put(
+            "former",
+            rows.getOrDefault(host, List.of()).stream()
+                .filter(former -> former.hostId() != view.spec().hostId())
+                .map(former -> former.asFormer(now))
+                .toList())
         .put(
             "silence",
             Optional.of(host)

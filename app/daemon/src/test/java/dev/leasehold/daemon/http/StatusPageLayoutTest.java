@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.http;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.console.json.Json;
+import dev.leasehold.console.json.JsonWriter;
+import dev.leasehold.daemon.verdict.StatusVerdict;
+import dev.leasehold.testkit.Needs;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** The status page of a large cluster in trouble, from a made-up state, in a browser. */
+class StatusPageLayoutTest {
+  private static final String SPACE = "__LIBVIRT__DISKS__";
+  private static final List<String> HOSTS = List.of("kvm1", "ginkgo", "rack-12-kvm-03.example.org");
+  private static final String NOTE =
+      "no other host could start it: on ginkgo,"
+          + " /var/lib/libvirt/images/a-directory-with-a-very-long-name/and_a_file_whose_name_is_longer_than_a_phone_is_wide.qcow2"
+          + " is not what the guest had; mount the right storage there, or start the guest by hand"
+          + " if this one is meant";
+
+  /** The names that take more than one line. */
+  private static final String BROKEN =
+      "[...document.querySelectorAll('main *')].flatMap(e => [...e.childNodes]).filter(n =>"
+          + " n.nodeType === 3 &&"
+          + " /^(kvm1|ginkgo|rack-12-kvm-03.example.org|web-shop-[0-9]+)$/.test(n.data)).map(n => {"
+          + " const r = document.createRange(); r.selectNode(n); return r.getClientRects().length >"
+          + " 1 ? n.data : 'whole'; }).filter((it, i, all) => all.indexOf(it) === i)";
+
+  /** How far the page or one of its tables reaches beyond its width, in pixels. */
+  private static final String TOO_WIDE =
+      "Math.max(...[document.documentElement, ...document.querySelectorAll('section > div')].map(e"
+          + " => e.scrollWidth - e.clientWidth))";
+
+  @TempDir Path dir;
+
+  @Test
+  void namesNeverBreakAndEachHostHasOneRow() throws Exception {
+    Needs.programs("chromium");
+    Path page = dir.resolve("status.html");
+    try (InputStream in = HttpService.class.getResourceAsStream("status.html")) {
+      String html = new String(in.readAllBytes(), StandardCharsets.UTF_8);
+      Files.writeString(page, html.replace("/*STATE*/null/*STATE*/", JsonWriter.line(state())));
+    }
+    Path shots = Files.createDirectories(Path.of("target/screenshots").toAbsolutePath());
+    try (Browser browser = Browser.start()) {
+      browser.open(page.toUri().toString());
+      for (int width : List.of(1280, 820, 390)) {
+        browser.setViewport(width, 900, false);
+        browser.shoot(shots.resolve("layout-" + width + ".png"));
+        assertThat(browser.value(BROKEN)).as("at %d px", width).isEqualTo("whole");
+        assertThat(browser.value(TOO_WIDE)).as("at %d px", width).isEqualTo("0");
+      }
+      assertThat(browser.value("document.querySelectorAll('#guests .name').length"))
+          .isEqualTo("200");
+      assertThat(
+              browser.value(
+                  "[...document.querySelectorAll('#hosts .name, #hosts .tag')].map(e =>"
+                      + " e.innerText)"))
+          .isEqualTo("ginkgo,alive,ginkgo,alive,kvm1,alive,rack-12-kvm-03.example.org,alive");
+      assertThat(browser.value("document.body.innerText"))
+          .contains("the disks of its former host id 5 are free at 12:20:00")
+          .doesNotContain("not joined", SPACE);
+    }
+  }
+
+  /** This host is back from two power cuts, and ginkgo has been cloned. */
+  private static Json state() {
+    List<Json> guests = new ArrayList<>();
+    List<Json> leases = new ArrayList<>();
+    for (int i = 0; i < 200; i++) {
+      guests.add(guest(i));
+      leases.add(
+          new Json()
+              .put("lockspace", SPACE)
+              .put("lease", "l" + i)
+              .put("disk", "/var/lib/libvirt/images/web-shop-" + i + ".qcow2")
+              .put("mode", "exclusive")
+              .put("host_id", 1 + i % 3)
+              .put("host", HOSTS.get(i % 3))
+              .put("state", "alive")
+              .put("pid", 1000 + i)
+              .put("name", "guest web-shop-" + i));
+    }
+    List<Json> hosts =
+        List.of(
+            host(1, "kvm1", "alive")
+                .put("own", true)
+                .put("former", List.of("the disks of its former host id 5 are free at 12:20:00")),
+            host(2, "ginkgo", "alive"),
+            host(3, HOSTS.get(2), "alive"),
+            host(4, "kvm1", "dead").put("listed", false),
+            host(5, "kvm1", "silent").put("listed", false),
+            host(6, "ginkgo", "alive"));
+    Json lockspace =
+        new Json()
+            .put("name", SPACE)
+            .put("path", "/srv/leases/" + SPACE)
+            .put("store", "/srv/leases")
+            .put("host_id", 1)
+            .put("health", "well")
+            .put("io_timeout", 10)
+            .put("renewed_seconds_ago", 3)
+            .put("hosts", hosts)
+            .put("renewals", List.of());
+    Json event =
+        new Json()
+            .put("clock", "12:04:00")
+            .put("level", "error")
+            .put("event", "guest_down")
+            .put("words", NOTE);
+    return new Json()
+        .put("host", "kvm1")
+        .put("version", "1.2.3")
+        .put("clock", "12:04:05")
+        .put(
+            "verdict",
+            StatusVerdict.warning("protected, but guest web-shop-7 is DOWN: " + NOTE, "").json())
+        .put("lockspaces", List.of(lockspace))
+        .put("offline_hosts", List.of())
+        .put("drained_hosts", List.of())
+        .put("guests", guests)
+        .put("leases", List.of())
+        .put("leases_of_others", leases)
+        .put("stopped", List.of())
+        .put("events", List.of(event));
+  }
+
+  private static Json guest(int number) {
+    boolean isDown = number == 7;
+    boolean isBlocked = number % 40 == 2;
+    return new Json()
+        .put("name", "web-shop-" + number)
+        .put("host", HOSTS.get(number % 3))
+        .put("protected", true)
+        .put("state", isDown ? "failed" : "running")
+        .put("state_words", isDown ? "failed" : "running")
+        .put("ha", isBlocked ? "blocked" : "on")
+        .put("ha_words", isBlocked ? "cannot fail over" : "on")
+        .put("cause", isDown || isBlocked ? NOTE : "");
+  }
+
+  private static Json host(int id, String name, String state) {
+    return new Json()
+        .put("host_id", id)
+        .put("name", name)
+        .put("state", state)
+        .put("own", false)
+        .put("listed", true)
+        .put("silence", Optional.empty())
+        .put("version", "1.2.3")
+        .put("watchdog_protects", true)
+        .put("room_mib", 20_480)
+        .put("io_timeout", 10);
+  }
+}
