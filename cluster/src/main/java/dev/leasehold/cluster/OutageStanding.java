@@ -39,4 +39,22 @@ public record OutageStanding(
   public String nameOf(long hostId) {
     return hostNames.getOrDefault(hostId, "host id " + hostId);
   }
+
+  /**
+   * Whether the only missing promises are those of hosts that may be dead. Such a host has events
+   * of its own, and soon is no witness any more.
+   */
+  public boolean lacksOnlyFailingHosts() {
+    List<Long> missing =
+        view.witnesses().stream()
+            .filter(it -> !it.promises())
+            .map(OutageView.WitnessView::hostId)
+            .toList();
+    return !missing.isEmpty()
+        && peers.stream()
+            .filter(peer -> peer.reach() == PeerView.Reach.UNDECIDED)
+            .map(PeerView::hostId)
+            .toList()
+            .containsAll(missing);
+  }
 }

@@ -221,7 +221,7 @@ final class OutageReporter implements LeaseListener {
           + OutageText.CONVERT;
     }
     if (!view.unconverted().isEmpty()) {
-      return "the delta lease of %s has sanlock's format; finish the conversion: %s"
+      return "%s still uses sanlock's format; finish the conversion: %s"
           .formatted(names(standing, view.unconverted().stream()), OutageText.CONVERT);
     }
     if (config.outages().tolerance().isZero()) {
@@ -245,7 +245,9 @@ final class OutageReporter implements LeaseListener {
           + " can reach the storage and wants the disks of this host; check this host's path to the"
           + " storage";
     }
-    return noAnswerFrom(unresponsive);
+    return standing.lacksOnlyFailingHosts() && socket.fault().isEmpty()
+        ? "no answer comes from " + unresponsive + ", which may be down"
+        : noAnswerFrom(unresponsive);
   }
 
   private String noAnswerFrom(String hosts) {

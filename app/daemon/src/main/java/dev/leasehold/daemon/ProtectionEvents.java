@@ -52,7 +52,7 @@ final class ProtectionEvents {
    */
   void observe(OutageStanding standing, Report.Outage outlook, Optional<Problem> loss, long now) {
     Name lockspace = Name.of(standing.store().lockspace());
-    if (loss.isEmpty() || lacksOnlyFailingHosts(standing)) {
+    if (loss.isEmpty() || standing.lacksOnlyFailingHosts()) {
       lostSince.remove(lockspace);
     } else if (now - lostSince.computeIfAbsent(lockspace, _ -> now) >= patience.toNanos()) {
       events.storageProtectionLost(
@@ -73,23 +73,5 @@ final class ProtectionEvents {
                   .formatted(outlook.store(), OutageText.outlook(outlook))
               : "the warning about the storage of %s no longer applies".formatted(outlook.store()));
     }
-  }
-
-  /**
-   * Whether the only missing promises are those of hosts that may be dead. Such a host has events
-   * of its own, and soon is no witness any more.
-   */
-  private static boolean lacksOnlyFailingHosts(OutageStanding standing) {
-    List<Long> missing =
-        standing.view().witnesses().stream()
-            .filter(it -> !it.promises())
-            .map(OutageView.WitnessView::hostId)
-            .toList();
-    return !missing.isEmpty()
-        && standing.peers().stream()
-            .filter(peer -> peer.reach() == Reach.UNDECIDED)
-            .map(PeerView::hostId)
-            .toList()
-            .containsAll(missing);
   }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.fencing;
 
+import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.cli.cluster.WritableGuests;
 import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.cli.view.StoreStatus;
@@ -81,10 +82,10 @@ public final class RetireCommand implements Command {
     LeaseDirectory directory = LeaseDirectories.withHosts(arguments, DaemonInquiry::uses);
     try {
       // Fencing changes the delta leases, so everything is read and checked again after it.
-      List<Seat> fenced = retire(directory, name, arguments, List.of(), terminal);
-      if (!fenced.isEmpty()) {
-        List<Seat> _ = retire(directory, name, arguments, fenced, terminal);
-      }
+      List<Seat> fenced = List.of();
+      do {
+        fenced = retire(directory, name, arguments, fenced, terminal);
+      } while (!fenced.isEmpty());
     } catch (ClusterKeyException e) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, Reason.of(e), e);
     } catch (IOException e) {
@@ -127,8 +128,9 @@ public final class RetireCommand implements Command {
         requireRetirable(name, seats, retirement, arguments.flag("force"));
         Optional<Seat> held = seats.stream().filter(seat -> !seat.isGone() && !lives).findFirst();
         if (held.isPresent()) {
-          requireFenceable(name, held.get(), fenced.isEmpty());
-          FencedCommand.fence(views, name, arguments.flag("yes"), terminal);
+          boolean hasProgressed = fenced.isEmpty() || countHeld(seats) < countHeld(fenced);
+          requireFenceable(name, held.get(), hasProgressed);
+          FencedCommand.fence(views, operandToFence(name, seats, primary), arguments.flag("yes"), terminal);
           return seats;
         }
         retirement.carryOut(store);
@@ -141,6 +143,23 @@ public final class RetireCommand implements Command {
         others.forEach(StoreStatus::close);
       }
     }
+  }
+
+  private static long countHeld(List<Seat> seats) {
+    return seats.stream().filter(seat -> !seat.isGone()).count();
+  }
+
+  /**
+   * Names the host for {@link FencedCommand}. A virtual machine leaves a host id behind at each power
+   * cut, and its name is then ambiguous, so those host ids are fenced one after the other.
+   */
+  private static String operandToFence(String name, List<Seat> seats, View primary) {
+    List<Long> hostIds = seats.stream()
+        .filter(seat -> seat.store().equals(primary.directory()) && !seat.isGone())
+        .filter(seat -> !HostNames.isRun(seat.host().signed()))
+        .map(seat -> seat.host().hostId())
+        .toList();
+    return hostIds.size() > 1 ? hostIds.getFirst().toString() : name;
   }
 
   /**
@@ -204,8 +223,9 @@ public final class RetireCommand implements Command {
       throw new Failure(
           ExitCode.LEASE_BUSY,
           ("host %s is alive, so nothing was changed%nOn that host, run \"leasehold drain\" and"
-                  + " shut it down. Then run this on another host.")
-              .formatted(host));
+                  + " shut it down. Then run this on another host.%s")
+              .formatted(host, countHeld(seats) > seats.stream().filter(Seat::lives).count()
+                  ? "\nIts former host id need not be retired: it is not listed once its leases are free." : ""));
     }
     if (!retirement.guests().isEmpty() && !force) {
       StringBuilder list = new StringBuilder();
