@@ -50,9 +50,9 @@ public record OutageStanding(
             .filter(it -> !it.promises())
             .map(OutageView.WitnessView::hostId)
             .toList();
-    return !missing.isEmpty()
+    return !missing.isEmpty() && view.witnesses().stream().allMatch(it -> it.promises() || it.answer().isEmpty())
         && peers.stream()
-            .filter(peer -> peer.reach() == PeerView.Reach.UNDECIDED)
+            .filter(peer -> !peer.isUnreachable())
             .map(PeerView::hostId)
             .toList()
             .containsAll(missing);

@@ -93,6 +93,12 @@ class ProtectionEventsTest {
   }
 
   @Test
+  void onlyAHostThatKeepsRenewingIsBlamedOnTheNetwork() {
+    assertThat(standing(true, true, Reach.UNDECIDED).lacksOnlyFailingHosts()).isTrue();
+    assertThat(standing(true, true, Reach.STOPPED_ANSWERING).lacksOnlyFailingHosts()).isFalse();
+  }
+
+  @Test
   void aStartARestartOrADeadWitnessIsNoEvent() {
     for (int i = 0; i < 5; i++) {
       renew(3, standing(true, true, Reach.NEVER_ANSWERED), LOSS);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.cluster;
 
+import dev.leasehold.console.report.Report;
+import dev.leasehold.cli.view.VisibleEffect;
 import dev.leasehold.cluster.AnnouncedOutage;
 import dev.leasehold.cluster.OutagePreparation;
 import dev.leasehold.cluster.config.OutageSettings;
@@ -137,9 +139,14 @@ public final class MaintenanceCommand implements Command {
               .formatted(path, Reason.of(e)),
           e);
     }
+        VisibleEffect.await(store.path(), report -> !isAnnounced(store, report), terminal);
     terminal.print(
         "No outage of "
             + path
             + " is announced. Failover is as fast as usual after each host's next renewal.\n");
+  }
+
+  private static boolean isAnnounced(LeaseStore store, Report report) {
+    return report.outages().stream().anyMatch(it -> it.store().equals(store.path()) && it.announcedUntil().isPresent());
   }
 }

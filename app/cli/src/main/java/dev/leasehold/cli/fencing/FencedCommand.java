@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.fencing;
 
+import dev.leasehold.cli.view.VisibleEffect;
 import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cli.view.StoreStatus;
@@ -93,6 +94,7 @@ public final class FencedCommand implements Command {
           store.view().ifPresent(views::add);
         }
         fence(views, wanted, arguments.flag("yes"), terminal);
+        VisibleEffect.await(directory.path(), terminal);
       } finally {
         stores.forEach(StoreStatus::close);
       }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.fencing;
 
+import dev.leasehold.console.report.Report;
+import dev.leasehold.cli.view.VisibleEffect;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.cli.cluster.WritableGuests;
 import dev.leasehold.cli.view.LocalHost;
@@ -86,6 +88,7 @@ public final class RetireCommand implements Command {
       do {
         fenced = retire(directory, name, arguments, fenced, terminal);
       } while (!fenced.isEmpty());
+      VisibleEffect.await(directory.path(), report -> isForgotten(name, report), terminal);
     } catch (ClusterKeyException e) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, Reason.of(e), e);
     } catch (IOException e) {
@@ -143,6 +146,10 @@ public final class RetireCommand implements Command {
         others.forEach(StoreStatus::close);
       }
     }
+  }
+
+  private static boolean isForgotten(String name, Report report) {
+    return report.offline().stream().noneMatch(host -> host.name().equalsIgnoreCase(name));
   }
 
   private static long countHeld(List<Seat> seats) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cli.view.VisibleEffect;
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.WritableGuests;
 import dev.leasehold.cluster.config.ConfigFiles;
@@ -183,6 +184,7 @@ public final class DrainCommand implements Command {
                 .formatted(machine.name()));
       }
       List<String> staying = drain.run();
+      VisibleEffect.await(config.diskLeaseDir(), terminal);
       say(
           staying.isEmpty()
               ? "Host %s is empty.".formatted(machine.name())
@@ -209,6 +211,7 @@ public final class DrainCommand implements Command {
     private boolean mark(boolean isDrained) throws IOException {
       if (store.isPresent()) {
         store.get().change(machine.id(), policy -> policy.withDrained(isDrained));
+        VisibleEffect.await(config.diskLeaseDir(), terminal);
       }
       return store.isPresent();
     }

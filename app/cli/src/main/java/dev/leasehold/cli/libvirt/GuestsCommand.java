@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cli.view.VisibleEffect;
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.WritableGuests;
 import dev.leasehold.cli.view.GuestTable;
@@ -254,6 +255,7 @@ public final class GuestsCommand implements Command {
           name.map(it -> "of guest " + Printable.line(it)).orElse("from and to this host");
       String how =
           until.equals(now) ? "not paused any more" : "paused until " + ClockTime.of(until, now);
+      VisibleEffect.await(config.diskLeaseDir(), terminal);
       terminal.print("failover " + whose + " is " + how + "\n");
     } else if (arguments.flag("forget")) {
       // The archive stays, because it may have the only copy of the guest's TPM state.
@@ -262,6 +264,7 @@ public final class GuestsCommand implements Command {
       store.keep(
           kept.map(GuestStore.Kept::record).orElse(guest).forgotten(),
           kept.map(GuestStore.Kept::archive).orElse(GuestArchive.EMPTY));
+      VisibleEffect.await(config.diskLeaseDir(), terminal);
       terminal.print(
           "guest "
               + Printable.line(name.orElseThrow())

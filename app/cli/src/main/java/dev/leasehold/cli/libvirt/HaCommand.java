@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cli.view.VisibleEffect;
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.SettingsCommand;
 import dev.leasehold.cli.cluster.WritableGuests;
@@ -78,6 +79,7 @@ public final class HaCommand implements Command {
         SettingsCommand.set(config, Key.RESTART_GUESTS, defaultOf(operands.getFirst()), terminal);
       } else {
         change(config, store, arguments, terminal);
+        VisibleEffect.await(config.diskLeaseDir(), terminal);
       }
       return ExitCode.OK.number();
     } catch (ClusterKeyException e) {

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import java.util.stream.Collectors;
+import java.util.SequencedMap;
+import java.time.Instant;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
@@ -70,7 +73,9 @@ public final class HostsCommand implements Command {
   /** A table with a row for each host, in which this machine is marked; empty without hosts. */
   static Optional<String> table(View view, boolean all) {
     Table table = new Table("ID", "STATE", "RENEWED", "IO", "NAME");
-    for (SeenHost host : view.hosts(all)) {
+    Instant now = HostPorts.clock().wallTime();
+    SequencedMap<SeenHost, List<SeenHost>> rows = view.rows(all);
+    for (SeenHost host : rows.sequencedKeySet()) {
       table.row(
           Long.toString(host.hostId()),
           host.stateWords(),
@@ -80,12 +85,13 @@ public final class HostsCommand implements Command {
               + host.fault().map(fault -> " (" + fault + ")").orElse("")
               + view.run(host).map(HostsCommand::mark).orElse("")
               + (view.host().isDaemons(host.member()) ? " (here)" : "")
-              + host.free(HostPorts.clock().wallTime()));
+              + host.free(now)
+              + rows.getOrDefault(host, List.of()).stream().filter(former -> !rows.containsKey(former)).map(former -> "; " + former.asFormer(now)).collect(Collectors.joining()));
     }
-    List<String> listed = view.hosts(all).stream().map(SeenHost::name).toList();
+    List<String> listed = rows.keySet().stream().map(SeenHost::name).toList();
     for (Report.OfflineHost host : view.clusterReport().map(Report::offline).orElse(List.of())) {
       if (!listed.contains(host.name())) {
-        String since = ClockTime.of(host.since(), HostPorts.clock().wallTime());
+        String since = ClockTime.of(host.since(), now);
         table.row("-", "offline", since, "-", host.name());
       }
     }

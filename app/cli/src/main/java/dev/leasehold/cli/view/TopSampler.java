@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import java.util.stream.Stream;
+import java.util.Comparator;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
@@ -91,7 +93,7 @@ final class TopSampler {
               directory.shown(),
               host.status().map(_ -> HostVerdict.reported(host)),
               guests(view, held),
-              view.hosts(false),
+              shownHosts(view),
               view.runs(),
               held,
               leases.counts(view::holding),
@@ -159,5 +161,14 @@ final class TopSampler {
     } catch (IOException | SanlockException e) {
       return List.of();
     }
+  }
+
+  /** The hosts, and their former host ids for as long as those may have leases. */
+  private static List<SeenHost> shownHosts(View view) {
+    return view.rows(false).entrySet().stream()
+        .flatMap(row -> Stream.concat(Stream.of(row.getKey()), row.getValue().stream()))
+        .distinct()
+        .sorted(Comparator.comparingLong(SeenHost::hostId))
+        .toList();
   }
 }

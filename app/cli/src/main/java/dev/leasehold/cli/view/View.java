@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import java.util.LinkedHashMap;
+import java.util.SequencedMap;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.ClockTime;
@@ -311,6 +313,21 @@ public final class View implements AutoCloseable {
         .filter(seen -> shownIds.contains(seen.hostId()))
         .filter(seen -> all || seen.liveness() != Liveness.LEFT)
         .toList();
+  }
+
+  /**
+   * One record for each host that has not left, with the former records of that host that may still
+   * have leases ({@link SeenHost#byHost}). With {@code all}, each record stands for itself.
+   */
+  SequencedMap<SeenHost, List<SeenHost>> rows(boolean all) {
+    SequencedMap<SeenHost, List<SeenHost>> rows = new LinkedHashMap<>();
+    Map<SeenHost, List<SeenHost>> byHost = SeenHost.byHost(hosts(true));
+    for (SeenHost seen : hosts(all)) {
+      if (all || byHost.containsKey(seen) || host.isDaemons(seen.member())) {
+        rows.put(seen, all ? List.of() : byHost.getOrDefault(seen, List.of()));
+      }
+    }
+    return rows;
   }
 
   /** Watches the hosts that these leases name. */

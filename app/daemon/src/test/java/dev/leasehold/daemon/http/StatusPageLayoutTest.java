@@ -67,7 +67,7 @@ class StatusPageLayoutTest {
                       + " e.innerText)"))
           .isEqualTo("ginkgo,alive,ginkgo,alive,kvm1,alive,rack-12-kvm-03.example.org,alive");
       assertThat(browser.value("document.body.innerText"))
-          .contains("the disks of its former host id 5 are free at 12:20:00")
+          .contains("its former host id 5 is unresponsive; its disks are free at 12:20:00")
           .doesNotContain("not joined", SPACE);
     }
   }
@@ -94,7 +94,7 @@ class StatusPageLayoutTest {
         List.of(
             host(1, "kvm1", "alive")
                 .put("own", true)
-                .put("former", List.of("the disks of its former host id 5 are free at 12:20:00")),
+                .put("former", List.of("its former host id 5 is unresponsive; its disks are free at 12:20:00")),
             host(2, "ginkgo", "alive"),
             host(3, HOSTS.get(2), "alive"),
             host(4, "kvm1", "dead").put("listed", false),

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.view;
+
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.hostdaemon.DaemonSocket;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.daemon.status.Detail;
+import dev.leasehold.daemon.status.FullReport;
+import dev.leasehold.daemon.status.StatusSocket;
+import java.net.SocketTimeoutException;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+
+/**
+ * Lets a command that has changed the cluster's records return only when this host's daemon reports
+ * the change, so that the next {@code status} does not contradict it. The change is made in any
+ * case, so a daemon that is absent, hangs or cannot read the storage is not waited for.
+ */
+public final class VisibleEffect {
+  private static final Duration ANSWER = Duration.ofSeconds(3);
+  private static final Duration PAUSE = Duration.ofMillis(250);
+
+  /** With {@link #PAUSE}, this covers two of the daemon's longest pauses between reads. */
+  private static final int MOST_QUESTIONS = 40;
+
+  private VisibleEffect() {}
+
+  /** Waits until the daemon has read the records and the policies of guests and hosts again. */
+  public static void await(String store, Terminal terminal) {
+    await(store, _ -> true, terminal);
+  }
+
+  /**
+   * Like {@link #await(String, Terminal)}, for a change that the daemon reads only at its own pace.
+   *
+   * @param store the path of a store of the cluster
+   * @param isVisible whether a report shows the change
+   */
+  public static void await(String store, Predicate<Report> isVisible, Terminal terminal) {
+    Runnable pause = () -> {
+      terminal.progress("waiting until this host's daemon reports the change");
+      HostPorts.pause().sleep(PAUSE);
+    };
+    boolean isShown = await(() -> freshReport(store), isVisible, pause);
+    terminal.endProgress();
+    if (!isShown) {
+      terminal.say("the change is made, but \"leasehold status\" does not show it yet");
+    }
+  }
+
+  /** Returns false if the daemon keeps giving reports without the change. */
+  static boolean await(Supplier<Optional<Report>> daemon, Predicate<Report> isVisible, Runnable pause) {
+    for (int asked = 0; asked < MOST_QUESTIONS; asked++) {
+      if (daemon.get().map(isVisible::test).orElse(true)) {
+        return true;
+      }
+      pause.run();
+    }
+    return false;
+  }
+
+  private static Optional<Report> freshReport(String store) {
+    try {
+      return StatusSocket.ask(DaemonSocket.of(System.getenv()), store, Detail.GUESTS, ANSWER)
+          .filter(full -> full.store(store).filter(it -> it.fault().isEmpty()).isPresent())
+          .map(FullReport::report);
+    } catch (SocketTimeoutException e) {
+      return Optional.empty();
+    }
+  }
+}
