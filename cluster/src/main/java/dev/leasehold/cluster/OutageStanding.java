@@ -50,7 +50,8 @@ public record OutageStanding(
             .filter(it -> !it.promises())
             .map(OutageView.WitnessView::hostId)
             .toList();
-    return !missing.isEmpty() && view.witnesses().stream().allMatch(it -> it.promises() || it.answer().isEmpty())
+    return !missing.isEmpty()
+        && view.witnesses().stream().allMatch(it -> it.promises() || it.answer().isEmpty())
         && peers.stream()
             .filter(peer -> !peer.isUnreachable())
             .map(PeerView::hostId)

@@ -7,8 +7,6 @@ import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.events.EventLog;
-import dev.leasehold.engine.outage.OutageView;
-import dev.leasehold.engine.outage.PeerView;
 import dev.leasehold.engine.outage.PeerView.Reach;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.Name;

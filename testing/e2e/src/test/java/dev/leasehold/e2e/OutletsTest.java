@@ -183,7 +183,9 @@ class OutletsTest {
           .contains(
               back + "; if that is the same host, start it; else make sure that host kvm1 is");
       assertThat(all.served("metrics")).doesNotContain("leasehold_host_missing{");
-      assertThat(all.ask("hosts --no-wait", "kvm1").out()).containsOnlyOnce("kvm1").doesNotContain("dead");
+      assertThat(all.ask("hosts --no-wait", "kvm1").out())
+          .containsOnlyOnce("kvm1")
+          .doesNotContain("dead");
       all.ask("events", "host kvm1 is back, as host id 3");
 
       // So it is done.

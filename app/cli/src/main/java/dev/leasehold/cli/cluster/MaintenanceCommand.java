@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.cluster;
 
-import dev.leasehold.console.report.Report;
 import dev.leasehold.cli.view.VisibleEffect;
 import dev.leasehold.cluster.AnnouncedOutage;
 import dev.leasehold.cluster.OutagePreparation;
@@ -19,6 +18,7 @@ import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.report.OutageText;
+import dev.leasehold.console.report.Report;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Duration;
@@ -139,7 +139,7 @@ public final class MaintenanceCommand implements Command {
               .formatted(path, Reason.of(e)),
           e);
     }
-        VisibleEffect.await(store.path(), report -> !isAnnounced(store, report), terminal);
+    VisibleEffect.await(store.path(), report -> !isAnnounced(store, report), terminal);
     terminal.print(
         "No outage of "
             + path
@@ -147,6 +147,7 @@ public final class MaintenanceCommand implements Command {
   }
 
   private static boolean isAnnounced(LeaseStore store, Report report) {
-    return report.outages().stream().anyMatch(it -> it.store().equals(store.path()) && it.announcedUntil().isPresent());
+    return report.outages().stream()
+        .anyMatch(it -> it.store().equals(store.path()) && it.announcedUntil().isPresent());
   }
 }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.fencing;
 
-import dev.leasehold.cli.view.VisibleEffect;
 import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cli.view.StoreStatus;
 import dev.leasehold.cli.view.View;
+import dev.leasehold.cli.view.VisibleEffect;
 import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.console.ClockTime;

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.fencing;
 
-import dev.leasehold.console.report.Report;
-import dev.leasehold.cli.view.VisibleEffect;
-import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.cli.cluster.WritableGuests;
 import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.cli.view.StoreStatus;
 import dev.leasehold.cli.view.View;
+import dev.leasehold.cli.view.VisibleEffect;
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.Liveness;
@@ -26,11 +24,13 @@ import dev.leasehold.console.args.Option;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.guests.maintenance.Retirement;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -133,7 +133,8 @@ public final class RetireCommand implements Command {
         if (held.isPresent()) {
           boolean hasProgressed = fenced.isEmpty() || countHeld(seats) < countHeld(fenced);
           requireFenceable(name, held.get(), hasProgressed);
-          FencedCommand.fence(views, operandToFence(name, seats, primary), arguments.flag("yes"), terminal);
+          FencedCommand.fence(
+              views, operandToFence(name, seats, primary), arguments.flag("yes"), terminal);
           return seats;
         }
         retirement.carryOut(store);
@@ -157,15 +158,16 @@ public final class RetireCommand implements Command {
   }
 
   /**
-   * Names the host for {@link FencedCommand}. A virtual machine leaves a host id behind at each power
-   * cut, and its name is then ambiguous, so those host ids are fenced one after the other.
+   * Names the host for {@link FencedCommand}. A virtual machine leaves a host id behind at each
+   * power cut, and its name is then ambiguous, so those host ids are fenced one after the other.
    */
   private static String operandToFence(String name, List<Seat> seats, View primary) {
-    List<Long> hostIds = seats.stream()
-        .filter(seat -> seat.store().equals(primary.directory()) && !seat.isGone())
-        .filter(seat -> !HostNames.isRun(seat.host().signed()))
-        .map(seat -> seat.host().hostId())
-        .toList();
+    List<Long> hostIds =
+        seats.stream()
+            .filter(seat -> seat.store().equals(primary.directory()) && !seat.isGone())
+            .filter(seat -> !HostNames.isRun(seat.host().signed()))
+            .map(seat -> seat.host().hostId())
+            .toList();
     return hostIds.size() > 1 ? hostIds.getFirst().toString() : name;
   }
 
@@ -231,8 +233,13 @@ public final class RetireCommand implements Command {
           ExitCode.LEASE_BUSY,
           ("host %s is alive, so nothing was changed%nOn that host, run \"leasehold drain\" and"
                   + " shut it down. Then run this on another host.%s")
-              .formatted(host, countHeld(seats) > seats.stream().filter(Seat::lives).count()
-                  ? "\nIts former host id need not be retired: it is not listed once its leases are free." : ""));
+              .formatted(
+                  host,
+                  countHeld(seats) > seats.stream().filter(Seat::lives).count()
+                      ? "\n"
+                          + "Its former host id need not be retired: it is not listed once its"
+                          + " leases are free."
+                      : ""));
     }
     if (!retirement.guests().isEmpty() && !force) {
       StringBuilder list = new StringBuilder();

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
-import dev.leasehold.cli.view.VisibleEffect;
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.WritableGuests;
 import dev.leasehold.cli.view.GuestTable;
 import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.cli.view.StatusText;
+import dev.leasehold.cli.view.VisibleEffect;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.console.ClockTime;

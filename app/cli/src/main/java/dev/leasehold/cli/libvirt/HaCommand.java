@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
-import dev.leasehold.cli.view.VisibleEffect;
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.SettingsCommand;
 import dev.leasehold.cli.cluster.WritableGuests;
 import dev.leasehold.cli.view.Table;
+import dev.leasehold.cli.view.VisibleEffect;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.RestartPolicy.Which;

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
-import java.util.stream.Collectors;
-import java.util.SequencedMap;
-import java.time.Instant;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
@@ -22,8 +19,11 @@ import dev.leasehold.daemon.status.Detail;
 import dev.leasehold.daemon.status.StoreReport;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.run.local.RunRecord;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.SequencedMap;
+import java.util.stream.Collectors;
 
 /** {@code leasehold hosts}: shows which hosts are alive. */
 public final class HostsCommand implements Command {
@@ -86,7 +86,10 @@ public final class HostsCommand implements Command {
               + view.run(host).map(HostsCommand::mark).orElse("")
               + (view.host().isDaemons(host.member()) ? " (here)" : "")
               + host.free(now)
-              + rows.getOrDefault(host, List.of()).stream().filter(former -> !rows.containsKey(former)).map(former -> "; " + former.asFormer(now)).collect(Collectors.joining()));
+              + rows.getOrDefault(host, List.of()).stream()
+                  .filter(former -> !rows.containsKey(former))
+                  .map(former -> "; " + former.asFormer(now))
+                  .collect(Collectors.joining()));
     }
     List<String> listed = rows.keySet().stream().map(SeenHost::name).toList();
     for (Report.OfflineHost host : view.clusterReport().map(Report::offline).orElse(List.of())) {

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
-import java.util.LinkedHashMap;
-import java.util.SequencedMap;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.ClockTime;
@@ -35,10 +33,12 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.Optional;
+import java.util.SequencedMap;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;

@@ -40,10 +40,11 @@ public final class VisibleEffect {
    * @param isVisible whether a report shows the change
    */
   public static void await(String store, Predicate<Report> isVisible, Terminal terminal) {
-    Runnable pause = () -> {
-      terminal.progress("waiting until this host's daemon reports the change");
-      HostPorts.pause().sleep(PAUSE);
-    };
+    Runnable pause =
+        () -> {
+          terminal.progress("waiting until this host's daemon reports the change");
+          HostPorts.pause().sleep(PAUSE);
+        };
     boolean isShown = await(() -> freshReport(store), isVisible, pause);
     terminal.endProgress();
     if (!isShown) {
@@ -52,7 +53,8 @@ public final class VisibleEffect {
   }
 
   /** Returns false if the daemon keeps giving reports without the change. */
-  static boolean await(Supplier<Optional<Report>> daemon, Predicate<Report> isVisible, Runnable pause) {
+  static boolean await(
+      Supplier<Optional<Report>> daemon, Predicate<Report> isVisible, Runnable pause) {
     for (int asked = 0; asked < MOST_QUESTIONS; asked++) {
       if (daemon.get().map(isVisible::test).orElse(true)) {
         return true;

@@ -12,7 +12,8 @@ class VisibleEffectTest {
   private int pauses;
 
   private boolean await(Supplier<Optional<Report>> daemon) {
-    return VisibleEffect.await(daemon, report -> report.host().name().equals("changed"), () -> pauses++);
+    return VisibleEffect.await(
+        daemon, report -> report.host().name().equals("changed"), () -> pauses++);
   }
 
   private static Optional<Report> report(boolean isChanged) {

@@ -65,12 +65,15 @@ public record SeenHost(
   public static final List<String> STATE_TEXTS =
       List.of("alive", "unknown", "silent", "dead", "damaged", "left");
 
-  /** Of the records with one name, the first is the one that the host has used last. Of those that are gone, that is usually the one with the highest host id. */
+  /**
+   * Of the records with one name, the first is the one that the host has used last. Of those that
+   * are gone, that is usually the one with the highest host id.
+   */
   private static final Comparator<SeenHost> NEWEST_FIRST =
       Comparator.comparing((SeenHost host) -> host.liveness != Liveness.ALIVE)
           .thenComparing(host -> host.liveness.isGone())
           .thenComparingLong(host -> host.liveness.isGone() ? 0 : host.age.age())
-.thenComparingLong(host -> -host.hostId);
+          .thenComparingLong(host -> -host.hostId);
 
   /**
    * Describes a host from a direct read of the lockspace.
@@ -334,8 +337,10 @@ public record SeenHost(
         new TreeMap<>(Comparator.comparingLong(SeenHost::hostId));
     for (SeenHost host : hosts) {
       SeenHost last = newest.getOrDefault(host.name(), host);
-      boolean isFormer = host.isOfDaemon() && host.liveness != Liveness.ALIVE
-          && (host.liveness != Liveness.UNKNOWN || last.liveness == Liveness.ALIVE);
+      boolean isFormer =
+          host.isOfDaemon()
+              && host.liveness != Liveness.ALIVE
+              && (host.liveness != Liveness.UNKNOWN || last.liveness == Liveness.ALIVE);
       SeenHost row = isFormer ? last : host;
       List<SeenHost> former = rows.computeIfAbsent(row, _ -> new ArrayList<>());
       if (row.hostId != host.hostId && !host.liveness.isGone()) {
@@ -351,8 +356,11 @@ public record SeenHost(
 
   /** Describes a former record from {@link #byHost}, for the row of its host. */
   public String asFormer(Instant now) {
-    return "its former host id " + hostId
-        + (isUnresponsive() ? " is unresponsive; " + age.free("its disks are free", now) : " has not been seen to renew yet");
+    return "its former host id "
+        + hostId
+        + (isUnresponsive()
+            ? " is unresponsive; " + age.free("its disks are free", now)
+            : " has not been seen to renew yet");
   }
 
   /**

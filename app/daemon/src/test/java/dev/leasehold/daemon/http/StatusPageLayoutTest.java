@@ -94,7 +94,10 @@ class StatusPageLayoutTest {
         List.of(
             host(1, "kvm1", "alive")
                 .put("own", true)
-                .put("former", List.of("its former host id 5 is unresponsive; its disks are free at 12:20:00")),
+                .put(
+                    "former",
+                    List.of(
+                        "its former host id 5 is unresponsive; its disks are free at 12:20:00")),
             host(2, "ginkgo", "alive"),
             host(3, HOSTS.get(2), "alive"),
             host(4, "kvm1", "dead").put("listed", false),

@@ -146,6 +146,7 @@ class HighAvailabilityTest {
     assertThat(bootsInUefiVariables("b")).isEqualTo(boots + 1);
     write("b", "before the outage");
     lab.leasehold("a", "drain", "--end").succeeded();
+    assertThat(lab.leasehold("a", "status", "--no-wait").output()).doesNotContain("is drained");
   }
 
   private void itOutlivesAnOutageOfTheStorage() throws IOException {
