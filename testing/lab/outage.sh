@@ -82,7 +82,7 @@ plug() { "$L" mute srv off; }
 fast() {
   local from
   both 'virsh list --name | xargs -rn 1 virsh destroy' && must kvm2 'sed -i s/3,lock/3,nolock/ /etc/fstab' &&
-    must kvm1 'leasehold settings fast_failover 1 && leasehold settings io_timeout 10' && sleep 20 &&
+    must kvm1 'leasehold settings fast_failover 1 && leasehold settings io_timeout 10' &&
     both 'systemctl stop leasehold && umount /mnt/share && mount /mnt/share && systemctl start leasehold' &&
     must kvm2 'virsh start db && sync' && writes_on db &&
     both 'until leasehold status --no-wait | grep "without a promise for 16 s"; do sleep 3; done' && sleep 60 || return

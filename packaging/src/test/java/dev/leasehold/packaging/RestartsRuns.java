@@ -87,6 +87,10 @@ class RestartsRuns {
         home.until(
             "sanlock client status | grep -c '^r ' | grep -x 2"); // the guest's, the client's
       }
+      String daemon = home.ok("systemctl show -p MainPID leasehold");
+      away.ok("leasehold settings restart_first web1");
+      home.until("leasehold settings | grep '^kvm1 .* web1$'");
+      assertThat(home.ok("systemctl show -p MainPID leasehold")).isNotEqualTo(daemon);
       home.until("leasehold status | grep 'exclusive.*guest web1'");
       Files.createFile(test.resolve("share").resolve("over"));
       int _ = thief.waitFor();

@@ -22,6 +22,12 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 /** {@code leasehold settings} with real daemons. */
 @Execution(ExecutionMode.CONCURRENT)
 class ClusterSettingsCommandTest {
+  private static final String MIGRATING =
+      """
+      <domstatus state='running' reason='booted' pid='%d'><job type='none' async='migration out'/>
+      <domain><uuid>00000000-0000-4000-8000-000000000001</uuid><devices/></domain></domstatus>
+      """;
+
   @Test
   void aSettingReachesAnotherHostAtItsRestartAndOutlivesItsRecord() throws Exception {
     try (Sandbox box = Sandbox.create()) {
@@ -66,7 +72,12 @@ class ClusterSettingsCommandTest {
       Records records = RecordDirectory.onStorage(box.leases().resolve(".leasehold"), 4096);
       String config = host.configuration().toString();
 
+      Path migration = Files.createDirectories(box.libvirt().resolve("running")).resolve("db.xml");
+      Files.writeString(migration, MIGRATING.formatted(host.process().pid()));
       Cli shorten = box.start("settings", "--config", config, "watchdog_fire_timeout", "15");
+      String[] status = {"status", "--lease-dir", box.leases().toString()};
+      box.pollUntil(out -> out.matches("(?s).*because\\s+guest\\s+db\\s.*migrated.*"), status);
+      Files.delete(migration);
       first.awaitErr("exiting for a restart").expect(0);
       assertThat(HostRecord.readAll(records).getFirst().fireTimeout()).isEqualTo(60);
       Cli second = host.daemonOf(bySystemd);

@@ -127,7 +127,7 @@ public final class ArmedTimeout {
   /**
    * Gives the watchdog another timeout, which the next daemon obeys. The caller ends this daemon
    * afterwards. The order keeps the published timeout from ever being shorter than the armed one
-   * (docs/decisions/0082-hosts-publish-their-times.md):
+   * (docs/decisions/0094-a-daemon-restarts-itself-for-a-setting.md):
    *
    * <ol>
    *   <li>The longer of the two timeouts is published.

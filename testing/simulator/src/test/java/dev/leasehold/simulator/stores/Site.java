@@ -128,6 +128,19 @@ public final class Site implements AutoCloseable {
     }
   }
 
+  /** Returns a site whose hosts have joined, for a test that causes its own faults. */
+  static Site healthy(long seed) {
+    Site site = new Site(seed, false, false);
+    site.isBusy = false;
+    site.setUp();
+    site.pass(120);
+    return site;
+  }
+
+  List<SiteHost> hosts() {
+    return hosts;
+  }
+
   boolean hasNetwork() {
     return hasNetwork;
   }
@@ -312,7 +325,7 @@ public final class Site implements AutoCloseable {
     return answer.isEmpty() ? Optional.of("there is no answer") : answer.getFirst();
   }
 
-  private void pass(int seconds) {
+  void pass(int seconds) {
     if (scheduler.violation().isEmpty()) {
       scheduler.run(scheduler.now() + seconds * SECOND, Long.MAX_VALUE);
     }

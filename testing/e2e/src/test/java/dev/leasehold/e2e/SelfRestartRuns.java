@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.e2e;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.cluster.HostRecord;
+import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.state.RecordDirectory;
+import dev.leasehold.ondisk.OutageTerms;
+import dev.leasehold.testkit.Waiting;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/**
+ * Switches HA and fast failover on two hosts with guests, with one command each. The test plays
+ * systemd: it starts the next daemon when one has exited.
+ */
+class SelfRestartRuns {
+  private static final int IO_TIMEOUT = 5;
+
+  private static final class Host {
+    private final Sandbox machine;
+    private final int hostId;
+    private final Path file;
+    private final Process guest;
+    private Cli daemon;
+
+    Host(Sandbox machine, int hostId, ClusterKey key) throws Exception {
+      this.machine = machine;
+      this.hostId = hostId;
+      String name = "kvm" + hostId;
+      GuestHost host =
+          GuestHost.of(
+              machine,
+              "host_name = \"" + name + "\"",
+              "host_id = " + hostId,
+              "io_timeout = " + IO_TIMEOUT,
+              "watchdog_fire_timeout = 60",
+              "witness_listen = \"127.0.0.1:0\"");
+      Path directory = Files.createDirectory(machine.directory().resolve(name));
+      this.file = Files.copy(host.configuration(), directory.resolve("leasehold.conf"));
+      key.write(directory.resolve("cluster.key"));
+      this.daemon = startDaemon(machine, file);
+      this.guest = host.process();
+      assertThat(host.start("guest" + hostId, guest, machine.disk(name + ".raw"))).isEmpty();
+    }
+
+    private static Cli startDaemon(Sandbox machine, Path file) throws Exception {
+      List<String> bySystemd =
+          List.of("env", "LEASEHOLD_CONF=" + file, "NOTIFY_SOCKET=" + machine.newFile("notify"));
+      return machine.start(bySystemd, List.of("daemon")).awaitErr("ready");
+    }
+
+    /** The seconds for which the host's delta lease is good without a promise; 0 without terms. */
+    int shortTime() {
+      return Lockspace.record(machine.lockspace(), hostId)
+          .outageTerms()
+          .map(OutageTerms::shortTime)
+          .orElse(0);
+    }
+
+    void restartsItself() throws Exception {
+      daemon.awaitErr("exiting for a restart").expect(0);
+      assertThat(shortTime()).as("the time for the restart").isEqualTo(8 * IO_TIMEOUT);
+      daemon = startDaemon(machine, file);
+    }
+  }
+
+  @Test
+  void haAndFastFailoverAreOneCommandEach() throws Exception {
+    try (Sandbox box = Sandbox.create(IO_TIMEOUT)) {
+      ClusterKey key = ClusterKey.generate();
+      List<Host> hosts = List.of(new Host(box, 1, key), new Host(box.otherMachine("two"), 2, key));
+      box.startWith(hosts.getFirst().file, "stores", "convert", "--to", "leasehold").expect(0);
+      awaitShortTime(hosts, 8 * IO_TIMEOUT);
+
+      change(hosts, "ha", "on");
+
+      change(hosts, "settings", "fast_failover", "1");
+      assertThat(fireTimeouts(box)).containsExactly(15, 15);
+      awaitShortTime(hosts, 16);
+
+      change(hosts, "settings", "fast_failover", "0");
+      assertThat(fireTimeouts(box)).containsExactly(60, 60);
+      assertThat(hosts).allMatch(host -> host.guest.isAlive());
+    }
+  }
+
+  private static void change(List<Host> hosts, String... command) throws Exception {
+    Cli run = hosts.getFirst().machine.startWith(hosts.getFirst().file, command);
+    for (Host host : hosts) {
+      host.restartsItself();
+    }
+    assertThat(run.expect(0).out())
+        .contains("It is in effect on kvm1, kvm2.")
+        .doesNotContain("not in effect");
+  }
+
+  private static void awaitShortTime(List<Host> hosts, int seconds) {
+    Waiting.until(
+        "a short time of " + seconds + " s",
+        Cli.PATIENCE,
+        () -> hosts.stream().allMatch(host -> host.shortTime() == seconds));
+  }
+
+  private static List<Integer> fireTimeouts(Sandbox box) throws IOException {
+    return HostRecord.readAll(RecordDirectory.onStorage(box.leases().resolve(".leasehold"), 4096))
+        .stream()
+        .map(HostRecord::fireTimeout)
+        .toList();
+  }
+}
