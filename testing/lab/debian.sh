@@ -6,9 +6,11 @@
 #   debian.sh in HOST COMMAND...  runs a command there, as root
 #   debian.sh up HOST             succeeds if the host is running
 #   debian.sh halt HOST           types "systemctl reboot" there, and waits until the host is down; "boot" starts it again
+#   debian.sh connect HOST HOST   plugs a network cable into two hosts, which become 10.9.0.1 and 10.9.0.2
+#   debian.sh watchdog HOST       starts a stand-in for wdmd there, until the host ends; needs python3 on this machine
 #   debian.sh cut HOST            cuts the power of a host
 #   debian.sh end HOST            ends a host and forgets its changes
-# Hosts see the directory $LAB/share as /mnt/share, all of them, and have no network. Trees are kept in $TREES.
+# Hosts see the directory $LAB/share as /mnt/share, all of them, and have no network unless they are connected. Trees are kept in $TREES.
 # Needs root, debootstrap and, for a tree, the Debian archive.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
@@ -24,7 +26,7 @@ storage='ceph-mon ceph-osd ceph-mds ceph-mgr ceph-fuse ceph-common qemu-block-ex
   multipath-tools lvm2 drbd-utils ocfs2-tools udev kmod nftables strace e2fsprogs socat attr fuse3'
 storage_services='glusterd tgt iscsid iscsid.socket open-iscsi multipathd o2cb ocfs2 ceph.target ceph-crash'
 
-usage() { sed -nE '3,13s/^# ?//p' "$0"; exit 64; }
+usage() { sed -nE '3,15s/^# ?//p' "$0"; exit 64; }
 group() { stat -c "lab-%i" "$LAB/$1"; } # its control group; other labs may have a host of the same name
 first() { # its process 1. pgrep would read all processes of this machine, for each command that a test types.
   local parent child=
@@ -139,6 +141,14 @@ halt)
     sleep 0.1
   done
   echo "$1 does not shut down: $LAB/$1/console" >&2; exit 1 ;;
+connect)
+  ip link add lan netns "$(first "$1")" type veth peer name lan netns "$(first "$2")"
+  "$0" in "$1" sh -c 'ip addr add 10.9.0.1/24 dev lan && ip link set lan up'
+  "$0" in "$2" sh -c 'ip addr add 10.9.0.2/24 dev lan && ip link set lan up' ;;
+watchdog) # The trees have no Python, so it runs among the host's processes, but with the files of this machine.
+  "$0" in "$1" touch /run/lab-wdmd.pid
+  setsid nsenter --target "$(first "$1")" --pid python3 "$here/pair/fakewdmd.py" 60 "/proc/$(first "$1")/root" \
+    </dev/null >"$LAB/$1/watchdog" 2>&1 & ;;
 up) is_up "$1" ;;
 cut) cut "$1" ;;
 end) cut "$1"; rm -rf --one-file-system "${LAB:?}/$1" ;;

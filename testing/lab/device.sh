@@ -5,7 +5,7 @@
 dev=/dev/vg/leases
 
 joins() { must "$1" "until virsh start $2 2>&1 | grep 'in use by guest $2.*$3'; do sleep 2; done"; } # as refused, but waits
-setup='leasehold setup --yes --accept watchdog'
+setup='leasehold setup --yes --accept watchdog --no-ha --sanlock-format --no-watchdog'
 
 volumes() {
   hosts leases data web db && must kvm1 'mke2fs -q /dev/vg/data' &&

@@ -93,7 +93,7 @@ fast() {
 
 up; "$L" start srv 1; boot kvm1; boot kvm2
 must srv /lab/srv.sh || fail "the file server did not come up"
-step "kvm1 is set up to survive outages, with NFS 4.2" must kvm1 '/lab/kvm-host.sh 4.2 --survive-outages'
+step "kvm1 is set up to survive outages, with NFS 4.2" must kvm1 '/lab/kvm-host.sh 4.2'
 step "kvm2 is set up, with NFS 3 and locks" must kvm2 '/lab/kvm-host.sh 3,lock'
 step "guests write on each host" prepare
 [ $# -gt 0 ] || set -- off off off cable killed reset fast volume

@@ -7,7 +7,7 @@ share=/mnt/share dev=/dev/vg/leases
 
 storages() {
   must srv /lab/srv.sh && hosts leases db &&
-    both "mkdir -p $share && mount -o vers=4.2,hard srv:/exp $share && mkdir -p $share/leases && leasehold setup --yes --accept watchdog $share/leases" &&
+    both "mkdir -p $share && mount -o vers=4.2,hard srv:/exp $share && mkdir -p $share/leases && leasehold setup --yes --accept watchdog --no-ha --sanlock-format --no-watchdog $share/leases" &&
     define kvm1 web 1 $share/web.raw && define kvm2 mail 3 $share/mail.raw && define kvm1 mail 3 $share/mail.raw &&
     define kvm1 db 2 /dev/vg/db && define kvm2 db 2 /dev/vg/db
 }

@@ -3,7 +3,7 @@
  * A pass-through FUSE file system whose reads and writes can be delayed, failed, filled up or hung,
  * for tests of what storage does to leases. Direct I/O of the client goes through as it is.
  *
- *   faultfs BACKING MOUNTPOINT          stays in the foreground
+ *   faultfs BACKING MOUNTPOINT [OPTION] stays in the foreground; OPTION is one of FUSE, such as allow_other
  *   echo "COMMAND" > MOUNTPOINT/.fault  commands, each replacing the last one of its kind:
  *       read  delay MS | eio | hang [SKIP [COUNT]] | stale MS | ok
  *       write delay MS | eio | enospc | hang [SKIP [COUNT]] | ok
@@ -402,8 +402,8 @@ static const struct fuse_operations ops = {
 #endif
 
 int main(int argc, char **argv) {
-  if (argc != 3) {
-    fprintf(stderr, "usage: faultfs BACKING MOUNTPOINT\n");
+  if (argc != 3 && argc != 4) {
+    fprintf(stderr, "usage: faultfs BACKING MOUNTPOINT [OPTION]\n");
     return 2;
   }
   root = realpath(argv[1], NULL);
@@ -412,6 +412,6 @@ int main(int argc, char **argv) {
     return 2;
   }
   umask(0);
-  char *args[] = {argv[0], "-f", "-o", "attr_timeout=0,entry_timeout=0,negative_timeout=0,max_idle_threads=64" MORE_THREADS, argv[2], NULL};
-  return fuse_main(5, args, &ops, NULL);
+  char *args[] = {argv[0], "-f", "-o", "attr_timeout=0,entry_timeout=0,negative_timeout=0,max_idle_threads=64" MORE_THREADS, argv[2], "-o", argv[3], NULL};
+  return fuse_main(argc == 4 ? 7 : 5, args, &ops, NULL);
 }

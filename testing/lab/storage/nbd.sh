@@ -5,7 +5,7 @@
 
 suite=trixie watchdog=none
 store=/dev/leases
-setup_options='--survive-outages --accept watchdog'
+setup_options='--accept watchdog'
 scenes='refused_start migration hotplug cut_cable power_cut'
 patience=300 takeover_limit=300 # CI's machine is busy with other tests
 io_timeout=4

@@ -17,7 +17,7 @@
 scenes='refused_start migration power_cut cut_cable'
 io_timeout=3     # empty leaves the choice to "leasehold setup"
 fire_timeout=15  # of the watchdog
-setup_options='--survive-outages'
+setup_options=''
 patience=150     # seconds for one command, and for whatever needs no timeout to run out
 takeover_limit=150 # seconds from a fault until web must run on the other host
 cut_seconds=0    # the cable stays out for at least so long, and in any case until the takeover
@@ -60,9 +60,8 @@ set_up() {
 }
 
 set_up_leasehold() {
-  must kvm1 "leasehold setup --yes $setup_options $store; leasehold ha on; leasehold key export >/mnt/share/key"
-  must kvm2 "leasehold key import </mnt/share/key; leasehold setup --yes $setup_options $store"
-  must kvm1 'systemctl restart leasehold'
+  must kvm1 "leasehold setup --yes $setup_options $store; leasehold key export >/mnt/share/key"
+  must kvm2 "leasehold setup --yes --key-file /mnt/share/key $setup_options $store"
 }
 
 create_guests() {

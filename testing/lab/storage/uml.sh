@@ -72,12 +72,10 @@ host_end() { :; } # it ends with stor
 
 # --- Leasehold
 
-# HA is on in the hosts' own configuration, which saves a restart of the daemon.
 set_up_leasehold() {
   set_up_host kvm1 "$setup_options"
   must kvm1 'leasehold key export >/mnt/share/key'
-  must kvm2 'leasehold key import </mnt/share/key'
-  set_up_host kvm2 ''
+  set_up_host kvm2 '--key-file /mnt/share/key'
 }
 set_up_host() { must "$1" "leasehold setup --yes $2 $store"; } # HOST OPTIONS
 

@@ -153,6 +153,37 @@ final class DebianHost implements AutoCloseable {
     return last.get().out();
   }
 
+  /** Plugs a network cable into this host and another one, until one of them is booted again. */
+  void connectTo(DebianHost other) throws Exception {
+    Tool.Result connected = lab(test, "connect", name, other.name);
+    assertThat(connected.code()).as(connected.out()).isZero();
+  }
+
+  /** The trees have no ssh, so a script gives the answer of another host that is set up. */
+  void standInForSshTo(DebianHost other) throws Exception {
+    ok(
+        """
+        cat >/usr/local/bin/ssh <<'END' && chmod 700 /usr/local/bin/ssh
+        #!/bin/sh
+        case "$*" in *'-- %s leasehold key export') echo '%s' ;; *) exit 255 ;; esac
+        END
+        """
+            .formatted(other.name, other.ok("leasehold key export").strip()));
+  }
+
+  /** Starts a stand-in for wdmd, which ends the host's processes in place of a reset. */
+  void startWatchdog() throws Exception {
+    Tool.Result started = lab(test, "watchdog", name);
+    assertThat(started.code()).as(started.out()).isZero();
+    until("test -S /run/wdmd/wdmd.sock");
+  }
+
+  /** Ends the host at once. It stays down. */
+  void cutPower() throws Exception {
+    Tool.Result cut = lab(test, "cut", name);
+    assertThat(cut.code()).as(cut.out()).isZero();
+  }
+
   /** Boots the host again; if it is up, its power is cut first. */
   void reboot() throws Exception {
     Tool.Result booted = lab(test, "boot", name);

@@ -34,9 +34,7 @@ class ForgedHeaderRuns {
           spoiler=$(printf '\\357\\277\\277'); mkdir $spoiler
           qemu-img create -q -f qcow2 -b $PWD/$spoiler/../../../../etc/secret -F raw spoilt.qcow2
           """);
-      host.until(
-          "leasehold setup --yes --accept shared --accept watchdog --survive-outages"
-              + " /mnt/share/leases");
+      host.until("leasehold setup --yes --accept shared --accept watchdog /mnt/share/leases");
       new PatternGuest("stopped", IMAGES + "stopped.qcow2").define(host, "");
       new PatternGuest("booted", IMAGES + "booted.qcow2").define(host, "");
       new PatternGuest("spoilt", IMAGES + "spoilt.qcow2").define(host, "");

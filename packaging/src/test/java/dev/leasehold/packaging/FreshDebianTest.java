@@ -138,15 +138,27 @@ class FreshDebianTest {
   }
 
   private static void setUpAndBack(DebianHost host) throws Exception {
-    String state = "cat /etc/libvirt/qemu.conf; systemctl is-enabled leasehold";
+    String state =
+        "cat /etc/libvirt/qemu.conf; systemctl is-enabled leasehold leasehold-watchdog@softdog";
     String before = host.type(state).out();
     refused(host, "leasehold setup /srv/leases", "no other host sees", "--accept shared");
     refused(host, "leasehold setup /srv/no/leases", "there is no /srv/no");
     refused(host, "leasehold setup", "the directory that all hosts share");
     refused(host, "leasehold setup --accept shared /srv/leases </dev/null", "--yes");
-    refused(host, SETUP + " --dry-run", "libvirt asks for leases");
+    refused(host, SETUP + " --dry-run", "libvirt asks for leases", "this host is a container");
     assertThat(host.type(state).out()).isEqualTo(before);
-    assertThat(host.ok(SETUP)).contains("No host has leases in /srv/leases yet", "\nprotected");
+    // A container loads no modules, so these two programs pretend that the host is none.
+    String standIns = "/usr/local/sbin/modprobe /usr/local/sbin/systemd-detect-virt";
+    host.ok(
+        """
+        cd /usr/local/sbin; printf '#!/bin/sh\\necho "$*" >>/root/modules\\n' >modprobe
+        printf '#!/bin/sh\\nexit 1\\n' >systemd-detect-virt; chmod 755 modprobe systemd-detect-virt
+        """);
+    assertThat(host.ok(SETUP))
+        .contains("No host has leases in /srv/leases yet", "\nprotected")
+        .doesNotContain("conversion", "Still to do");
+    host.ok("grep -x softdog /root/modules && rm " + standIns);
+    aNewClusterHasEverything(host);
     assertThat(host.ok(SETUP)).contains("of fresh", "Nothing is to be changed", "\nprotected");
     host.ok(START);
     assertProtected(host);
@@ -157,6 +169,17 @@ class FreshDebianTest {
     assertThat(host.type(state).out()).isEqualTo(before);
     host.ok(START);
     host.ok("virsh destroy web1");
+  }
+
+  /** Nothing is waited for here, because the setup ends only when all this is true. */
+  private static void aNewClusterHasEverything(DebianHost host) throws Exception {
+    assertThat(host.ok("leasehold status")).contains("is survived for 15 min");
+    assertThat(host.ok("leasehold settings")).containsPattern("(?m)^fresh .* all ");
+    assertThat(host.ok("leasehold key")).contains("This host has the cluster key");
+    host.ok("systemctl is-enabled leasehold-watchdog@softdog");
+    assertThat(host.ok("journalctl -u leasehold | grep -c 'Started leasehold'"))
+        .as("the starts of the daemon")
+        .isEqualTo("1\n");
   }
 
   private static void statusAsksForTheSetUp(DebianHost host) throws Exception {

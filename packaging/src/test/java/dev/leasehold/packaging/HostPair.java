@@ -22,9 +22,12 @@ record HostPair(Path directory, DebianHost kvm1, DebianHost kvm2) implements Aut
   /** The shared directory for images, as the hosts see it. */
   static final String IMAGES = "/mnt/share/images";
 
-  /** A directory of one machine passes for shared storage here, and no host has a watchdog. */
+  /**
+   * A directory of one machine passes for shared storage here, and no host has a watchdog. The
+   * hosts have no network over which they could promise each other to survive an outage.
+   */
   private static final String SETUP =
-      "leasehold setup --yes --accept shared --accept watchdog /mnt/share/leases";
+      "leasehold setup --yes --accept shared --accept watchdog --sanlock-format /mnt/share/leases";
 
   /** Boots both hosts, installs the packages, and waits until guests can be started. */
   static HostPair boot(String test, String release) throws Exception {
@@ -66,12 +69,10 @@ record HostPair(Path directory, DebianHost kvm1, DebianHost kvm2) implements Aut
         task.get();
       }
     }
-    // One after the other, since only one of them can make the lease directory.
-    for (DebianHost host : List.of(kvm1, kvm2)) {
-      host.until(
-          SETUP); // On a busy machine the new daemon may not answer its last question in time.
-    }
-    kvm2.ok("echo '%s' | leasehold key import".formatted(kvm1.ok("leasehold key export").strip()));
+    // On a busy machine the new daemon may not answer the last question of the setup in time.
+    kvm1.until(SETUP);
+    String key = kvm1.ok("leasehold key export").strip();
+    kvm2.until("echo '%s' | %s --key-file /dev/stdin".formatted(key, SETUP));
   }
 
   /** Sets a key of {@code leasehold.conf} on both hosts, and restarts the daemons if it is new. */

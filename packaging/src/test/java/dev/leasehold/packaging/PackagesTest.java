@@ -44,6 +44,7 @@ class PackagesTest {
           "/usr/lib/systemd/system/leasehold-sanlock.socket",
           "/usr/lib/systemd/system/leasehold-cleanup.service",
           "/usr/lib/systemd/system/leasehold-cleanup.timer",
+          "/usr/lib/systemd/system/leasehold-watchdog@.service",
           "/usr/share/leasehold/leasehold.conf",
           "/usr/share/augeas/lenses/leasehold.aug",
           "/usr/share/leasehold/monitoring/leasehold-alerts.yml",
@@ -300,6 +301,7 @@ class PackagesTest {
             "leasehold.service",
             "leasehold-sanlock.socket",
             "leasehold-cleanup.timer",
+            "leasehold-watchdog@.service",
             "leasehold-cleanup.service")) {
       Tool.Result result =
           Tool.run("systemd-analyze", "verify", "--man=no", copies.resolve(unit).toString());

@@ -79,16 +79,19 @@ class TutorialRuns {
       assertThat(kvm2.ok("leasehold --version")).contains(Tool.VERSION, " in /usr/lib/jvm/");
       verifyStorage(kvm1, kvm2);
       String setup = commands("not run, it changes the host");
-      for (DebianHost host : both) {
-        setUp(host, setup);
-      }
+      kvm1.connectTo(kvm2);
+      setUp(kvm1, setup);
+      commands("none"); // The plan, which differs on hosts that are containers.
+      kvm2.standInForSshTo(kvm1);
+      setUp(kvm2, setup);
+      assertThat(kvm1.ok("leasehold ha")).contains("all guests have HA");
+      kvm1.until("leasehold key | grep '^kvm2 '");
       String check = commands("not run, it looks at the host");
       for (DebianHost host : both) {
         String found = host.ok(check + " --accept shared --accept watchdog");
         assertThat(found).contains("Nothing unsafe was found");
       }
       guests(kvm1, kvm2);
-      switchHaOn(kvm1, kvm2);
       byHand(kvm1, kvm2);
       String watch = commands("not run, it changes the host");
       kvm1.ok("set -e\n" + watch);
@@ -102,16 +105,6 @@ class TutorialRuns {
         .map(block -> String.join("\n", block.lines()))
         .findFirst()
         .orElseThrow();
-  }
-
-  /** The hosts have no network, so a file stands in for the tutorial's ssh. */
-  private void switchHaOn(DebianHost kvm1, DebianHost kvm2) throws Exception {
-    String lines = commands("not run, it needs a cluster");
-    kvm1.ok("leasehold key export >/mnt/share/key");
-    kvm2.ok("set -e\n" + lines.replace("ssh kvm1 leasehold key export", "cat /mnt/share/key"));
-    kvm1.ok(lines.lines().toList().getLast());
-    assertThat(kvm1.ok("leasehold ha")).contains("all guests have HA");
-    kvm1.until("leasehold key | grep '^kvm2 '");
   }
 
   /** As somebody does who answers at a terminal, wrongly at first. */
@@ -164,7 +157,7 @@ class TutorialRuns {
     kvm1.ok("qemu-img create -f qcow2 /mnt/share/a.qcow2 1G");
     String refusal = commands("none");
     kvm1.ok("virsh define /mnt/share/web1.xml && virsh start web1");
-    kvm2.ok("virsh define /mnt/share/web1.xml");
+    kvm2.ok("virsh define /dev/stdin <<'END'\n" + kvm1.ok("virsh dumpxml --inactive web1") + "END");
     // A guest's name is noted down a moment after the grant.
     String named = "virsh start web1 2>&1 | grep 'is in use by guest web1'";
     kvm2.until(named);

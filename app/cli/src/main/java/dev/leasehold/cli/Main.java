@@ -16,7 +16,7 @@ import dev.leasehold.cli.libvirt.CheckCommand;
 import dev.leasehold.cli.libvirt.DrainCommand;
 import dev.leasehold.cli.libvirt.GuestsCommand;
 import dev.leasehold.cli.libvirt.HaCommand;
-import dev.leasehold.cli.libvirt.SetupCommand;
+import dev.leasehold.cli.setup.SetupCommand;
 import dev.leasehold.cli.verify.VerifyStorageCommand;
 import dev.leasehold.cli.view.EventsCommand;
 import dev.leasehold.cli.view.HostsCommand;

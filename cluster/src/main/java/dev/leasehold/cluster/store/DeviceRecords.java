@@ -35,7 +35,7 @@ record DeviceRecords(Storage storage, String device) implements Records {
 
   /** The records that exist once. A new name is added at the end; there is room for six. */
   private static final List<String> SINGLE =
-      List.of("settings", "successor", "format", "maintenance");
+      List.of("settings", "successor", "format", "maintenance", "setup");
 
   private static List<String> allNames() {
     return Stream.concat(

@@ -16,6 +16,7 @@ import dev.leasehold.lease.DeviceFormat;
 import dev.leasehold.lease.DeviceStorage;
 import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.lease.LeaseDevice;
+import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.DeviceLayout;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
@@ -36,6 +37,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.UUID;
 import java.util.function.LongConsumer;
@@ -190,12 +192,24 @@ final class DeviceStore extends LeaseStore {
   @Override
   public void prepare(UUID identity, LeaseholdConfig config, LongConsumer progress)
       throws LeaseFailure {
+    initialize(
+        new FirstLockspace(identity, config.ioTimeout(), false, OptionalInt.empty()),
+        config,
+        progress);
+  }
+
+  @Override
+  public void initialize(FirstLockspace first, LeaseholdConfig config, LongConsumer progress)
+      throws LeaseFailure {
     requirePresent();
+    Timing timing = new Timing(first.ioTimeout(), config.timing().watchdogFire());
     long size = size();
     DeviceLayout layout = requireEmpty(size, config, read -> progress.accept(100 * read / size));
     try (BlockStore device = storage.open(path(), TIMEOUT)) {
-      new DeviceFormat(device, size, layout, config.timing(), host.clock())
-          .write(new LockspaceIdentity(identity, host.clock().wallTime().getEpochSecond()));
+      new DeviceFormat(device, size, layout, timing, host.clock())
+          .write(
+              new LockspaceIdentity(first.identity(), host.clock().wallTime().getEpochSecond()),
+              first.hasLeaseholdFormat());
     } catch (StorageException e) {
       throw LeaseFailure.unavailable(String.valueOf(e.getMessage()));
     } catch (LeaseException e) {

@@ -37,6 +37,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.SortedMap;
 import java.util.UUID;
 import java.util.function.LongConsumer;
@@ -186,14 +187,31 @@ final class DirectoryStore extends LeaseStore {
   }
 
   @Override
+  public void initialize(FirstLockspace first, LeaseholdConfig config, LongConsumer progress)
+      throws LeaseFailure {
+    prepare(first.identity(), config, progress);
+    createLockspace(first, config);
+  }
+
+  @Override
   public void createLockspace(UUID identity, LeaseholdConfig config) throws LeaseFailure {
+    createLockspace(
+        new FirstLockspace(identity, config.ioTimeout(), false, OptionalInt.empty()), config);
+  }
+
+  private void createLockspace(FirstLockspace first, LeaseholdConfig config) throws LeaseFailure {
+    OptionalInt owner = config.uid().isPresent() ? config.uid() : first.owner();
     Optional<String> absence = absence();
     if (absence.isPresent()) {
       throw LeaseFailure.unavailable(absence.get());
     }
     try {
       new NewLockspace(host, address)
-          .make(identity, config.ioTimeout(), image -> fileOf(image, config));
+          .make(
+              first.identity(),
+              first.ioTimeout(),
+              first.hasLeaseholdFormat(),
+              image -> NewFile.of(image, config.fileMode(), owner, config.gid()));
     } catch (StorageException e) {
       throw LeaseFailure.unavailable("the lockspace cannot be created: " + e.getMessage());
     } catch (IOException e) {

@@ -29,6 +29,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.UUID;
 import java.util.function.LongConsumer;
 
@@ -72,6 +73,16 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
    * @param work what has to be done, in words; empty if nothing
    */
   public record Plan(List<Finding> findings, Optional<String> work) {}
+
+  /**
+   * The lockspace with which a new cluster begins.
+   *
+   * @param ioTimeout seconds, recorded for the first join of each host id
+   * @param owner the user as whom daemons open lease files, unless that is root. The configured
+   *     {@code user} overrides it
+   */
+  public record FirstLockspace(
+      UUID identity, int ioTimeout, boolean hasLeaseholdFormat, OptionalInt owner) {}
 
   LeaseStore(HostSystem host, StoreAddress address) {
     this.host = host;
@@ -205,6 +216,16 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
    */
   public abstract void prepare(UUID identity, LeaseholdConfig config, LongConsumer progress)
       throws LeaseFailure;
+
+  /**
+   * Does what {@link #prepare} does, and creates the lockspace, unless another host is faster. On a
+   * device, a host that formats it at the same time may still replace the identity within one and a
+   * half io timeouts.
+   *
+   * @param progress is told how many percent are done
+   */
+  public abstract void initialize(
+      FirstLockspace first, LeaseholdConfig config, LongConsumer progress) throws LeaseFailure;
 
   /**
    * The identity for a new lockspace in this store.

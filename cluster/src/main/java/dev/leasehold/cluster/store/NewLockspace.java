@@ -45,6 +45,12 @@ public record NewLockspace(HostSystem host, StoreAddress store) {
    */
   public void make(UUID id, int ioTimeout, Function<AreaImage, NewFile> file)
       throws LeaseFailure, StorageException, IOException {
+    make(id, ioTimeout, false, file);
+  }
+
+  /** Like {@link #make(UUID, int, Function)}, in sanlock's format or in Leasehold's. */
+  void make(UUID id, int ioTimeout, boolean hasLeaseholdFormat, Function<AreaImage, NewFile> file)
+      throws LeaseFailure, StorageException, IOException {
     requireNoLeases();
     int unit = host.ioUnitIn(store.path());
     // Use 512-byte sectors, as sanlock does for files, unless the storage cannot write so little.
@@ -52,7 +58,8 @@ public record NewLockspace(HostSystem host, StoreAddress store) {
     LockspaceIdentity identity =
         new LockspaceIdentity(id, host.clock().wallTime().getEpochSecond());
     AreaImage image =
-        AreaImages.lockspace(Name.of(store.lockspace()), geometry, ioTimeout, identity);
+        AreaImages.lockspace(
+            Name.of(store.lockspace()), geometry, ioTimeout, identity, hasLeaseholdFormat);
     String path = store.lockspacePath();
     switch (host.storage().publish(path, file.apply(image), TIMEOUT)) {
       case Publication.Created created -> created.store().close();

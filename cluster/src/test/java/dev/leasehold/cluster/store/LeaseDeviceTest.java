@@ -191,7 +191,7 @@ class LeaseDeviceTest {
     resize(20_005L * MIB);
     DeviceLayout layout = DeviceLayout.of(LOCKSPACE, 512, 20_005L * MIB);
     try (BlockStore store = storage.open(device(), LONG)) {
-      new DeviceFormat(store, 0, layout, SLOW, new LinuxClock()).write(identity());
+      new DeviceFormat(store, 0, layout, SLOW, new LinuxClock()).write(identity(), false);
     }
     assertThat(store(storage).room()).isEqualTo(20_000);
 

@@ -22,9 +22,9 @@ import java.util.function.LongConsumer;
  * Formats an all-zero device as a lease device (docs/decisions/0080-leases-on-a-device.md).
  *
  * <p>Several hosts may format it at once, and one may finish what another began: all write the same
- * bytes, except for identity and io timeout. The first sector is written last, and each write
- * closely follows a read that found that sector missing. So a write lands before a joining host
- * reads its record back. Two hosts that compete for a host id rely on the same timing.
+ * bytes, except for identity, io timeout and format. The first sector is written last, and each
+ * write closely follows a read that found that sector missing. So a write lands before a joining
+ * host reads its record back. Two hosts that compete for a host id rely on the same timing.
  *
  * @param store the whole device; not closed by this object
  * @param bytes the size of the device
@@ -88,13 +88,14 @@ public record DeviceFormat(
    * @throws LeaseException on an I/O error. After AIO_TIMEOUT a write may still land, and the
    *     device must not be used before it has
    */
-  public void write(LockspaceIdentity identity) throws LeaseException {
+  public void write(LockspaceIdentity identity, boolean hasLeaseholdFormat) throws LeaseException {
     for (Map.Entry<Long, byte[]> piece : indexes().entrySet()) {
       write(piece.getKey(), MemorySegment.ofArray(piece.getValue()));
     }
     int size = layout.geometry().sectorSize();
     MemorySegment lockspace = MemorySegment.ofArray(new byte[DeviceLayout.AREA]);
-    AreaImages.lockspace(layout.lockspace(), layout.geometry(), timing.ioTimeout(), identity)
+    AreaImages.lockspace(
+            layout.lockspace(), layout.geometry(), timing.ioTimeout(), identity, hasLeaseholdFormat)
         .writeTo(lockspace, 0);
     write(size, lockspace.asSlice(size));
     write(0, lockspace.asSlice(0, size));

@@ -40,9 +40,16 @@ public record Mounts(Map<Integer, Mount> byId) {
    * @param parent id of the mount that its point is on
    * @param device of its file system, {@code major:minor}; the same in every mount namespace
    * @param options of the file system, e.g. {@code rw,vers=4.2,addr=192.0.2.7}
+   * @param followsLinks false if it has the mount option {@code nosymfollow}
    */
   public record Mount(
-      int parent, String device, String point, String type, String source, String options) {
+      int parent,
+      String device,
+      String point,
+      String type,
+      String source,
+      String options,
+      boolean followsLinks) {
 
     /** An option's value. */
     public Optional<String> option(String name) {
@@ -175,7 +182,8 @@ public record Mounts(Map<Integer, Mount> byId) {
                 plain(left[4]),
                 right[0],
                 plain(right[1]),
-                right[2]));
+                right[2],
+                !List.of(left[5].split(",", -1)).contains("nosymfollow")));
       }
     }
     return new Mounts(byId);

@@ -4,6 +4,7 @@ package dev.leasehold.ondisk;
 import java.lang.foreign.MemorySegment;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.TreeMap;
 
 /** Images of freshly initialised areas (docs/spec/ondisk.md 5.2, 6.6 and 7.4). */
@@ -24,7 +25,19 @@ public final class AreaImages {
   /** Like {@link #lockspace(Name, Geometry, int)}, with an identity. */
   public static AreaImage lockspace(
       Name space, Geometry geometry, int ioTimeout, LockspaceIdentity identity) {
-    return lockspace(space, geometry, ioTimeout)
+    return lockspace(space, geometry, ioTimeout, identity, false);
+  }
+
+  /** Like {@link #lockspace(Name, Geometry, int, LockspaceIdentity)}, in either format. */
+  public static AreaImage lockspace(
+      Name space,
+      Geometry geometry,
+      int ioTimeout,
+      LockspaceIdentity identity,
+      boolean hasLeaseholdFormat) {
+    LeaderRecord fresh = LeaderRecord.freshDelta(space, geometry, ioTimeout);
+    return lockspace(
+            geometry, hasLeaseholdFormat ? fresh.inLeaseholdFormat(Optional.empty()) : fresh)
         .with(
             geometry.identityOffset(), sector -> identity.encode(sector, 0, geometry.sectorSize()));
   }

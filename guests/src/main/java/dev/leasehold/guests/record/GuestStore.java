@@ -749,6 +749,20 @@ public final class GuestStore implements GuestRecords {
     return ClusterKey.read(keyFile).ids();
   }
 
+  /**
+   * The ids of the keys that the cluster seems to use: those of its sealed default for HA, or else
+   * those of the hosts' offers. Needs no key, so whoever can write to the store can forge the ids.
+   */
+  public List<String> claimedKeyIds() throws IOException {
+    Set<String> ids = new TreeSet<>(SealedFiles.keyIds(directory, SealedHaRecord.NAME));
+    if (ids.isEmpty()) {
+      for (String offer : directory.names(HOST)) {
+        ids.addAll(SealedFiles.keyIds(directory, offer));
+      }
+    }
+    return List.copyOf(ids);
+  }
+
   /** Whether any host has written a record. Needs no key. */
   public boolean hasRecords() throws IOException {
     return directory.names("").stream().anyMatch(name -> !name.equals(RecordListing.MARK));

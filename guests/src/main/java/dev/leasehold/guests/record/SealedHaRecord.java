@@ -16,7 +16,7 @@ import java.util.Optional;
  */
 public final class SealedHaRecord implements SealedHaSetting {
   private static final RecordKind KIND = new RecordKind("ha", 1);
-  private static final String NAME = "ha";
+  static final String NAME = "ha";
 
   private final SealedFiles.Source source;
   private final SerialMemory serials;

@@ -44,6 +44,13 @@ class OutageCheckTest {
   }
 
   @Test
+  void aShareThatFollowsLinksIsNamedOnceAndOnlyIfItIsUsed() {
+    assertThat(SymbolicLinkCheck.of(root, List.of("/four/a", "/four/b", "/var/disk", "rbd:vms/a")))
+        .singleElement()
+        .satisfies(it -> assertThat(it.words()).startsWith("/four is mounted without nosymfollow"));
+  }
+
+  @Test
   void aSoftMountIsNamedOnceAndOnlyIfItIsUsed() {
     assertThat(warnings(false, NO_MULTIPATH, "/three/leases", "/var/disk")).isEmpty();
     assertThat(warnings(false, NO_MULTIPATH, "/soft/a", "/soft/b"))

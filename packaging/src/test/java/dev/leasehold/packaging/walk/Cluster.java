@@ -27,9 +27,14 @@ final class Cluster implements AutoCloseable {
   /** A directory that each host has for itself. */
   static final String LOCAL = "/srv/local";
 
-  /** A directory of one machine passes for shared storage here, and no host has a watchdog. */
+  /**
+   * A directory of one machine passes for shared storage here, and no host has a watchdog. The
+   * hosts have no network over which they could promise each other to survive an outage.
+   */
   static final String SETUP =
-      "leasehold setup --yes --accept shared --accept watchdog " + SHARE + "/leases";
+      "leasehold setup --yes --accept shared --accept watchdog --sanlock-format "
+          + SHARE
+          + "/leases";
 
   private final Settings settings;
   private final List<Host> hosts;
@@ -56,10 +61,12 @@ final class Cluster implements AutoCloseable {
                   .formatted(SHARE, host.id(), lockManager, settings.ioTimeout()));
         });
     if (settings.withLeasehold()) {
-      onEachHost(host -> host.shell(SETUP));
-    }
-    if (settings.ha()) {
-      switchHaOn();
+      hosts.getFirst().shell(setupCommand(settings));
+      String key = hosts.getFirst().inspect("leasehold key export").out().strip();
+      onEachHost(
+          host ->
+              host.shell(
+                  "echo '%s' | %s --key-file /dev/stdin".formatted(key, setupCommand(settings))));
     }
     hasLocalDirectories =
         !settings.withLeasehold()
@@ -68,19 +75,8 @@ final class Cluster implements AutoCloseable {
     onEachHost(host -> host.virsh("version"));
   }
 
-  private void switchHaOn() {
-    // The hosts were set up at the same time, so any one of them may have created the key.
-    String key =
-        hosts.stream()
-            .map(host -> host.inspect("leasehold key export"))
-            .filter(Session.Result::ok)
-            .findFirst()
-            .orElseThrow()
-            .out();
-    onEachHost(host -> host.shell("echo '%s' | leasehold key import".formatted(key)));
-    hosts.getFirst().shell("leasehold ha on");
-    onEachHost(host -> host.shell("systemctl restart leasehold"));
-    onEachHost(this::awaitJoin);
+  private static String setupCommand(Settings settings) {
+    return SETUP + (settings.ha() ? "" : " --no-ha");
   }
 
   private void fillShare() throws IOException {

@@ -54,7 +54,7 @@ public final class KeyCommand implements Command {
         .described(
             "The hosts authenticate their messages with a key that only they have. With HA, they"
                 + " also encrypt the definitions of their guests on the shared storage with it."
-                + " \"leasehold setup\" creates it on the first host. Disk leases need no key."
+                + " \"leasehold setup\" creates it on the first host, and fetches it on the others. Disk leases need no key."
                 + " Without an ACTION, the command shows the id of the key of each host. It needs"
                 + " root, and no action stops a guest.",
             "\"export\" prints the secret key, and \"import\" takes it from standard input. \"new\""
@@ -277,12 +277,12 @@ public final class KeyCommand implements Command {
             .formatted(inWords(key.ids()), PUSH));
   }
 
-  /** Installs a key as this host's cluster key. */
-  public static void write(ClusterKey key) throws Failure {
+  private static void write(ClusterKey key) throws Failure {
     write(key, ClusterKey.FILE);
   }
 
-  private static void write(ClusterKey key, Path file) throws Failure {
+  /** Installs a key in the file of a host's cluster key. */
+  public static void write(ClusterKey key, Path file) throws Failure {
     try {
       key.write(file);
     } catch (IOException e) {

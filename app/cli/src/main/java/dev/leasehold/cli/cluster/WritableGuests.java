@@ -55,7 +55,8 @@ public final class WritableGuests {
         .haSetting();
   }
 
-  private static Claim claim(LeaseholdConfig config) throws LeaseFailure {
+  /** Asks this host's daemon for the claim with which records are added to a lease device. */
+  public static Claim claim(LeaseholdConfig config) throws LeaseFailure {
     try {
       return new DaemonClaim(SanlockClient.of(DaemonSocket.environment(config)));
     } catch (IOException e) {

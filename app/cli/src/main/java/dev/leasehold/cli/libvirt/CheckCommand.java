@@ -37,6 +37,7 @@ import dev.leasehold.console.report.Report;
 import dev.leasehold.guests.check.Doctor;
 import dev.leasehold.guests.check.OutageCheck;
 import dev.leasehold.guests.check.Surroundings;
+import dev.leasehold.guests.check.SymbolicLinkCheck;
 import dev.leasehold.guests.host.QemuUser;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.storage.Reason;
@@ -93,6 +94,9 @@ public final class CheckCommand implements Command {
     List<Finding> findings = endangered(leases, found);
     findings.addAll(found);
     plantedLink().ifPresent(findings::add);
+    if (files.config().restarts().isOn() || survivesOutages(leases)) {
+      findings.addAll(SymbolicLinkCheck.of(host.root(), directory));
+    }
     findings.addAll(FailoverInquiry.check(leases, files.config(), terminal));
     findings.addAll(outages(leases, files.config(), host));
     findings.replaceAll(one -> accepted.contains(one.topic()) ? one.accepted() : one);
@@ -120,6 +124,12 @@ public final class CheckCommand implements Command {
               "until then start no guest on this host; Leasehold refuses the restarts that would"
                   + " follow the link"));
     }
+  }
+
+  private static boolean survivesOutages(LeaseDirectory leases) {
+    return DaemonInquiry.ask(leases, System.getenv()).said().flatMap(DaemonReport::report).stream()
+        .flatMap(report -> report.outages().stream())
+        .anyMatch(Report.Outage::hasLeaseholdFormat);
   }
 
   /** Whether the guests would survive an outage of each store, as this host's daemon sees it. */

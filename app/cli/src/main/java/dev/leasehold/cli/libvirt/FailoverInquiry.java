@@ -39,7 +39,7 @@ import java.util.Optional;
 import java.util.Set;
 
 /** Reads what a command needs to know about the failover of the cluster's guests. */
-final class FailoverInquiry {
+public final class FailoverInquiry {
   /** The problems in the daemon's report that the failover check shows, too. */
   private static final Set<ProblemKind> OF_FAILOVER =
       Set.of(ProblemKind.HOST_WITHOUT_HA, ProblemKind.HOST_UNFIT, ProblemKind.RECORD_INCOMPLETE);
@@ -96,7 +96,7 @@ final class FailoverInquiry {
    * Returns what this host lacks for high availability. The list is empty unless other hosts of the
    * cluster have HA. Blocks on storage.
    */
-  static List<Finding> missingHere(LeaseDirectory leases, LeaseholdConfig config) {
+  public static List<Finding> missingHere(LeaseDirectory leases, LeaseholdConfig config) {
     List<Finding> missing = new ArrayList<>();
     try {
       String own = config.hostName().orElseGet(HostName::current);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * The commands for a host with libvirt and for its guests: {@code setup}, {@code check}, {@code
- * guests}, {@code ha} and {@code drain}. They decide nothing about leases.
+ * The commands for a host with libvirt and for its guests: {@code check}, {@code guests}, {@code
+ * ha} and {@code drain}. They decide nothing about leases.
  */
 @NullMarked
 package dev.leasehold.cli.libvirt;

@@ -128,7 +128,7 @@ class LateWritesTest {
 
   private static OpenFile onServer(Path disk, String options) throws IOException {
     String device = Device.of((long) Files.getAttribute(disk, "unix:dev")).toString();
-    Mount nfs = new Mount(1, device, "/nowhere", "nfs4", "nas:/images", options);
+    Mount nfs = new Mount(1, device, "/nowhere", "nfs4", "nas:/images", options, true);
     return new OpenFile(disk.toString(), Optional.of(nfs), device, true);
   }
 

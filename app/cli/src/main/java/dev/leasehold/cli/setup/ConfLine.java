@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.cli.libvirt;
+package dev.leasehold.cli.setup;
 
 import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfFile;
@@ -23,10 +23,23 @@ import java.util.stream.Collectors;
  * comment above the new one, so that it can be restored.
  *
  * @param file a file in libvirt's syntax; may be missing
+ * @param subject the word by which the comment refers to the key. Two keys that are changed in one
+ *     file need different words
  */
-record ConfLine(Path file, String key) {
-  private static final String BEFORE = "# Before \"leasehold setup\" this was: ";
-  private static final String NOT_SET = BEFORE + "not set";
+record ConfLine(Path file, String key, String subject) {
+  /** The first key that is changed in a file. */
+  ConfLine(Path file, String key) {
+    this(file, key, "this");
+  }
+
+  /** The beginning of the comment that keeps the old line. */
+  private String before() {
+    return "# Before \"leasehold setup\" " + subject + " was: ";
+  }
+
+  private String notSet() {
+    return before() + "not set";
+  }
 
   /** The value of the key; empty if it is not set. */
   Optional<String> value() throws Failure {
@@ -51,9 +64,9 @@ record ConfLine(Path file, String key) {
   void set(String value) throws Failure {
     byte[] bytes = (key + " = \"" + value + "\"").getBytes(StandardCharsets.UTF_8);
     List<String> lines = new ArrayList<>();
-    restored().forEach(old -> lines.add(isSetting(old) ? BEFORE + old : old));
-    if (lines.stream().noneMatch(old -> old.startsWith(BEFORE))) {
-      lines.add(NOT_SET);
+    restored().forEach(old -> lines.add(isSetting(old) ? before() + old : old));
+    if (lines.stream().noneMatch(old -> old.startsWith(before()))) {
+      lines.add(notSet());
     }
     lines.add(
         new String(
@@ -84,7 +97,7 @@ record ConfLine(Path file, String key) {
 
   /** Whether {@link #set} has changed the file. */
   boolean isOurs() throws Failure {
-    return read().stream().anyMatch(line -> line.startsWith(BEFORE));
+    return read().stream().anyMatch(line -> line.startsWith(before()));
   }
 
   /** Restores the line from before the first {@link #set}. */
@@ -95,8 +108,8 @@ record ConfLine(Path file, String key) {
   private List<String> restored() throws Failure {
     return isOurs()
         ? read().stream()
-            .filter(line -> !isSetting(line) && !line.equals(NOT_SET))
-            .map(line -> line.startsWith(BEFORE) ? line.substring(BEFORE.length()) : line)
+            .filter(line -> !isSetting(line) && !line.equals(notSet()))
+            .map(line -> line.startsWith(before()) ? line.substring(before().length()) : line)
             .toList()
         : read();
   }

@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.setup;
+
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.console.Failure;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Plans the rules of firewalld and ufw that let the other hosts reach the daemon's UDP port. */
+final class FirewallPart {
+  /** The note that has the commands which remove the rules that a setup has added. */
+  private static final String NOTE = "firewall";
+
+  private static final RecordKind KIND = new RecordKind(NOTE, 1);
+
+  /** The zones of firewalld behind which there are guests and containers, but no hosts. */
+  private static final Pattern INNER_ZONE = Pattern.compile("libvirt.*|docker|nm-shared");
+
+  /**
+   * A rule that is missing. No argument of its commands has a space.
+   *
+   * @param firewall where it is missing, for the plan
+   */
+  private record Rule(String firewall, String add, String remove) {}
+
+  private FirewallPart() {}
+
+  static void addTo(Plan plan, Site site, Choices choices) {
+    Optional<String> port =
+        site.config()
+            .outages()
+            .listen()
+            .map(it -> it.replaceFirst(".*:", ""))
+            .filter(it -> it.matches("[0-9]+"));
+    if (port.isEmpty() || choices.port() == Choices.Choice.OFF) {
+      return;
+    }
+    Machine machine = site.machine();
+    List<Rule> rules = new ArrayList<>(ofFirewalld(machine.programs(), port.get()));
+    ofUfw(machine.programs(), port.get()).ifPresent(rules::add);
+    if (rules.isEmpty()) {
+      return;
+    }
+    String firewalls =
+        rules.stream().map(Rule::firewall).distinct().collect(Collectors.joining(" and "));
+    if (choices.port().isWanted(site)) {
+      plan.step(
+          "UDP port %s is opened for the other hosts, in %s".formatted(port.get(), firewalls),
+          _ -> add(rules, machine));
+    } else {
+      plan.note(
+          "UDP port %s, which the hosts need to survive outages and to detect split storage, is closed in %s. To open it, add --open-port."
+              .formatted(port.get(), firewalls));
+    }
+  }
+
+  /** The running and the permanent rules are changed apart, because a reload drops other rules. */
+  private static List<Rule> ofFirewalld(Programs programs, String port) {
+    if (!programs.succeeds("firewall-cmd", "--state")) {
+      return List.of();
+    }
+    // Interfaces that belong to no zone are in the default zone. The lines below a zone are
+    // indented.
+    List<String> zones =
+        Stream.of("--get-default-zone", "--get-active-zones")
+            .flatMap(question -> programs.run("firewall-cmd", question).out().lines())
+            .map(line -> line.replaceFirst("\\s.*", ""))
+            .filter(zone -> !zone.isEmpty() && !INNER_ZONE.matcher(zone).matches())
+            .distinct()
+            .toList();
+    List<Rule> rules = new ArrayList<>();
+    for (String zone : zones) {
+      String target =
+          programs
+              .run("firewall-cmd", "--permanent", "--zone=" + zone, "--get-target")
+              .out()
+              .strip();
+      // Such a zone accepts all packets, or is meant to accept none.
+      if (target.equals("ACCEPT") || Set.of("drop", "block").contains(zone)) {
+        continue;
+      }
+      for (String lasting : List.of("", " --permanent")) {
+        String command = "firewall-cmd" + lasting + " --zone=" + zone;
+        String udp = "-port=" + port + "/udp";
+        if (!programs.succeeds(words(command + " --query" + udp))) {
+          rules.add(
+              new Rule(
+                  "firewalld's zone " + zone,
+                  command + " --add" + udp,
+                  command + " --remove" + udp));
+        }
+      }
+    }
+    return rules;
+  }
+
+  /** A rule of the administrator's that names the port stays the only one, whatever it says. */
+  private static Optional<Rule> ofUfw(Programs programs, String port) {
+    List<String> status = programs.run("ufw", "status", "verbose").out().lines().toList();
+    boolean drops =
+        status.contains("Status: active")
+            && status.stream().noneMatch(line -> line.startsWith("Default: allow (incoming)"))
+            && status.stream()
+                .noneMatch(
+                    line -> line.matches("(\\S+ )?([0-9,:]+,)?" + port + "(,[0-9,:]+)?(/udp)? .*"));
+    String rule = "allow " + port + "/udp";
+    return drops
+        ? Optional.of(new Rule("ufw", "ufw " + rule, "ufw delete " + rule))
+        : Optional.empty();
+  }
+
+  private static void add(List<Rule> rules, Machine machine) throws IOException, Failure {
+    // The note comes first, so that --remove also undoes a setup that was interrupted here.
+    List<String> removals =
+        Stream.concat(removals(machine).stream(), rules.stream().map(Rule::remove))
+            .distinct()
+            .toList();
+    machine.notes().replace(NOTE, KIND.encode(new Fields().putAll("remove", removals)));
+    for (Rule rule : rules) {
+      machine.programs().must(words(rule.add()));
+    }
+  }
+
+  /** Adds the step that removes the rules which a setup has added. */
+  static void addRemovalTo(Plan plan, Machine machine) {
+    List<String> removals = removals(machine);
+    if (!removals.isEmpty()) {
+      plan.step(
+          "the UDP port is closed in the firewall, as before",
+          terminal -> {
+            for (String command : removals) {
+              if (!machine.programs().succeeds(words(command))) {
+                terminal.say(
+                    "this command failed, so run it when the firewall is active: " + command);
+              }
+            }
+            machine.notes().remove(NOTE);
+          });
+    }
+  }
+
+  private static List<String> removals(Machine machine) {
+    try {
+      return machine.notes().read(NOTE, KIND).map(note -> note.all("remove")).orElse(List.of());
+    } catch (IOException e) {
+      return List.of(); // Without the note, the rules count as the administrator's.
+    }
+  }
+
+  private static String[] words(String command) {
+    return command.split(" ", -1);
+  }
+}

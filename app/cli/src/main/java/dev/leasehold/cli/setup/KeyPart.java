@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.setup;
+
+import dev.leasehold.cli.cluster.KeyCommand;
+import dev.leasehold.cluster.HostRecord;
+import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.storage.Reason;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * Plans how this host gets the cluster key: it creates it, reads it from a file, or fetches it from
+ * another host with ssh.
+ *
+ * <p>Whoever gives this host its key can make it run any guest as root, and the names of the other
+ * hosts come from the store, which is not trusted. So ssh connects only to hosts that a person has
+ * seen in the plan. Without a person, it connects only to hosts that are named like this one, and
+ * whose host keys it knows already. The key ids in the store guard against mistakes only.
+ */
+final class KeyPart {
+  /** A host name or an IP address. It cannot be an option of ssh, and has no user name. */
+  private static final Pattern HOST =
+      Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,252}|[0-9a-f]{1,4}(:[0-9a-f]{0,4}){2,7}");
+
+  /** The most hosts that are asked. */
+  private static final int MOST_HOSTS = 3;
+
+  private KeyPart() {}
+
+  static void addTo(Plan plan, Site site, Choices choices) throws Failure {
+    Path file = site.machine().keyFile();
+    if (ClusterKey.exists(file)) {
+      if (choices.key().isPresent()) {
+        requireSame(choices.key().get(), file);
+      }
+    } else if (choices.key().isPresent()) {
+      ClusterKey key = choices.key().get();
+      Optional<String> mismatch = mismatch(key, site);
+      if (mismatch.isPresent()) {
+        throw new Failure(
+            ExitCode.BAD_DATA,
+            "the file of --key-file "
+                + mismatch.get()
+                + "\nCopy "
+                + file
+                + " from a host of this cluster.");
+      }
+      plan.step(
+          "the cluster key is taken from --key-file (" + file + ")",
+          _ -> KeyCommand.write(key, file));
+    } else if (site.isFounder() || isAlone(site)) {
+      plan.step(
+          "a cluster key is created (" + file + ")",
+          _ -> KeyCommand.write(ClusterKey.generate(), file));
+    } else if (site.hasDefaults() || choices.ha() == Choices.Choice.ON) {
+      addFetch(plan, site, choices.isAttended());
+    } else {
+      plan.note(
+          "for high availability, and to survive outages, this host needs the cluster key: "
+              + fetchLine(site));
+    }
+  }
+
+  /** Whether no other host can have a key. In a cluster with the defaults, its founder has one. */
+  private static boolean isAlone(Site site) {
+    return !site.hasDefaults()
+        && site.keyIds().isEmpty()
+        && site.others().isEmpty()
+        && site.lockspace()
+            .filter(it -> it.first().ownerId() == 0 && it.members().isEmpty())
+            .isPresent();
+  }
+
+  private static void requireSame(ClusterKey given, Path file) throws Failure {
+    try {
+      List<String> own = ClusterKey.read(file).ids();
+      if (Collections.disjoint(own, given.ids())) {
+        throw new Failure(
+            ExitCode.BAD_DATA,
+            "this host has the cluster key %s, and the file of --key-file has the key %s\nTo replace this host's key: leasehold key import <FILE"
+                .formatted(own.getFirst(), given.ids().getFirst()));
+      }
+    } catch (ClusterKeyException e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, Reason.of(e), e);
+    }
+  }
+
+  /** Says why a key is not the cluster's, as the end of a sentence; empty if it may be. */
+  private static Optional<String> mismatch(ClusterKey key, Site site) {
+    return site.keyIds().isEmpty() || !Collections.disjoint(site.keyIds(), key.ids())
+        ? Optional.empty()
+        : Optional.of(
+            "has the key %s, but the records in %s are sealed with the key %s"
+                .formatted(key.ids().getFirst(), site.store().path(), site.keyIds().getFirst()));
+  }
+
+  private static void addFetch(Plan plan, Site site, boolean isAttended) {
+    List<String> hosts = isAttended ? namesAndAddresses(site) : namesLikeOurs(site);
+    String missing =
+        "this host lacks the cluster key, which HA and surviving outages need. Run here: "
+            + fetchLine(site);
+    if (hosts.isEmpty()) {
+      plan.leaveToDo(
+          site.others().isEmpty() && site.keyIds().isEmpty()
+              ? missing + " (if no host has a key: leasehold key new)"
+              : missing);
+      return;
+    }
+    plan.step(
+        "the cluster key is fetched with ssh from " + String.join(" or ", hosts),
+        terminal -> {
+          terminal.endProgress(); // ssh may ask for a password.
+          for (String host : hosts) {
+            Optional<ClusterKey> key = fetch(site, host, isAttended, terminal);
+            if (key.isPresent()) {
+              KeyCommand.write(key.get(), site.machine().keyFile());
+              return;
+            }
+          }
+          plan.leaveToDo(missing);
+        });
+  }
+
+  private static Optional<ClusterKey> fetch(
+      Site site, String host, boolean isAttended, Terminal terminal) {
+    List<String> command = new ArrayList<>();
+    if (!isAttended) {
+      command.addAll(List.of("timeout", "--foreground", "60"));
+    }
+    command.addAll(
+        List.of("ssh", "-T", "-a", "-x", "-oClearAllForwardings=yes", "-oConnectTimeout=10"));
+    if (!isAttended) {
+      command.addAll(List.of("-oBatchMode=yes", "-oStrictHostKeyChecking=yes"));
+    }
+    command.addAll(List.of("--", host, "leasehold", "key", "export"));
+    Programs.Result result = site.machine().programs().run(command);
+    Optional<ClusterKey> key = result.isOk() ? ClusterKey.parse(result.out()) : Optional.empty();
+    if (key.isEmpty()) {
+      // Standard output is never shown, because it may have the key among other text.
+      String cause =
+          result.isOk()
+              ? "its answer is no key"
+              : result
+                  .err()
+                  .strip()
+                  .lines()
+                  .reduce((_, last) -> last)
+                  .orElse("exit code " + result.code());
+      terminal.say("the cluster key was not fetched from " + host + ": " + Printable.line(cause));
+      return key;
+    }
+    Optional<String> mismatch = mismatch(key.get(), site);
+    mismatch.ifPresent(words -> terminal.say(host + " " + words + ", so its key was not taken"));
+    return key.filter(_ -> mismatch.isEmpty());
+  }
+
+  private static Stream<String> names(Site site) {
+    return site.others().stream().map(HostRecord::name).filter(HOST.asMatchPredicate()).distinct();
+  }
+
+  /** The first address of a host follows its name, for sites whose names do not resolve. */
+  private static List<String> namesAndAddresses(Site site) {
+    return site.others().stream()
+        .limit(MOST_HOSTS)
+        .flatMap(
+            host ->
+                Stream.concat(
+                    Stream.of(host.name()),
+                    host.facts().addresses().stream()
+                        .limit(1)
+                        .map(address -> address.replaceAll("^\\[|]?:[0-9]+$", ""))))
+        .filter(HOST.asMatchPredicate())
+        .distinct()
+        .toList();
+  }
+
+  /** The hosts whose names differ from this host's only in their numbers, as kvm1 and kvm2 do. */
+  private static List<String> namesLikeOurs(Site site) {
+    String own = withoutNumbers(site.machine().name());
+    return names(site).filter(name -> withoutNumbers(name).equals(own)).limit(MOST_HOSTS).toList();
+  }
+
+  /** Numbers in the domain count, because they may belong to somebody else's domain. */
+  private static String withoutNumbers(String name) {
+    String first = name.replaceFirst("\\..*", "");
+    return (first.replaceAll("[0-9]+", "#") + name.substring(first.length()))
+        .toLowerCase(Locale.ROOT);
+  }
+
+  private static String fetchLine(Site site) {
+    return ClusterKey.FETCH.replace("HOST", names(site).findFirst().orElse("HOST"));
+  }
+}

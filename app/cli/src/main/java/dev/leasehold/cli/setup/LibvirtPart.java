@@ -1,0 +1,268 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.setup;
+
+import dev.leasehold.cli.view.LocalHost;
+import dev.leasehold.cluster.KnownStore;
+import dev.leasehold.cluster.PrimaryChange;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HolderNames;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.guests.RunningGuest;
+import dev.leasehold.guests.check.Doctor;
+import dev.leasehold.guests.check.LockSocket;
+import dev.leasehold.guests.check.Surroundings;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+
+/** Plans what every host gets: the daemon, and a libvirt that asks it for the leases of disks. */
+final class LibvirtPart {
+  private static final ConfLine DIRECTORY = new ConfLine(ConfigFiles.LEASEHOLD, "disk_lease_dir");
+  private static final ConfLine MANAGER =
+      new ConfLine(ConfigFiles.LIBVIRT.resolve("qemu.conf"), "lock_manager");
+
+  private static final ConfLine PLUGIN = new ConfLine(ConfigFiles.QEMU_SANLOCK, "disk_lease_dir");
+
+  private static final String LOCKD = "lockd";
+  private static final String SANLOCK = "sanlock";
+  private static final String SERVICE = "leasehold.service";
+  private static final Path TAKE_OVER = Path.of("/usr/lib/leasehold/take-over");
+
+  /** The systemd drop-ins that {@link #TAKE_OVER} creates. */
+  private static final List<String> DROP_INS =
+      List.of(
+          "/etc/systemd/system/virtlockd.socket.d/leasehold.conf",
+          "/etc/systemd/system/virtlockd.service.d/leasehold.conf");
+
+  private final Programs programs;
+
+  LibvirtPart(Programs programs) {
+    this.programs = programs;
+  }
+
+  /** Whether libvirt asks through its sanlock plugin. */
+  static boolean usesPlugin() throws Failure {
+    return MANAGER.is(SANLOCK);
+  }
+
+  /** Fails unless root runs this command on a host that has the package, systemd and libvirt. */
+  static void requireHost() throws Failure {
+    if (!"root".equals(System.getProperty("user.name"))) {
+      throw new Failure(ExitCode.NO_PERMISSION, "only root can set a host up: use sudo");
+    }
+    if (!Files.exists(TAKE_OVER) || !Files.isDirectory(Path.of("/run/systemd/system"))) {
+      throw wrong(
+          "this needs the package of Leasehold (there is no "
+              + TAKE_OVER
+              + ") and a host with systemd: see \"Two hosts with libvirt\" in the README");
+    }
+    if (!Files.exists(MANAGER.file())) {
+      throw wrong(
+          "libvirt's QEMU driver is not installed here (there is no %s): install it first"
+              .formatted(MANAGER.file()));
+    }
+  }
+
+  /** A failure with the exit code for a wrong configuration. */
+  private static Failure wrong(String words) {
+    return new Failure(ExitCode.BAD_CONFIGURATION, words);
+  }
+
+  /** Fails if libvirt would not get the leases of its guests in this store. */
+  static void requireFit(Surroundings host, LeaseholdConfig config, LeaseStore store)
+      throws Failure {
+    requireDriver(host, config, Path.of(store.path()));
+    if (MANAGER.is(SANLOCK) && !store.supports(LeaseStore.Use.SANLOCK_PLUGIN)) {
+      throw wrong(
+          ("libvirt's sanlock plugin needs a directory, and %s is a %s; end all guests, set"
+                  + " lock_manager = \"lockd\" in %s, and run this again")
+              .formatted(store.path(), store.noun(), MANAGER.file()));
+    }
+  }
+
+  /**
+   * Checks libvirt's lock driver. Without the right one libvirt protects nothing, or starts no
+   * guest.
+   */
+  private static void requireDriver(Surroundings host, LeaseholdConfig config, Path directory)
+      throws Failure {
+    if (!MANAGER.is(SANLOCK)) {
+      Optional<Finding> fault = Doctor.lockdDriver(host, config).stream().findFirst();
+      if (fault.isPresent()) {
+        throw wrong(fault.get().words() + "\n" + fault.get().remedy());
+      }
+      return;
+    }
+    String plugins = PLUGIN.value().orElse(LeaseholdConfig.USUAL_DIRECTORY);
+    if (!Path.of(plugins).equals(directory)) {
+      throw wrong(
+          ("libvirt asks through its sanlock plugin, which has its leases in %s (%s)\n"
+               + "Name that directory; or end all guests, set lock_manager = \"lockd\" in %s, and"
+               + " run this again.")
+              .formatted(plugins, PLUGIN.file(), MANAGER.file()));
+    }
+  }
+
+  /**
+   * Fails if other hosts still use this host's former store. Hosts that do not see each other's
+   * leases could start the same guest.
+   */
+  static void requireTogether(LeaseholdConfig config, Path directory, Terminal terminal)
+      throws Failure {
+    terminal.progress(
+        "checking whether other hosts still use this host's previous lease directory");
+    HostSystem host = HostPorts.system();
+    KnownStore next = KnownStore.at(host, StoreAddress.primary(directory.toString()));
+    try {
+      new PrimaryChange(host, next, config.timing(), HostPorts.pause()::sleep)
+          .requireFormerDeserted();
+    } catch (LeaseFailure e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, e.words(), e);
+    }
+    terminal.endProgress();
+  }
+
+  /**
+   * Fails if holders on this host have leases in another directory. Those leases stay there until
+   * the holders end, so hosts in the new directory could start the same guests.
+   */
+  static void requireNobodyElsewhere(LeaseDirectory directory) throws Failure {
+    HolderNames holders = LocalHost.ask(directory).elsewhere();
+    if (!holders.isEmpty()) {
+      String them = holders.them();
+      throw new Failure(
+          ExitCode.LEASE_BUSY,
+          """
+          %s leases in another directory, and hosts with leases in %s could start %s, too
+          Shut %s down first, or save %s until this host has changed over: virsh managedsave \
+          GUEST, and when this command has ended, virsh start GUEST.\
+          """
+              .formatted(holders.words("has", "have"), directory.path(), them, them, them));
+    }
+  }
+
+  /** Adds the steps. They come last, so that the daemon starts with its key and its settings. */
+  void addTo(Plan plan, Site site, Surroundings host, LeaseDirectory leases) throws Failure {
+    String directory = leases.path();
+    boolean isFirstOfList = !site.config().additionalStores().isEmpty() && site.isConfigured();
+    boolean moved = !isFirstOfList && !DIRECTORY.is(directory);
+    if (moved) {
+      plan.step(
+          "leases are in " + directory + " (" + DIRECTORY.file() + ")",
+          _ -> DIRECTORY.set(directory));
+    }
+    boolean served = !LockSocket.startsVirtlockd();
+    if (!served) {
+      plan.step(
+          "Leasehold answers libvirt, not virtlockd", _ -> programs.must(TAKE_OVER.toString()));
+    }
+    boolean asked = MANAGER.is(LOCKD) || MANAGER.is(SANLOCK);
+    if (!service("is-enabled")) {
+      plan.step(
+          "the daemon starts at boot", _ -> programs.must("systemctl", "-q", "enable", SERVICE));
+    }
+    // The daemon may have been started before the directory was set, by hand or by a failed setup.
+    if (moved || plan.restartsDaemon() || !service("is-active") || !DaemonInquiry.uses(leases)) {
+      plan.step(
+          "the daemon is started",
+          _ -> {
+            site.takeSettings();
+            programs.must("systemctl", "restart", SERVICE);
+          });
+    }
+    // This comes only after the daemon's restart, because from here on the daemon gives running
+    // guests leases in its directory.
+    if (!asked) {
+      plan.step("libvirt asks for leases (" + MANAGER.file() + ")", _ -> MANAGER.set(LOCKD));
+    }
+    if (!served || !asked || Doctor.isLibvirtOutdated(host)) {
+      plan.step("libvirt is restarted; guests keep running", _ -> restartLibvirt());
+    }
+    // The daemon gives these leases by itself, so the steps have no work of their own.
+    withoutLeases(leases)
+        .forEach(guest -> plan.step("guest " + guest + " gets its leases while it runs", _ -> {}));
+  }
+
+  /** Guests that run and write to disks, and have no leases of the daemon. */
+  static List<String> withoutLeases(LeaseDirectory directory) {
+    LocalHost host = LocalHost.ask(directory);
+    return RunningGuest.allWriters(ConfigFiles.RUNNING_GUESTS).stream()
+        .filter(guest -> !host.hasLeases(guest))
+        .map(RunningGuest::name)
+        .toList();
+  }
+
+  /**
+   * Fails if guests or other holders run here. The daemon would not stop while leases are held, and
+   * guests would keep running unprotected.
+   */
+  static void requireNobody(LeaseDirectory directory) throws Failure {
+    HolderNames holders = LocalHost.ask(directory).everybody();
+    RunningGuest.allWriters(ConfigFiles.RUNNING_GUESTS)
+        .forEach(guest -> holders.addGuest(guest.name()));
+    if (!holders.isEmpty()) {
+      throw new Failure(
+          ExitCode.LEASE_BUSY,
+          ("the daemon cannot be stopped, since %s here, and other hosts could take the disks:"
+                  + " shut %s down first")
+              .formatted(holders.words("runs", "run"), holders.them()));
+    }
+  }
+
+  /** Adds the steps that undo {@link #addTo}, and the line that keeps a host out of HA. */
+  void addRemovalTo(Plan plan, Machine machine) throws Failure {
+    for (ConfLine line : List.of(MANAGER, DIRECTORY, HaPart.optOut(machine))) {
+      if (line.isOurs()) {
+        plan.step(line.key() + " is in " + line.file() + " as before", _ -> line.restore());
+      }
+    }
+    // If libvirt used its lockd driver before the setup, virtlockd answered it.
+    if (!MANAGER.isOurs() && MANAGER.is(LOCKD) && isServing()) {
+      plan.step("virtlockd answers libvirt, as before", _ -> giveBack());
+    }
+    if (service("is-enabled") || service("is-active")) {
+      plan.step(
+          "the daemon is stopped, and not started at boot",
+          _ -> programs.must("systemctl", "--quiet", "disable", "--now", SERVICE));
+    }
+    if (!plan.isEmpty()) {
+      plan.step("libvirt is restarted", _ -> restartLibvirt());
+    }
+  }
+
+  private static boolean isServing() {
+    return DROP_INS.stream()
+        .anyMatch(link -> Files.exists(Path.of(link), LinkOption.NOFOLLOW_LINKS));
+  }
+
+  private void giveBack() throws Failure {
+    programs.must("rm", "-f", DROP_INS.getFirst(), DROP_INS.getLast());
+    programs.must("systemctl", "daemon-reload");
+  }
+
+  /**
+   * Restarts libvirtd or virtqemud if it runs; else the next connection starts it. The names are
+   * patterns, because a pattern without a match is no error.
+   */
+  private void restartLibvirt() throws Failure {
+    programs.must("systemctl", "try-restart", "virtqemu[d].service", "libvirt[d].service");
+  }
+
+  /** Asks systemctl about the daemon's unit, e.g. {@code is-active}. */
+  private boolean service(String question) {
+    return programs.succeeds("systemctl", "--quiet", question, SERVICE);
+  }
+}

@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.setup;
+
+import dev.leasehold.cli.cluster.Configuration;
+import dev.leasehold.cli.libvirt.FailoverInquiry;
+import dev.leasehold.cluster.HostRecord;
+import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.cluster.store.LockspaceSnapshot;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.hostdaemon.DaemonAnswer;
+import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.console.hostdaemon.DaemonReport;
+import dev.leasehold.console.hostdaemon.DaemonSpace;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Predicate;
+
+/** Waits until the changes of a setup have taken effect, so that its last line is true. */
+final class Settling {
+  /** The longest time to wait for the daemon, whose join takes several io timeouts. */
+  private static final Duration PATIENCE = Duration.ofSeconds(90);
+
+  private static final Duration POLL = Duration.ofMillis(500);
+
+  private final Machine machine;
+  private final LeaseDirectory leases;
+  private final Terminal terminal;
+
+  Settling(Machine machine, LeaseDirectory leases, Terminal terminal) {
+    this.machine = machine;
+    this.leases = leases;
+    this.terminal = terminal;
+  }
+
+  /**
+   * Waits until the daemon has joined, and returns false after a timeout or an obstacle. No guest
+   * can get a lease before the join.
+   */
+  boolean awaitJoin() {
+    terminal.progress("joining the other hosts, which takes some ten seconds");
+    await(PATIENCE, daemon -> isHindered(daemon) || isWell(daemon));
+    DaemonAnswer daemon = ask();
+    return isWell(daemon) && !isHindered(daemon);
+  }
+
+  /**
+   * Waits for the host that has just created the cluster, which can be asked for its key once it
+   * has joined, and has sealed its records.
+   */
+  Site awaitFounder(Site before) throws Failure {
+    terminal.progress("waiting until that host has joined");
+    long end = System.nanoTime() + PATIENCE.toNanos();
+    while (true) {
+      Site site = Site.read(machine, before.files(), before.store());
+      boolean isSealed = !site.settings().switchesHaOn() || !site.keyIds().isEmpty();
+      if ((!site.others().isEmpty() && isSealed) || System.nanoTime() > end) {
+        return site;
+      }
+      HostPorts.pause().sleep(POLL);
+    }
+  }
+
+  /** Waits for the effects of a plan, prints the first line of the status, and returns its code. */
+  int finish(Plan plan) throws Failure {
+    boolean joined = awaitJoin();
+    // The configuration is read again, because it now has the cluster's settings.
+    LeaseholdConfig config = Configuration.read(Optional.empty()).config();
+    if (joined && !LibvirtPart.usesPlugin()) {
+      terminal.progress("waiting until the running guests have their leases");
+      await(PATIENCE, this::haveGuestsSettled);
+    }
+    if (joined && !plan.isEmpty() && plan.toDo().isEmpty()) {
+      terminal.progress("waiting until HA is in effect, and the other hosts have answered");
+      // A host is named as a witness once it was seen to renew, which takes two renewals.
+      await(
+          Duration.ofSeconds(6L * config.ioTimeout() + 10),
+          daemon -> isWell(daemon) && hasSettled(daemon, config));
+    }
+    Programs.Result status = machine.programs().run("leasehold", "status");
+    List<String> guests = joined ? List.of() : LibvirtPart.withoutLeases(leases);
+    if (!guests.isEmpty()) {
+      terminal.say(
+          "still without leases: "
+              + String.join(", ", guests)
+              + "; when \"leasehold status\" says that this host has joined, run this again");
+    }
+    terminal.print((status.out() + status.err()).lines().findFirst().orElse("") + "\n");
+    printToDo(plan.toDo().isEmpty() ? missingForHa() : plan.toDo(), terminal);
+    return guests.isEmpty() ? status.code() : ExitCode.NO.number();
+  }
+
+  static void printToDo(List<String> lines, Terminal terminal) {
+    lines.forEach(line -> terminal.print("Still to do: " + Printable.line(line) + "\n"));
+  }
+
+  private List<String> missingForHa() throws Failure {
+    LeaseholdConfig config = Configuration.read(Optional.empty()).config();
+    return config.restarts().optsOut() && HaPart.optOut(machine).isOurs()
+        ? List.of()
+        : FailoverInquiry.missingHere(leases, config).stream()
+            .map(it -> it.remedy().isEmpty() ? it.words() : it.words() + "; " + it.remedy())
+            .toList();
+  }
+
+  /** The daemon reports guests without leases only periodically, so both views must agree. */
+  private boolean haveGuestsSettled(DaemonAnswer daemon) {
+    return !daemon.problems(ProblemKind.SPLIT_BRAIN).isEmpty()
+        || (daemon.problems(ProblemKind.GUEST_WITHOUT_LEASES).isEmpty()
+            && LibvirtPart.withoutLeases(leases).isEmpty());
+  }
+
+  private boolean hasSettled(DaemonAnswer daemon, LeaseholdConfig config) {
+    try {
+      LeaseStore store = leases.store();
+      long own = daemon.here().orElseThrow().hostId();
+      boolean hasKey = ClusterKey.exists(machine.keyFile());
+      boolean wantsHa =
+          hasKey
+              && !config.restarts().optsOut()
+              && ClusterSettings.read(store.records()).switchesHaOn();
+      if (wantsHa
+          && HostRecord.read(store.records(), own).filter(HostRecord::hasFailover).isEmpty()) {
+        return false;
+      }
+      LockspaceSnapshot lockspace =
+          store.lockspace().orElseThrow(() -> new IOException("no lockspace"));
+      if (!lockspace.first().hasLeaseholdFormat() || config.outages().tolerance().isZero()) {
+        return true;
+      }
+      boolean hasOthers =
+          lockspace.members().stream().anyMatch(it -> it.ownerId() != own && isDaemon(it));
+      return (hasOthers && !hasKey)
+          || daemon.said().flatMap(DaemonReport::report).stream()
+              .flatMap(report -> report.outages().stream())
+              .anyMatch(
+                  outage -> outage.store().equals(store.path()) && isSurvived(outage, hasOthers));
+    } catch (IOException | LeaseException e) {
+      return true; // The status reports that the store cannot be read.
+    }
+  }
+
+  private static boolean isDaemon(LeaderRecord member) {
+    return !member.hasFlag(LeaderRecord.DECLARED_DEAD)
+        && !HostNames.isRun(member.resourceName().toString());
+  }
+
+  /**
+   * Whether the daemon's outlook on an outage is good, and is going to stay so. A host that has
+   * just joined needs nobody's promise only because it has not seen the other hosts renew yet.
+   */
+  static boolean isSurvived(Report.Outage outage, boolean hasOthers) {
+    return outage.obstacle().isEmpty()
+        && (!hasOthers || !outage.witnesses().isEmpty() || outage.announcedUntil().isPresent());
+  }
+
+  private static boolean isHindered(DaemonAnswer daemon) {
+    return daemon.said().flatMap(DaemonReport::obstacle).isPresent();
+  }
+
+  private static boolean isWell(DaemonAnswer daemon) {
+    return daemon.here().filter(space -> space.health() == DaemonSpace.Health.WELL).isPresent();
+  }
+
+  private DaemonAnswer ask() {
+    return DaemonInquiry.ask(leases, System.getenv());
+  }
+
+  private void await(Duration patience, Predicate<DaemonAnswer> condition) {
+    long end = System.nanoTime() + patience.toNanos();
+    while (!condition.test(ask()) && System.nanoTime() < end) {
+      HostPorts.pause().sleep(POLL);
+    }
+  }
+}

@@ -1,0 +1,257 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.setup;
+
+import dev.leasehold.cli.cluster.AcceptedRisks;
+import dev.leasehold.cli.cluster.ClusterStores;
+import dev.leasehold.cli.cluster.Configuration;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.console.Command;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.area.LockspaceAreaReader;
+import dev.leasehold.console.args.Arguments;
+import dev.leasehold.console.args.CommandSpec;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.disk.LeaseDirectories;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.daemon.config.BadOption;
+import dev.leasehold.daemon.config.DaemonOption;
+import dev.leasehold.daemon.config.DaemonOptions;
+import dev.leasehold.daemon.config.SanlockConf;
+import dev.leasehold.guests.check.LocalDirectoriesCheck;
+import dev.leasehold.guests.check.OutageCheck;
+import dev.leasehold.guests.check.ReplicationCheck;
+import dev.leasehold.guests.check.Surroundings;
+import dev.leasehold.linux.Account;
+import dev.leasehold.linux.HostName;
+import dev.leasehold.ondisk.HostNames;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.OptionalInt;
+
+/** {@code leasehold setup}: shows the plan for this host, asks once, and carries the plan out. */
+public final class SetupCommand implements Command {
+  private final Programs programs = Programs.REAL;
+
+  @Override
+  public CommandSpec spec() {
+    return CommandSpec.of("setup", "set this host up: disk leases, high availability, a watchdog")
+        .described(
+            "Run it as root on every host, with the directory that all of them share. It lists its"
+                + " changes and asks once. Guests keep running. Instead of a directory it takes a"
+                + " block device that all hosts see. One that is all zero is formatted; one that"
+                + " holds anything else than leases is refused.",
+            "A new cluster gets disk leases and high availability (HA), and its guests survive an"
+                + " outage of the storage. Each of its hosts gets the cluster key, with ssh from"
+                + " another host, a watchdog, and an open UDP port. Options turn each part off.",
+            "A cluster that an older version or sanlock has created gets only disk leases. The"
+                + " command names what it lacks, and adds the parts that options ask for.",
+            "Settings that are correct already stay, so a second run changes nothing. --remove"
+                + " restores the previous configuration.",
+            "The exit code is that of \"leasehold status\" at the end: 0 if guests are protected."
+                + " With --dry-run it is 0 if nothing is to be changed, else 1.")
+        .with(options())
+        .taking("[DIRECTORY]")
+        .example("leasehold setup /mnt/share/leases", "Sets this host up.")
+        .example(
+            "leasehold setup --ha --watchdog /mnt/share/leases",
+            "Adds HA and a watchdog on a site that an older version has set up.")
+        .example(
+            "leasehold setup --yes --accept shared /srv/leases",
+            "Sets up a host that shares its disks with no other one.");
+  }
+
+  private static Option[] options() {
+    List<Option> all = new ArrayList<>();
+    all.add(Option.flag("yes", "Do not ask for confirmation."));
+    all.add(Option.flag("dry-run", "Show what would be changed, and change nothing."));
+    all.addAll(Choices.OPTIONS);
+    all.add(Option.flag("remove", "Undo the setup. Give no directory with this option."));
+    all.add(AcceptedRisks.OPTION);
+    return all.toArray(Option[]::new);
+  }
+
+  @Override
+  public int run(Arguments arguments, Terminal terminal) throws Failure {
+    boolean remove = arguments.flag("remove");
+    if (remove == !arguments.operands().isEmpty()) {
+      throw new UsageException(
+          "give either the directory that all hosts share, or --remove: " + spec().usage());
+    }
+    LibvirtPart.requireHost();
+    // With --remove there is no operand, and this path is not used.
+    Path directory = Path.of(String.join("", arguments.operands())).toAbsolutePath().normalize();
+    LeaseDirectory leases = new LeaseDirectory(directory.toString(), LeaseDirectory.Origin.NAMED);
+    return remove ? remove(leases, arguments, terminal) : setUp(leases, arguments, terminal);
+  }
+
+  private int setUp(LeaseDirectory leases, Arguments arguments, Terminal terminal) throws Failure {
+    Choices choices = Choices.of(arguments);
+    ConfigFiles files = Configuration.read(Optional.empty());
+    LeaseholdConfig config = files.config();
+    Surroundings host = Configuration.host();
+    LeaseStore store = leases.store();
+    LibvirtPart.requireFit(host, config, store);
+    Optional<String> preparation =
+        ClusterStores.plan(store, config, AcceptedRisks.of(arguments), terminal);
+    ClusterStores.requireSafe(
+        ReplicationCheck.ofAllGuests(), AcceptedRisks.of(arguments), terminal);
+    LibvirtPart.requireNobodyElsewhere(leases);
+    LibvirtPart.requireTogether(config, Path.of(leases.path()), terminal);
+
+    Machine machine = machine(config.hostName().orElseGet(HostName::current), daemonUser());
+    Settling settling = new Settling(machine, leases, terminal);
+    Site site = Site.read(machine, files, store);
+    while (true) {
+      printHosts(leases, terminal);
+      Plan plan = planOfParts(site, choices, preparation);
+      new LibvirtPart(programs).addTo(plan, site, host, leases);
+      noteStorage(plan, site, choices, host);
+      terminal.print(plan.text());
+      if (arguments.flag("dry-run")) {
+        Settling.printToDo(plan.toDo(), terminal);
+        return (plan.isEmpty() ? ExitCode.OK : ExitCode.NO).number();
+      }
+      if (!isAgreed(plan, arguments, terminal)) {
+        return ExitCode.NO.number();
+      }
+      plan.carryOut(terminal, settling::awaitJoin);
+      if (!plan.isAbandoned()) {
+        terminal.print(plan.isEmpty() ? "" : "Done.\n");
+        return settling.finish(plan);
+      }
+      terminal.print("Another host has just created the cluster, so this host joins it.\n");
+      site = settling.awaitFounder(site);
+    }
+  }
+
+  /**
+   * Plans all that must be in place before the daemon starts.
+   *
+   * @param preparation what has to be done to the storage first, in words; empty if nothing
+   */
+  static Plan planOfParts(Site site, Choices choices, Optional<String> preparation) throws Failure {
+    Plan plan = new Plan();
+    StorePart.addTo(plan, site, choices, preparation);
+    KeyPart.addTo(plan, site, choices);
+    HaPart.addTo(plan, site, choices);
+    WatchdogPart.addTo(plan, site, choices);
+    FirewallPart.addTo(plan, site, choices);
+    if (site.isFounder()) {
+      plan.stepAfterJoin("", _ -> site.endFounding());
+    }
+    return plan;
+  }
+
+  private static void noteStorage(Plan plan, Site site, Choices choices, Surroundings host) {
+    String store = site.store().path();
+    List<Finding> found = new ArrayList<>(LocalDirectoriesCheck.of(host, site.config(), store));
+    if (choices.outages().isWanted(site)) {
+      OutageCheck.of(host, site.config(), List.of(store)).stream()
+          .filter(it -> it.level() != Finding.Level.OK)
+          .forEach(found::add);
+    }
+    found.forEach(it -> plan.note(it.words() + "; " + it.remedy() + "."));
+  }
+
+  private int remove(LeaseDirectory leases, Arguments arguments, Terminal terminal) throws Failure {
+    LibvirtPart.requireNobody(leases);
+    Machine machine = machine(HostName.current(), OptionalInt.empty());
+    Plan plan = new Plan();
+    new LibvirtPart(programs).addRemovalTo(plan, machine);
+    WatchdogPart.addRemovalTo(plan, machine);
+    FirewallPart.addRemovalTo(plan, machine);
+    terminal.print(plan.text());
+    if (plan.isEmpty()) {
+      return ExitCode.OK.number();
+    }
+    if (arguments.flag("dry-run") || !isAgreed(plan, arguments, terminal)) {
+      return ExitCode.NO.number();
+    }
+    LibvirtPart.requireNobody(
+        leases); // Check again, because the user may have taken long to answer.
+    plan.carryOut(terminal, () -> {});
+    terminal.print("Done.\n");
+    return ExitCode.OK.number();
+  }
+
+  private Machine machine(String name, OptionalInt daemonUser) throws Failure {
+    return new Machine(
+        Path.of("/"),
+        ConfigFiles.LEASEHOLD,
+        StateDirectory.path(),
+        name,
+        LibvirtPart.usesPlugin(),
+        daemonUser,
+        programs);
+  }
+
+  /** The user that {@code uname} in sanlock.conf names; empty if it names none. */
+  private static OptionalInt daemonUser() throws Failure {
+    DaemonOptions options = new DaemonOptions();
+    try {
+      SanlockConf.read(SanlockConf.DEFAULT, options);
+    } catch (BadOption e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, e.words(), e);
+    }
+    return options.text(DaemonOption.UNAME).flatMap(Account::ofUser).stream()
+        .mapToInt(Account::uid)
+        .filter(uid -> uid != 0)
+        .findFirst();
+  }
+
+  private static boolean isAgreed(Plan plan, Arguments arguments, Terminal terminal)
+      throws Failure {
+    if (plan.isEmpty() || arguments.flag("yes")) {
+      return true;
+    }
+    Optional<String> answer = terminal.ask("Change that? [y/N] ");
+    if (answer.isEmpty()) {
+      throw new UsageException(
+          "there is no terminal to ask for confirmation: add --yes, or --dry-run");
+    }
+    boolean isYes = List.of("y", "yes").contains(answer.get().strip().toLowerCase(Locale.ROOT));
+    if (!isYes) {
+      terminal.print("Nothing was changed.\n");
+    }
+    return isYes;
+  }
+
+  /** Names the hosts that use the store, so that the administrator notices a wrong directory. */
+  private static void printHosts(LeaseDirectory leases, Terminal terminal) throws Failure {
+    List<String> names = hosts(leases);
+    terminal.print(
+        names.isEmpty()
+            ? "No host has leases in "
+                + leases.path()
+                + " yet. If others are set up already, this is the wrong directory.\n"
+            : leases.path() + " has the leases of " + String.join(", ", names) + ".\n");
+    for (LeaseDirectory additional : LeaseDirectories.additional(leases, true)) {
+      terminal.print(
+          additional.shown() + " is an additional store of that cluster; mount it, too.\n");
+    }
+  }
+
+  private static List<String> hosts(LeaseDirectory directory) throws Failure {
+    List<String> names = List.of();
+    if (directory.store().hasLockspace()) {
+      try (LockspaceAreaReader reader = LockspaceAreaReader.open(directory, HostPorts.storage())) {
+        names =
+            HostNames.ofCluster(
+                reader.read().notRetired(directory.store().records()).stream()
+                    .map(slot -> slot.record().resourceName()));
+      }
+    }
+    return names;
+  }
+}

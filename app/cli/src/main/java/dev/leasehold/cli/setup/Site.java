@@ -1,0 +1,227 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.setup;
+
+import dev.leasehold.cli.cluster.WritableGuests;
+import dev.leasehold.cluster.HostRecord;
+import dev.leasehold.cluster.KnownStore;
+import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.ConfException;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.cluster.store.LockspaceSnapshot;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.guests.record.GuestStore;
+import dev.leasehold.guests.record.SealedHaRecord;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.LockspaceIdentity;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+
+/**
+ * The cluster that this host is to belong to, as the setup finds it. Whoever can write to the store
+ * can forge all that is read there, so only {@code isFounder}, which rests on this host's own disk
+ * or on a missing lockspace, lets the setup switch HA on.
+ *
+ * @param files this host's configuration
+ * @param lockspace empty if the store has none yet
+ * @param isFounder whether this host creates the cluster, or has begun to and was interrupted
+ * @param hasDefaults whether hosts get the optional parts without an option. That is false for a
+ *     cluster that an older version, a daemon or sanlock has created
+ * @param settings the cluster's settings
+ * @param others the records of the other hosts, those of present members first
+ * @param keyIds the ids of the keys with which the store's records claim to be sealed
+ */
+record Site(
+    Machine machine,
+    ConfigFiles files,
+    LeaseStore store,
+    Optional<LockspaceSnapshot> lockspace,
+    boolean isFounder,
+    boolean hasDefaults,
+    ClusterSettings settings,
+    List<HostRecord> others,
+    List<String> keyIds) {
+  /** The record in the store of a cluster that {@link #hasDefaults}. */
+  private static final String DEFAULTS = "setup";
+
+  private static final RecordKind DEFAULTS_KIND = new RecordKind(DEFAULTS, 1);
+
+  /** The note of a host that has not finished creating a cluster, with that cluster's identity. */
+  private static final String FOUNDING = "founding";
+
+  private static final RecordKind FOUNDING_KIND = new RecordKind(FOUNDING, 1);
+
+  /**
+   * Reads the store.
+   *
+   * @throws Failure also if this host knows another lockspace at that path
+   */
+  static Site read(Machine machine, ConfigFiles files, LeaseStore store) throws Failure {
+    try {
+      Optional<LockspaceSnapshot> lockspace =
+          store.hasLockspace() ? store.lockspace() : Optional.empty();
+      KnownStore known = new KnownStore(machine.system(), store);
+      if (lockspace.isEmpty()) {
+        known.requireNew();
+        return new Site(
+            machine,
+            files,
+            store,
+            lockspace,
+            true,
+            !movesOlderSite(machine, files, store),
+            ClusterSettings.NONE,
+            List.of(),
+            List.of());
+      }
+      known.requireSame(lockspace.get().identity());
+      Optional<Fields> founding = machine.notes().read(FOUNDING, FOUNDING_KIND);
+      boolean isFounder =
+          founding.isPresent()
+              && lockspace.get().has(founding.get().get("identity", UUID::fromString));
+      return new Site(
+          machine,
+          files,
+          store,
+          lockspace,
+          isFounder,
+          isFounder ? founding.get().get("defaults", Boolean::parseBoolean) : isMarked(store),
+          ClusterSettings.read(store.records()),
+          others(machine, store, lockspace.get()),
+          isFounder ? List.of() : guests(machine, files.config(), store).claimedKeyIds());
+    } catch (LeaseFailure e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, e.words(), e);
+    } catch (IOException | LeaseException e) {
+      throw new Failure(
+          ExitCode.BAD_CONFIGURATION,
+          "the cluster's records in %s cannot be read: %s\n\"leasehold check\" and \"leasehold settings\" say more."
+              .formatted(store.path(), Reason.of(e)),
+          e);
+    }
+  }
+
+  /** Whether this host comes from another store whose cluster does not have the defaults. */
+  private static boolean movesOlderSite(Machine machine, ConfigFiles files, LeaseStore store) {
+    StoreAddress former = files.config().primary();
+    return files.place(Key.DISK_LEASE_DIR).isPresent()
+        && !former.path().equals(store.path())
+        && !isMarked(LeaseStore.at(machine.system(), former));
+  }
+
+  private static boolean isMarked(LeaseStore store) {
+    try {
+      return store.records().read(DEFAULTS, DEFAULTS_KIND).isPresent();
+    } catch (IOException e) {
+      return false; // Without the record, the setup changes less, and names what it leaves out.
+    }
+  }
+
+  private static List<HostRecord> others(
+      Machine machine, LeaseStore store, LockspaceSnapshot lockspace) throws IOException {
+    List<Long> members = lockspace.members().stream().map(LeaderRecord::ownerId).toList();
+    return HostRecord.readAll(store.records()).stream()
+        .filter(host -> !host.name().equals(machine.name()))
+        .sorted(
+            Comparator.comparing((HostRecord host) -> !members.contains(host.member().hostId()))
+                .thenComparing(host -> host.member().hostId()))
+        .toList();
+  }
+
+  LeaseholdConfig config() {
+    return files.config();
+  }
+
+  /** Whether this host's configuration names the store already. */
+  boolean isConfigured() {
+    return config().diskLeaseDir().equals(store.path());
+  }
+
+  /** The sealed default for HA, with the key and the lockspace that exist at the time of use. */
+  SealedHaRecord sealedHa() {
+    return guests(machine, config(), store).haSetting();
+  }
+
+  /**
+   * The identity of the cluster comes from the lockspace, because this host may not have joined.
+   */
+  private static GuestStore guests(Machine machine, LeaseholdConfig config, LeaseStore store) {
+    return new GuestStore(
+        store.guestRecords(() -> WritableGuests.claim(config)),
+        machine.keyFile(),
+        machine.state(),
+        () -> identityOf(store));
+  }
+
+  private static Optional<UUID> identityOf(LeaseStore store) {
+    try {
+      return store.lockspace().flatMap(LockspaceSnapshot::identity).map(LockspaceIdentity::id);
+    } catch (LeaseException e) {
+      return Optional.empty(); // The caller reports that this host has not joined.
+    }
+  }
+
+  /** Notes on this host's disk that it is about to create the cluster with this identity. */
+  void beginFounding(UUID identity) throws IOException {
+    machine
+        .notes()
+        .replace(
+            FOUNDING,
+            FOUNDING_KIND.encode(
+                new Fields().put("identity", identity).put("defaults", hasDefaults)));
+  }
+
+  /** Lets the hosts that are set up later know whether the cluster has the defaults. */
+  void mark() throws IOException {
+    if (hasDefaults) {
+      store.records().replace(DEFAULTS, DEFAULTS_KIND.encode(new Fields()));
+    }
+  }
+
+  void endFounding() throws IOException {
+    machine.notes().remove(FOUNDING);
+  }
+
+  /** This host's copy of the cluster's settings, from which its daemon starts. */
+  ClusterSettings settingsCopy() {
+    return ClusterSettings.remembered(machine.settingsCopy(), store.path());
+  }
+
+  /**
+   * Sets a key for the cluster before this host's daemon starts. This host's copy gets only that
+   * key, because the other values in the store are not checked yet.
+   */
+  void set(Key key, String value) throws IOException, Failure {
+    try {
+      settingsCopy().with(key, Optional.of(value)).remember(machine.settingsCopy(), store.path());
+      ClusterSettings.read(store.records()).with(key, Optional.of(value)).write(store.records());
+    } catch (ConfException e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, e.words(), e);
+    }
+  }
+
+  /**
+   * Copies the cluster's settings, so that a new host has them at the first start of its daemon.
+   */
+  void takeSettings() throws IOException {
+    // If the store has no settings, this host keeps its copy, from which the daemon restores them.
+    if (store.records().read(ClusterSettings.RECORD).isPresent()) {
+      // If a value is refused, the daemon refuses it too, and reports the cause.
+      ClusterSettings.read(store.records())
+          .acceptedOver(settingsCopy(), sealedHa())
+          .settings()
+          .remember(machine.settingsCopy(), store.path());
+    }
+  }
+}

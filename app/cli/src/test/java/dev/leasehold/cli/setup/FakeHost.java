@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.setup;
+
+import dev.leasehold.cli.cluster.ClusterStores;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.args.Arguments;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+
+/** A host in a directory, with a real lease store and programs that only record their calls. */
+final class FakeHost {
+  final Machine machine;
+  final LeaseStore store;
+  final List<String> commands = new ArrayList<>();
+
+  /** What programs answer, by the end of their command line. All other queries fail. */
+  private final Map<String, Programs.Result> answers = new HashMap<>();
+
+  private final ByteArrayOutputStream printed = new ByteArrayOutputStream();
+
+  FakeHost(Path directory, String name) throws IOException {
+    this(directory, name, false);
+  }
+
+  FakeHost(Path directory, String name, boolean usesPlugin) throws IOException {
+    Path root = Files.createDirectories(directory.resolve(name));
+    Path conf = Files.writeString(root.resolve("leasehold.conf"), "");
+    machine =
+        new Machine(
+            root, conf, root.resolve("state"), name, usesPlugin, OptionalInt.empty(), this::run);
+    store =
+        LeaseStore.at(
+            machine.system(), StoreAddress.primary(directory.resolve("leases").toString()));
+    answer("modprobe --dry-run softdog", "");
+  }
+
+  private Programs.Result run(List<String> command) {
+    String line = String.join(" ", command);
+    commands.add(line);
+    boolean isChange =
+        line.matches(".*( enable | disable | restart |--add-|--remove|ufw allow|ufw delete).*");
+    return answers.keySet().stream()
+        .filter(line::endsWith)
+        .max(Comparator.comparing(String::length))
+        .map(answers::get)
+        .orElse(new Programs.Result(isChange ? 0 : 1, "", "it fails"));
+  }
+
+  /** Makes the commands that end with this text succeed with this output. */
+  void answer(String end, String out) {
+    answers.put(end, new Programs.Result(0, out, ""));
+  }
+
+  void write(String file, String text) throws IOException {
+    Files.createDirectories(machine.file(file).getParent());
+    Files.writeString(machine.file(file), text);
+  }
+
+  Site site() throws Exception {
+    ConfigFiles files =
+        ConfigFiles.read(machine.conf(), machine.file("/qemu-sanlock.conf"))
+            .withClusterSettings(machine.state());
+    return Site.read(machine, files, store);
+  }
+
+  Plan plan(String... options) throws Exception {
+    Map<String, List<String>> given = new HashMap<>();
+    for (String option : options) {
+      List<String> words = List.of(option.split("=", 2));
+      given.put(words.getFirst(), words.subList(1, words.size()));
+    }
+    return SetupCommand.planOfParts(
+        site(), Choices.of(new Arguments(given, List.of(), List.of())), Optional.empty());
+  }
+
+  void carryOut(Plan plan) throws Failure {
+    PrintStream stream = new PrintStream(printed, true, StandardCharsets.UTF_8);
+    plan.carryOut(new Terminal(stream, stream, false), () -> {});
+  }
+
+  /** Carries a plan out, and does what the steps for the daemon do before they start it. */
+  Plan setUp(String... options) throws Exception {
+    Plan plan = plan(options);
+    carryOut(plan);
+    new ConfLine(machine.conf(), "disk_lease_dir").set(store.path());
+    site().takeSettings();
+    return plan;
+  }
+
+  /** Writes a host record, as a daemon or a forger does. */
+  void publish(int hostId, String name, String... addresses) throws IOException {
+    Fields fields =
+        new Fields()
+            .put("generation", 1)
+            .put("name", name)
+            .put("version", "1")
+            .put("watchdog", true)
+            .put("room", 0)
+            .put("fire_timeout", 60)
+            .putAll("address", List.of(addresses));
+    store.records().replace("host-" + hostId, new RecordKind("host", 1).encode(fields));
+  }
+
+  String key() throws IOException {
+    return Files.readString(machine.keyFile());
+  }
+
+  boolean hasHa() throws Exception {
+    return site().config().restarts().wants(false);
+  }
+
+  boolean hasLeaseholdFormat() {
+    return ClusterStores.hasLeaseholdFormat(store);
+  }
+
+  String printed() {
+    return printed.toString(StandardCharsets.UTF_8);
+  }
+}

@@ -1,0 +1,372 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.setup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.leasehold.cluster.KnownStore;
+import dev.leasehold.cluster.OutagePreparation;
+import dev.leasehold.cluster.StoreFormat;
+import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.ondisk.Name;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What the parts of a setup give to a new cluster, to a further host, and to an existing site. */
+class SetupPlanTest {
+  private static final String UNIT = "leasehold-watchdog@softdog.service";
+  private static final String UFW =
+      "Status: active\nDefault: deny (incoming), allow (outgoing)\n22/tcp   ALLOW IN   Anywhere\n";
+
+  @TempDir private Path directory;
+  private FakeHost kvm1;
+  private FakeHost kvm2;
+
+  @BeforeEach
+  void createHosts() throws IOException {
+    kvm1 = new FakeHost(directory, "kvm1");
+    kvm2 = new FakeHost(directory, "kvm2");
+  }
+
+  /** Sets kvm1 up, and lets kvm2 reach it with ssh. */
+  private void foundCluster() throws Exception {
+    kvm1.setUp();
+    kvm1.publish(1, "kvm1", "10.0.0.1:7655");
+    kvm2.answer("-- kvm1 leasehold key export", kvm1.key());
+  }
+
+  /** Creates the lockspace as a daemon of version 0.2.0 does. */
+  private void createOlderSite() throws Exception {
+    LeaseholdConfig config = kvm1.site().config();
+    kvm1.store.prepare(UUID.randomUUID(), config, _ -> {});
+    kvm1.store.createLockspace(UUID.randomUUID(), config);
+    kvm1.publish(1, "kvm1");
+  }
+
+  private static List<String> sshOf(FakeHost host) {
+    return host.commands.stream().filter(line -> line.contains("ssh ")).toList();
+  }
+
+  @Test
+  void aNewClusterGetsEverythingBeforeItsDaemonStarts() throws Exception {
+    kvm1.answer("ufw status verbose", UFW);
+    assertThat(kvm1.plan("yes").text())
+        .contains("Leasehold's format", "all guests have HA", "softdog", "UDP port 7655");
+    assertThat(directory.resolve("leases")).as("a plan changes nothing").doesNotExist();
+
+    kvm1.setUp("yes");
+
+    assertThat(kvm1.hasLeaseholdFormat()).isTrue();
+    assertThat(kvm1.hasHa()).isTrue();
+    assertThat(kvm1.site().sealedHa().read()).contains("all");
+    assertThat(kvm1.commands)
+        .contains(
+            "systemctl --quiet enable " + UNIT, "systemctl restart " + UNIT, "ufw allow 7655/udp");
+    kvm1.write("/dev/watchdog", "");
+    kvm1.answer("ufw status verbose", UFW + "7655/udp   ALLOW IN   Anywhere\n");
+    assertThat(kvm1.plan("yes").text()).isEqualTo("Nothing is to be changed on this host.\n");
+  }
+
+  /** sanlock 5 checks only the record of its own host id, so none may be left in its format. */
+  @Test
+  void aNewLockspaceIsWhatAConversionLeaves() throws Exception {
+    kvm1.setUp();
+    Path lockspace = Path.of(kvm1.store.address().lockspacePath());
+    byte[] created = Files.readAllBytes(lockspace);
+    OutagePreparation conversion =
+        new OutagePreparation(kvm1.machine.system(), kvm1.store, _ -> {});
+    conversion.convert(StoreFormat.LEASEHOLD, _ -> {});
+    assertThat(lockspace).hasBinaryContent(created);
+  }
+
+  @Test
+  void optionsTurnEachPartOff() throws Exception {
+    kvm1.answer("ufw status verbose", UFW);
+    kvm1.setUp("no-ha", "sanlock-format", "no-watchdog", "no-open-port");
+    assertThat(kvm1.hasLeaseholdFormat()).isFalse();
+    assertThat(kvm1.hasHa()).isFalse();
+    assertThat(kvm1.commands).isEmpty();
+    assertThat(kvm1.plan("no-watchdog", "no-open-port").isEmpty())
+        .as("a later run leaves the cluster's parts alone")
+        .isTrue();
+    assertThatThrownBy(() -> kvm1.plan("ha", "no-ha")).hasMessageContaining("contradict");
+  }
+
+  @Test
+  void aFurtherHostFetchesTheKeyAndStartsWithHa() throws Exception {
+    foundCluster();
+    Plan plan = kvm2.setUp();
+    assertThat(plan.text())
+        .contains(
+            "fetched with ssh from kvm1 or 10.0.0.1", "takes part in the cluster's HA", "softdog");
+    assertThat(plan.toDo()).isEmpty();
+    assertThat(kvm2.key()).isEqualTo(kvm1.key());
+    assertThat(kvm2.hasHa()).isTrue();
+    assertThat(sshOf(kvm2)).singleElement().asString().doesNotContain("StrictHostKeyChecking");
+  }
+
+  @Test
+  void withoutSshOneLineIsMissing() throws Exception {
+    kvm1.setUp();
+    kvm1.publish(1, "kvm1", "[fd00:0:0:0:0:0:0:1]:7655");
+    Plan plan = kvm2.setUp();
+    assertThat(plan.toDo())
+        .singleElement()
+        .asString()
+        .endsWith("Run here: ssh kvm1 leasehold key export | leasehold key import");
+    assertThat(sshOf(kvm2).getLast()).endsWith("-- fd00:0:0:0:0:0:0:1 leasehold key export");
+    assertThat(kvm2.machine.keyFile()).doesNotExist();
+    assertThat(kvm2.hasHa()).isFalse();
+  }
+
+  @Test
+  void aKeyThatTheStoreDoesNotShowIsNeitherTakenNorPrinted() throws Exception {
+    foundCluster();
+    String other = ClusterKey.generate().text();
+    kvm2.answer("-- kvm1 leasehold key export", other);
+    kvm2.answer("-- 10.0.0.1 leasehold key export", "Welcome\n" + kvm1.key());
+    assertThat(kvm2.setUp().toDo()).hasSize(1);
+    assertThat(kvm2.machine.keyFile()).doesNotExist();
+    assertThat(kvm2.printed())
+        .contains("are sealed with the key", "its answer is no key")
+        .doesNotContain("leasehold-key-1");
+
+    kvm2.write("/key", other);
+    assertThatThrownBy(() -> kvm2.plan("key-file=" + kvm2.machine.file("/key")))
+        .hasMessageContaining("are sealed with the key");
+  }
+
+  @Test
+  void theKeyComesFromAFileWithoutSsh() throws Exception {
+    foundCluster();
+    String option = "key-file=" + kvm1.machine.keyFile();
+    kvm2.setUp("yes", "no-watchdog", option);
+    assertThat(kvm2.hasHa()).isTrue();
+    assertThat(sshOf(kvm2)).isEmpty();
+    assertThat(kvm2.plan("yes", "no-watchdog", option).isEmpty()).isTrue();
+  }
+
+  @Test
+  void forgedNamesDoNotReachSsh() throws Exception {
+    kvm1.setUp();
+    kvm1.publish(1, "-oProxyCommand=evil", "-oProxyCommand=evil:7655");
+    kvm1.publish(2, "evil@kvm1", "$(evil):7655");
+    kvm1.publish(3, "kvm1; evil");
+    Plan plan = kvm2.setUp();
+    assertThat(sshOf(kvm2)).isEmpty();
+    assertThat(plan.text() + plan.toDo()).doesNotContain("evil").contains("ssh HOST");
+  }
+
+  @Test
+  void withoutAPersonOnlyKnownHostsThatAreNamedLikeThisOneAreAsked() throws Exception {
+    kvm1.setUp();
+    kvm1.publish(1, "nas", "10.0.0.9:7655");
+    kvm1.publish(2, "kvm1.example.org");
+    kvm1.publish(3, "kvm13", "10.0.0.9:7655");
+    kvm2.setUp("yes");
+    assertThat(sshOf(kvm2))
+        .singleElement()
+        .asString()
+        .endsWith("-oBatchMode=yes -oStrictHostKeyChecking=yes -- kvm13 leasehold key export");
+  }
+
+  @Test
+  void anExistingSiteIsOnlyToldWhatItLacks() throws Exception {
+    createOlderSite();
+    kvm2.answer("ufw status verbose", UFW);
+    Plan plan = kvm2.plan("yes");
+    assertThat(plan.isEmpty()).as(plan.text()).isTrue();
+    assertThat(plan.text())
+        .contains(
+            "add --ha",
+            "add --watchdog",
+            "add --open-port",
+            "add --survive-outages",
+            "ssh kvm1 leasehold key export");
+    assertThat(kvm2.plan("survive-outages").text().lines().filter(line -> line.startsWith("  * ")))
+        .singleElement()
+        .asString()
+        .contains("is converted");
+    assertThat(kvm2.plan("ha", "watchdog", "open-port").text())
+        .contains(
+            "* the cluster key is fetched",
+            "* all guests have HA",
+            "* softdog is loaded",
+            "* UDP port");
+  }
+
+  @Test
+  void anExistingSiteThatMovesToANewStoreStaysAsItIs() throws Exception {
+    Files.writeString(kvm1.machine.conf(), "disk_lease_dir = \"" + directory + "/former\"\n");
+    kvm1.setUp("yes");
+    assertThat(kvm1.hasLeaseholdFormat()).isFalse();
+    assertThat(kvm1.hasHa()).isFalse();
+    assertThat(kvm2.site().hasDefaults()).isFalse();
+  }
+
+  @Test
+  void aForgedStoreDoesNotMakeTheSetupSwitchHaOn() throws Exception {
+    createOlderSite();
+    ClusterKey.generate().write(kvm2.machine.keyFile());
+    kvm1.store.records().replace("setup", new RecordKind("setup", 1).encode(new Fields()));
+    ClusterSettings.NONE.with(Key.RESTART_GUESTS, Optional.of("all")).write(kvm1.store.records());
+    kvm2.setUp("yes");
+    assertThat(kvm2.hasHa()).isFalse();
+    assertThat(kvm2.site().sealedHa().read()).isEmpty();
+  }
+
+  @Test
+  void anInterruptedFirstHostFinishesItsCluster() throws Exception {
+    Plan plan = kvm1.plan();
+    Path blocked = Files.createDirectory(kvm1.machine.keyFile());
+    assertThatThrownBy(() -> kvm1.carryOut(plan)).hasMessageContaining("cannot be written");
+    Files.delete(blocked);
+
+    assertThat(kvm2.setUp().toDo()).as("another host creates no second key").hasSize(1);
+    assertThat(kvm2.machine.keyFile()).doesNotExist();
+    kvm1.setUp();
+
+    assertThat(kvm1.hasHa()).isTrue();
+    assertThat(kvm1.site().isFounder()).isFalse();
+  }
+
+  @Test
+  void ofTwoFirstHostsOnlyOneCreatesAKey() throws Exception {
+    Plan late = kvm2.plan();
+    foundCluster();
+    kvm2.carryOut(late);
+    assertThat(late.isAbandoned()).isTrue();
+    assertThat(kvm2.machine.keyFile()).doesNotExist();
+    kvm2.setUp();
+    assertThat(kvm2.key()).isEqualTo(kvm1.key());
+  }
+
+  @Test
+  void noLockspaceIsCreatedWhereThisHostHasKnownOne() throws Exception {
+    assertThat(
+            new KnownStore(kvm1.machine.system(), kvm1.store)
+                .rememberMember(1, 1, Name.of("kvm1"), "boot"))
+        .isEmpty();
+    assertThatThrownBy(() -> kvm1.plan()).hasMessageContaining("mount the right storage");
+  }
+
+  @Test
+  void besidePacemakerOrVdsmHaStaysOff() throws Exception {
+    kvm1.write("/var/lib/pacemaker/cib/cib.xml", "<primitive id=\"ip\" type=\"IPaddr2\"/>");
+    assertThat(kvm1.plan().text()).contains("all guests have HA");
+    kvm1.write("/var/lib/pacemaker/cib/cib.xml", "<primitive id=\"web\" type=\"VirtualDomain\"/>");
+    assertThat(kvm1.plan().text())
+        .contains("HA stays off on this host, because Pacemaker")
+        .doesNotContain("all guests have HA");
+    kvm1.setUp("ha");
+    assertThat(kvm1.hasHa()).isTrue();
+    kvm1.publish(1, "kvm1");
+
+    kvm2.answer("is-enabled vdsmd.service", "");
+    assertThat(kvm2.setUp("key-file=" + kvm1.machine.keyFile()).text()).contains("because VDSM");
+    assertThat(kvm2.hasHa()).isFalse();
+    kvm2.setUp("ha");
+    assertThat(kvm2.hasHa()).isTrue();
+  }
+
+  @Test
+  void libvirtsSanlockPluginGetsSanlocksFormatAndNoHa() throws Exception {
+    FakeHost host = new FakeHost(directory, "kvm3", true);
+    assertThat(host.setUp().text()).contains("HA does not work with libvirt's sanlock plugin");
+    assertThat(host.hasLeaseholdFormat()).isFalse();
+    assertThat(host.hasHa()).isFalse();
+    assertThatThrownBy(() -> host.plan("ha")).hasMessageContaining("sanlock plugin");
+  }
+
+  @Test
+  void aHostsOwnChoiceOfHaStays() throws Exception {
+    Files.writeString(kvm1.machine.conf(), "restart_guests = \"autostart\"\n");
+    kvm1.setUp();
+    assertThat(kvm1.site().settings().restartGuests()).isEmpty();
+  }
+
+  @Test
+  void theLineOnHaNamesAShareThatFollowsLinks() throws Exception {
+    String mount = "1 0 0:40 / " + directory + " rw%s - nfs4 nas:/a rw\n";
+    kvm1.write("/proc/self/mountinfo", mount.replace("%s", ""));
+    assertThat(kvm1.plan().text())
+        .containsPattern("all guests have HA.* is mounted without nosymfollow");
+    kvm1.write("/proc/self/mountinfo", mount.replace("%s", ",nosymfollow"));
+    assertThat(kvm1.plan().text()).doesNotContain("nosymfollow");
+  }
+
+  @Test
+  void softdogIsLoadedOnlyWhereItIsNeededAndPossible() throws Exception {
+    kvm1.answer("--container", "");
+    assertThat(kvm1.plan().text())
+        .contains("because this host is a container")
+        .doesNotContain(UNIT);
+    kvm2.write("/dev/watchdog", "");
+    assertThat(kvm2.plan().text()).doesNotContain("softdog");
+    kvm2.write("/sys/module/softdog/initstate", "live");
+    assertThat(kvm2.plan().text()).contains("softdog is loaded at boot");
+    kvm2.answer("is-enabled " + UNIT, "");
+    assertThat(kvm2.plan().text()).doesNotContain("softdog");
+  }
+
+  @Test
+  void firewalldIsOpenedForHostsAndOnlyOurRulesAreRemoved() throws Exception {
+    kvm1.answer("firewall-cmd --state", "running");
+    kvm1.answer("--get-default-zone", "public\n");
+    kvm1.answer(
+        "--get-active-zones",
+        "libvirt\n"
+            + "  interfaces: virbr0\n"
+            + "public (default)\n"
+            + "  interfaces: eth0\n"
+            + "internal\n"
+            + "  interfaces: eth1\n"
+            + "trusted\n"
+            + "  sources: 10.1.0.0/16\n");
+    kvm1.answer("--zone=trusted --get-target", "ACCEPT\n");
+    kvm1.answer("firewall-cmd --zone=internal --query-port=7655/udp", "yes");
+    kvm1.setUp("no-watchdog");
+    Plan removal = new Plan();
+    FirewallPart.addRemovalTo(removal, kvm1.machine);
+    WatchdogPart.addRemovalTo(removal, kvm1.machine);
+    kvm1.carryOut(removal);
+
+    for (String change : List.of("add", "remove")) {
+      assertThat(kvm1.commands.stream().filter(line -> line.contains("--" + change)))
+          .containsExactly(
+              "firewall-cmd --zone=public --" + change + "-port=7655/udp",
+              "firewall-cmd --permanent --zone=public --" + change + "-port=7655/udp",
+              "firewall-cmd --permanent --zone=internal --" + change + "-port=7655/udp");
+    }
+  }
+
+  @Test
+  void aHostThatHasNotSeenTheOthersYetHasNotSettled() {
+    List<Report.Outage.Witness> witness = List.of(new Report.Outage.Witness("kvm1", true));
+    assertThat(Settling.isSurvived(outage(Optional.empty(), List.of()), false)).isTrue();
+    assertThat(Settling.isSurvived(outage(Optional.empty(), List.of()), true)).isFalse();
+    assertThat(Settling.isSurvived(outage(Optional.empty(), witness), true)).isTrue();
+    assertThat(Settling.isSurvived(outage(Optional.of("finish the conversion"), witness), true))
+        .isFalse();
+  }
+
+  private static Report.Outage outage(
+      Optional<String> obstacle, List<Report.Outage.Witness> witnesses) {
+    return new Report.Outage(
+        "/leases", true, obstacle, Duration.ZERO, Duration.ZERO, witnesses, Optional.empty());
+  }
+}
