@@ -177,9 +177,10 @@ class FreshDebianTest {
     assertThat(host.ok("leasehold settings")).containsPattern("(?m)^fresh .* all ");
     assertThat(host.ok("leasehold key")).contains("This host has the cluster key");
     host.ok("systemctl is-enabled leasehold-watchdog@softdog");
-    assertThat(host.ok("journalctl -u leasehold | grep -c 'Started leasehold'"))
+    String starts = "journalctl -u leasehold -o export | grep -a ^_SYSTEMD_INVOCATION_ID= | sort -u";
+    assertThat(host.ok(starts).lines())
         .as("the starts of the daemon")
-        .isEqualTo("1\n");
+        .hasSize(1);
   }
 
   private static void statusAsksForTheSetUp(DebianHost host) throws Exception {

@@ -94,7 +94,11 @@ public record Surroundings(
 
   /** Whether a process listens at the socket. */
   boolean listens(String socket) {
-    Path path = file(socket);
+    return listens(file(socket));
+  }
+
+  /** Whether a process listens at the socket with this path. */
+  public static boolean listens(Path path) {
     if (!Files.exists(path)) {
       return false;
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.setup;
 
+import dev.leasehold.guests.check.Surroundings;
 import dev.leasehold.cluster.config.WatchdogChoice;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Terminal;
@@ -37,8 +38,7 @@ final class WatchdogPart {
       }
       return;
     }
-    if (machine.programs().succeeds("systemctl", "--quiet", "is-active", "wdmd.service")
-        && Files.exists(machine.file("/run/wdmd/wdmd.sock"))) {
+    if (Surroundings.listens(machine.file("/run/wdmd/wdmd.sock"))) {
       return;
     }
     Optional<String> obstacle = obstacle(machine);
