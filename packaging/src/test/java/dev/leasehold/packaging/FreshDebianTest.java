@@ -177,10 +177,9 @@ class FreshDebianTest {
     assertThat(host.ok("leasehold settings")).containsPattern("(?m)^fresh .* all ");
     assertThat(host.ok("leasehold key")).contains("This host has the cluster key");
     host.ok("systemctl is-enabled leasehold-watchdog@softdog");
-    String starts = "journalctl -u leasehold -o export | grep -a ^_SYSTEMD_INVOCATION_ID= | sort -u";
-    assertThat(host.ok(starts).lines())
-        .as("the starts of the daemon")
-        .hasSize(1);
+    String starts =
+        "journalctl -u leasehold -o export | grep -a ^_SYSTEMD_INVOCATION_ID= | sort -u";
+    assertThat(host.ok(starts).lines()).as("the starts of the daemon").hasSize(1);
   }
 
   private static void statusAsksForTheSetUp(DebianHost host) throws Exception {

@@ -5,7 +5,6 @@ import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.linux.Mounts;
-import dev.leasehold.ondisk.ShellWord;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
@@ -40,9 +39,7 @@ public final class SymbolicLinkCheck {
                     mount.point()
                         + " is mounted without nosymfollow, so whoever can write there can have"
                         + " libvirt give a file of root's to a guest that is restarted",
-                    "add nosymfollow to its options in /etc/fstab, and run: mount -o"
-                        + " remount,nosymfollow "
-                        + ShellWord.of(mount.point())))
+                    "add nosymfollow to its options in /etc/fstab, and mount it again"))
         .toList();
   }
 }

@@ -54,9 +54,9 @@ public final class KeyCommand implements Command {
         .described(
             "The hosts authenticate their messages with a key that only they have. With HA, they"
                 + " also encrypt the definitions of their guests on the shared storage with it."
-                + " \"leasehold setup\" creates it on the first host, and fetches it on the others. Disk leases need no key."
-                + " Without an ACTION, the command shows the id of the key of each host. It needs"
-                + " root, and no action stops a guest.",
+                + " \"leasehold setup\" creates it on the first host, and fetches it on the others."
+                + " Disk leases need no key. Without an ACTION, the command shows the id of the key"
+                + " of each host. It needs root, and no action stops a guest.",
             "\"export\" prints the secret key, and \"import\" takes it from standard input. \"new\""
                 + " creates a key. If there is one already, the old key stays in use beside the new"
                 + " one. Bring both to the other hosts, and then run \"retire\" on each host: from"

@@ -42,7 +42,7 @@ final class FirewallPart {
     if (port.isEmpty() || choices.port() == Choices.Choice.OFF) {
       return;
     }
-    Machine machine = site.machine();
+    SetupHost machine = site.machine();
     List<Rule> rules = new ArrayList<>(ofFirewalld(machine.programs(), port.get()));
     ofUfw(machine.programs(), port.get()).ifPresent(rules::add);
     if (rules.isEmpty()) {
@@ -62,7 +62,7 @@ final class FirewallPart {
   }
 
   /** The running and the permanent rules are changed apart, because a reload drops other rules. */
-  private static List<Rule> ofFirewalld(Programs programs, String port) {
+  private static List<Rule> ofFirewalld(HostPrograms programs, String port) {
     if (!programs.succeeds("firewall-cmd", "--state")) {
       return List.of();
     }
@@ -102,7 +102,7 @@ final class FirewallPart {
   }
 
   /** A rule of the administrator's that names the port stays the only one, whatever it says. */
-  private static Optional<Rule> ofUfw(Programs programs, String port) {
+  private static Optional<Rule> ofUfw(HostPrograms programs, String port) {
     List<String> status = programs.run("ufw", "status", "verbose").out().lines().toList();
     boolean drops =
         status.contains("Status: active")
@@ -116,7 +116,7 @@ final class FirewallPart {
         : Optional.empty();
   }
 
-  private static void add(List<Rule> rules, Machine machine) throws IOException, Failure {
+  private static void add(List<Rule> rules, SetupHost machine) throws IOException, Failure {
     // The note comes first, so that --remove also undoes a setup that was interrupted here.
     List<String> removals =
         Stream.concat(removals(machine).stream(), rules.stream().map(Rule::remove))
@@ -129,7 +129,7 @@ final class FirewallPart {
   }
 
   /** Adds the step that removes the rules which a setup has added. */
-  static void addRemovalTo(Plan plan, Machine machine) {
+  static void addRemovalTo(Plan plan, SetupHost machine) {
     List<String> removals = removals(machine);
     if (!removals.isEmpty()) {
       plan.step(
@@ -146,7 +146,7 @@ final class FirewallPart {
     }
   }
 
-  private static List<String> removals(Machine machine) {
+  private static List<String> removals(SetupHost machine) {
     try {
       return machine.notes().read(NOTE, KIND).map(note -> note.all("remove")).orElse(List.of());
     } catch (IOException e) {

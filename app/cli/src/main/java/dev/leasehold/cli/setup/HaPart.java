@@ -23,7 +23,7 @@ final class HaPart {
   private HaPart() {}
 
   /** The line in {@code leasehold.conf} that keeps a host out of HA. */
-  static ConfLine optOut(Machine machine) {
+  static ConfLine optOut(SetupHost machine) {
     return new ConfLine(machine.conf(), Key.RESTART_GUESTS.text(), Key.RESTART_GUESTS.text());
   }
 
@@ -141,7 +141,7 @@ final class HaPart {
   }
 
   /** Why this host must not restart guests, as a clause; empty if it may. */
-  private static Optional<String> obstacle(Machine machine) {
+  private static Optional<String> obstacle(SetupHost machine) {
     if (machine.usesPlugin()) {
       return Optional.of("HA does not work with libvirt's sanlock plugin");
     }
@@ -155,7 +155,7 @@ final class HaPart {
   }
 
   /** Reads Pacemaker's configuration from its file, which is there also while Pacemaker is off. */
-  private static boolean hasPacemakerGuests(Machine machine) {
+  private static boolean hasPacemakerGuests(SetupHost machine) {
     try {
       return Files.readString(
               machine.file("/var/lib/pacemaker/cib/cib.xml"), StandardCharsets.ISO_8859_1)

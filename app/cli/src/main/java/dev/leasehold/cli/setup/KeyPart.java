@@ -59,7 +59,7 @@ final class KeyPart {
       plan.step(
           "the cluster key is taken from --key-file (" + file + ")",
           _ -> KeyCommand.write(key, file));
-    } else if (site.isFounder() || isAlone(site)) {
+    } else if (site.isFounder() || isAlone(site, choices)) {
       plan.step(
           "a cluster key is created (" + file + ")",
           _ -> KeyCommand.write(ClusterKey.generate(), file));
@@ -72,14 +72,20 @@ final class KeyPart {
     }
   }
 
-  /** Whether no other host can have a key. In a cluster with the defaults, its founder has one. */
-  private static boolean isAlone(Site site) {
+  /**
+   * Whether this host is to create the key of an existing lockspace: no other host can have one,
+   * and either HA is asked for or the lockspace was never used. In a cluster with the defaults, its
+   * founder has a key.
+   */
+  private static boolean isAlone(Site site, Choices choices) {
+    boolean isUnused =
+        site.lockspace()
+            .filter(it -> it.first().ownerId() == 0 && it.members().isEmpty())
+            .isPresent();
     return !site.hasDefaults()
         && site.keyIds().isEmpty()
         && site.others().isEmpty()
-        && site.lockspace()
-            .filter(it -> it.first().ownerId() == 0 && it.members().isEmpty())
-            .isPresent();
+        && (isUnused || choices.ha() == Choices.Choice.ON);
   }
 
   private static void requireSame(ClusterKey given, Path file) throws Failure {
@@ -144,7 +150,7 @@ final class KeyPart {
       command.addAll(List.of("-oBatchMode=yes", "-oStrictHostKeyChecking=yes"));
     }
     command.addAll(List.of("--", host, "leasehold", "key", "export"));
-    Programs.Result result = site.machine().programs().run(command);
+    HostPrograms.Result result = site.machine().programs().run(command);
     Optional<ClusterKey> key = result.isOk() ? ClusterKey.parse(result.out()) : Optional.empty();
     if (key.isEmpty()) {
       // Standard output is never shown, because it may have the key among other text.

@@ -47,9 +47,9 @@ final class LibvirtPart {
           "/etc/systemd/system/virtlockd.socket.d/leasehold.conf",
           "/etc/systemd/system/virtlockd.service.d/leasehold.conf");
 
-  private final Programs programs;
+  private final HostPrograms programs;
 
-  LibvirtPart(Programs programs) {
+  LibvirtPart(HostPrograms programs) {
     this.programs = programs;
   }
 
@@ -223,7 +223,7 @@ final class LibvirtPart {
   }
 
   /** Adds the steps that undo {@link #addTo}, and the line that keeps a host out of HA. */
-  void addRemovalTo(Plan plan, Machine machine) throws Failure {
+  void addRemovalTo(Plan plan, SetupHost machine) throws Failure {
     for (ConfLine line : List.of(MANAGER, DIRECTORY, HaPart.optOut(machine))) {
       if (line.isOurs()) {
         plan.step(line.key() + " is in " + line.file() + " as before", _ -> line.restore());

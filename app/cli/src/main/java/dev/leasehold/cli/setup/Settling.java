@@ -37,11 +37,11 @@ final class Settling {
 
   private static final Duration POLL = Duration.ofMillis(500);
 
-  private final Machine machine;
+  private final SetupHost machine;
   private final LeaseDirectory leases;
   private final Terminal terminal;
 
-  Settling(Machine machine, LeaseDirectory leases, Terminal terminal) {
+  Settling(SetupHost machine, LeaseDirectory leases, Terminal terminal) {
     this.machine = machine;
     this.leases = leases;
     this.terminal = terminal;
@@ -91,7 +91,7 @@ final class Settling {
           Duration.ofSeconds(6L * config.ioTimeout() + 10),
           daemon -> isWell(daemon) && hasSettled(daemon, config));
     }
-    Programs.Result status = machine.programs().run("leasehold", "status");
+    HostPrograms.Result status = machine.programs().run("leasehold", "status");
     List<String> guests = joined ? List.of() : LibvirtPart.withoutLeases(leases);
     if (!guests.isEmpty()) {
       terminal.say(

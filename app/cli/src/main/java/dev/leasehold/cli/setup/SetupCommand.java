@@ -41,7 +41,7 @@ import java.util.OptionalInt;
 
 /** {@code leasehold setup}: shows the plan for this host, asks once, and carries the plan out. */
 public final class SetupCommand implements Command {
-  private final Programs programs = Programs.REAL;
+  private final HostPrograms programs = HostPrograms.REAL;
 
   @Override
   public CommandSpec spec() {
@@ -109,7 +109,7 @@ public final class SetupCommand implements Command {
     LibvirtPart.requireNobodyElsewhere(leases);
     LibvirtPart.requireTogether(config, Path.of(leases.path()), terminal);
 
-    Machine machine = machine(config.hostName().orElseGet(HostName::current), daemonUser());
+    SetupHost machine = machine(config.hostName().orElseGet(HostName::current), daemonUser());
     Settling settling = new Settling(machine, leases, terminal);
     Site site = Site.read(machine, files, store);
     while (true) {
@@ -166,7 +166,7 @@ public final class SetupCommand implements Command {
 
   private int remove(LeaseDirectory leases, Arguments arguments, Terminal terminal) throws Failure {
     LibvirtPart.requireNobody(leases);
-    Machine machine = machine(HostName.current(), OptionalInt.empty());
+    SetupHost machine = machine(HostName.current(), OptionalInt.empty());
     Plan plan = new Plan();
     new LibvirtPart(programs).addRemovalTo(plan, machine);
     WatchdogPart.addRemovalTo(plan, machine);
@@ -185,8 +185,8 @@ public final class SetupCommand implements Command {
     return ExitCode.OK.number();
   }
 
-  private Machine machine(String name, OptionalInt daemonUser) throws Failure {
-    return new Machine(
+  private SetupHost machine(String name, OptionalInt daemonUser) throws Failure {
+    return new SetupHost(
         Path.of("/"),
         ConfigFiles.LEASEHOLD,
         StateDirectory.path(),

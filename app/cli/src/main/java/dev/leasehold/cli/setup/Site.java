@@ -44,7 +44,7 @@ import java.util.UUID;
  * @param keyIds the ids of the keys with which the store's records claim to be sealed
  */
 record Site(
-    Machine machine,
+    SetupHost machine,
     ConfigFiles files,
     LeaseStore store,
     Optional<LockspaceSnapshot> lockspace,
@@ -68,7 +68,7 @@ record Site(
    *
    * @throws Failure also if this host knows another lockspace at that path
    */
-  static Site read(Machine machine, ConfigFiles files, LeaseStore store) throws Failure {
+  static Site read(SetupHost machine, ConfigFiles files, LeaseStore store) throws Failure {
     try {
       Optional<LockspaceSnapshot> lockspace =
           store.hasLockspace() ? store.lockspace() : Optional.empty();
@@ -113,7 +113,7 @@ record Site(
   }
 
   /** Whether this host comes from another store whose cluster does not have the defaults. */
-  private static boolean movesOlderSite(Machine machine, ConfigFiles files, LeaseStore store) {
+  private static boolean movesOlderSite(SetupHost machine, ConfigFiles files, LeaseStore store) {
     StoreAddress former = files.config().primary();
     return files.place(Key.DISK_LEASE_DIR).isPresent()
         && !former.path().equals(store.path())
@@ -129,7 +129,7 @@ record Site(
   }
 
   private static List<HostRecord> others(
-      Machine machine, LeaseStore store, LockspaceSnapshot lockspace) throws IOException {
+      SetupHost machine, LeaseStore store, LockspaceSnapshot lockspace) throws IOException {
     List<Long> members = lockspace.members().stream().map(LeaderRecord::ownerId).toList();
     return HostRecord.readAll(store.records()).stream()
         .filter(host -> !host.name().equals(machine.name()))
@@ -156,7 +156,7 @@ record Site(
   /**
    * The identity of the cluster comes from the lockspace, because this host may not have joined.
    */
-  private static GuestStore guests(Machine machine, LeaseholdConfig config, LeaseStore store) {
+  private static GuestStore guests(SetupHost machine, LeaseholdConfig config, LeaseStore store) {
     return new GuestStore(
         store.guestRecords(() -> WritableGuests.claim(config)),
         machine.keyFile(),

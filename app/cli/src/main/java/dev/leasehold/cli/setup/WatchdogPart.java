@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.setup;
 
-import dev.leasehold.guests.check.Surroundings;
 import dev.leasehold.cluster.config.WatchdogChoice;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Terminal;
+import dev.leasehold.guests.check.Surroundings;
 import java.nio.file.Files;
 import java.util.Optional;
 
@@ -20,7 +20,7 @@ final class WatchdogPart {
   private WatchdogPart() {}
 
   static void addTo(Plan plan, Site site, Choices choices) {
-    Machine machine = site.machine();
+    SetupHost machine = site.machine();
     if (choices.watchdog() == Choices.Choice.OFF
         || site.config().watchdog() == WatchdogChoice.NONE
         || !site.config().watchdogDevice().equals(DEVICE)) {
@@ -59,7 +59,7 @@ final class WatchdogPart {
     }
   }
 
-  private static Optional<String> obstacle(Machine machine) {
+  private static Optional<String> obstacle(SetupHost machine) {
     if (machine.programs().succeeds("systemd-detect-virt", "--quiet", "--container")) {
       return Optional.of("this host is a container");
     }
@@ -69,7 +69,7 @@ final class WatchdogPart {
   }
 
   /** A failure does not end the setup, because leases protect the disks without a watchdog, too. */
-  private static void load(Machine machine, Terminal terminal) throws Failure {
+  private static void load(SetupHost machine, Terminal terminal) throws Failure {
     machine.programs().must("systemctl", "--quiet", "enable", UNIT);
     if (!machine.programs().succeeds("systemctl", "restart", UNIT)) {
       terminal.say(
@@ -78,7 +78,7 @@ final class WatchdogPart {
   }
 
   /** Adds the step that undoes {@link #addTo}. It must come after the stop of the daemon. */
-  static void addRemovalTo(Plan plan, Machine machine) {
+  static void addRemovalTo(Plan plan, SetupHost machine) {
     if (isEnabled(machine)) {
       plan.step(
           "softdog is unloaded, and not loaded at boot",
@@ -90,7 +90,7 @@ final class WatchdogPart {
     }
   }
 
-  private static boolean isEnabled(Machine machine) {
+  private static boolean isEnabled(SetupHost machine) {
     return machine.programs().succeeds("systemctl", "--quiet", "is-enabled", UNIT);
   }
 }

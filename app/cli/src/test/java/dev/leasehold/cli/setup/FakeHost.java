@@ -26,12 +26,12 @@ import java.util.OptionalInt;
 
 /** A host in a directory, with a real lease store and programs that only record their calls. */
 final class FakeHost {
-  final Machine machine;
+  final SetupHost machine;
   final LeaseStore store;
   final List<String> commands = new ArrayList<>();
 
   /** What programs answer, by the end of their command line. All other queries fail. */
-  private final Map<String, Programs.Result> answers = new HashMap<>();
+  private final Map<String, HostPrograms.Result> answers = new HashMap<>();
 
   private final ByteArrayOutputStream printed = new ByteArrayOutputStream();
 
@@ -43,7 +43,7 @@ final class FakeHost {
     Path root = Files.createDirectories(directory.resolve(name));
     Path conf = Files.writeString(root.resolve("leasehold.conf"), "");
     machine =
-        new Machine(
+        new SetupHost(
             root, conf, root.resolve("state"), name, usesPlugin, OptionalInt.empty(), this::run);
     store =
         LeaseStore.at(
@@ -51,7 +51,7 @@ final class FakeHost {
     answer("modprobe --dry-run softdog", "");
   }
 
-  private Programs.Result run(List<String> command) {
+  private HostPrograms.Result run(List<String> command) {
     String line = String.join(" ", command);
     commands.add(line);
     boolean isChange =
@@ -60,12 +60,12 @@ final class FakeHost {
         .filter(line::endsWith)
         .max(Comparator.comparing(String::length))
         .map(answers::get)
-        .orElse(new Programs.Result(isChange ? 0 : 1, "", "it fails"));
+        .orElse(new HostPrograms.Result(isChange ? 0 : 1, "", "it fails"));
   }
 
   /** Makes the commands that end with this text succeed with this output. */
   void answer(String end, String out) {
-    answers.put(end, new Programs.Result(0, out, ""));
+    answers.put(end, new HostPrograms.Result(0, out, ""));
   }
 
   void write(String file, String text) throws IOException {

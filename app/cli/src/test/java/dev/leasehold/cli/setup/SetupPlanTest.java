@@ -367,6 +367,13 @@ class SetupPlanTest {
   private static Report.Outage outage(
       Optional<String> obstacle, List<Report.Outage.Witness> witnesses) {
     return new Report.Outage(
-        "/leases", true, obstacle, Duration.ZERO, Duration.ZERO, witnesses, Optional.empty());
+        "/leases",
+        true,
+        obstacle,
+        Duration.ZERO,
+        Duration.ZERO,
+        witnesses,
+        Optional.empty(),
+        Optional.empty());
   }
 }

@@ -19,14 +19,14 @@ import java.util.OptionalInt;
  * @param usesPlugin whether libvirt asks through its sanlock plugin
  * @param daemonUser the user as whom the daemon opens lease files, unless that is root
  */
-record Machine(
+record SetupHost(
     Path root,
     Path conf,
     Path state,
     String name,
     boolean usesPlugin,
     OptionalInt daemonUser,
-    Programs programs) {
+    HostPrograms programs) {
 
   /** A file of this host, by its absolute path. */
   Path file(String absolute) {

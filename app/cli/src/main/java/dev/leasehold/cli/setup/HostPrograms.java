@@ -14,9 +14,9 @@ import java.util.concurrent.TimeUnit;
 
 /** The port through which the setup runs the host's programs. No command line reaches a shell. */
 @FunctionalInterface
-interface Programs {
+interface HostPrograms {
   /** Runs real programs, with English messages and no standard input. */
-  Programs REAL = Programs::runReal;
+  HostPrograms REAL = HostPrograms::runReal;
 
   /** Runs a program until it exits. A program that cannot be started has the exit code 127. */
   Result run(List<String> command);
