@@ -69,7 +69,8 @@ final class ProtectionEvents {
           survives
               ? "an outage of the storage of %s %s"
                   .formatted(outlook.store(), OutageText.outlook(outlook))
-              : "the warning about the storage of %s no longer applies".formatted(outlook.store()));
+              : "the warning about the storage of %s is over: no host has stopped answering"
+                  .formatted(outlook.store()));
     }
   }
 }

@@ -38,6 +38,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 
@@ -172,12 +173,11 @@ public final class KeyCommand implements Command {
       throws Failure, IOException {
     LeaseholdConfig config = Configuration.read(arguments).config();
     LeaseStore primary = LeaseStore.at(HostPorts.system(), config.primary());
-    Map<Long, DaemonSighting> seen =
+    Optional<DaemonReport> daemon =
         DaemonInquiry.ask(
                 new LeaseDirectory(primary.path(), LeaseDirectory.Origin.DAEMON), System.getenv())
-            .said()
-            .map(DaemonReport::hosts)
-            .orElse(Map.of());
+            .said();
+    Map<Long, DaemonSighting> seen = daemon.map(DaemonReport::hosts).orElse(Map.of());
     List<HostRecord> members = new ArrayList<>();
     Set<Long> off = new HashSet<>();
     try {
@@ -195,7 +195,18 @@ public final class KeyCommand implements Command {
     } catch (LeaseException e) {
       throw new IOException(e.detail(), e);
     }
-    return HostKeys.of(members, it -> !off.contains(it.member().hostId()), offers, now);
+    // This host's record follows its key file only after some seconds.
+    List<String> own = ClusterKey.read(ClusterKey.FILE).ids();
+    List<String> here =
+        members.stream()
+            .filter(member -> daemon.filter(it -> it.isOwn(member.member())).isPresent())
+            .map(HostRecord::name)
+            .toList();
+    return HostKeys.of(members, it -> !off.contains(it.member().hostId()), offers, now).stream()
+        .map(
+            it ->
+                here.contains(it.host()) ? new HostKeys(it.host(), own, true, it.lastOffer()) : it)
+        .toList();
   }
 
   private static String nameOf(HostKeys host, Instant now) {

@@ -108,7 +108,8 @@ class StorageOutageRuns {
 
   private static void changeKeyWithoutHa(LibvirtLab lab) {
     lab.leasehold("a", "key", "new").succeeded();
-    assertThat(lab.leasehold("a", "key", "retire").failed().output()).contains("labb");
+    assertThat(lab.leasehold("a", "key", "retire").failed().output())
+        .contains("lack the new one: labb");
     lab.bringKey();
     for (String host : List.of("a", "b")) {
       eventually(
