@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli;
 
+import dev.leasehold.linux.SystemProgram;
+import dev.leasehold.cli.view.SampleReport;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -81,6 +83,8 @@ final class WarmUpCommand implements Command {
       runReadOnly(quiet, "who", "--json", disk);
       runReadOnly(quiet, "why", disk);
     }
+    SampleReport.draw(quiet);
+    var _ = SystemProgram.REAL.run("true"); // On a host with libvirt, "status" runs systemctl.
     daemon.join();
     return ExitCode.OK.number();
   }

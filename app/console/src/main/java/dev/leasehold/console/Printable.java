@@ -13,6 +13,9 @@ public final class Printable {
 
   /** Escapes every control character, including newlines, e.g. as {@code \n}. */
   public static String line(String text) {
+    if (isPlainAscii(text)) {
+      return text; // A table of two thousand guests has more than ten thousand cells.
+    }
     StringBuilder made = new StringBuilder(text.length());
     for (int c : text.codePoints().toArray()) {
       switch (c) {
@@ -28,6 +31,15 @@ public final class Printable {
   /** Like {@link #line}, but keeps newlines. */
   public static String lines(String text) {
     return Stream.of(text.split("\n", -1)).map(Printable::line).collect(Collectors.joining("\n"));
+  }
+
+  private static boolean isPlainAscii(String text) {
+    for (int i = 0; i < text.length(); i++) {
+      if (text.charAt(i) < ' ' || text.charAt(i) > '~') {
+        return false;
+      }
+    }
+    return true;
   }
 
   private static boolean isControl(int c) {

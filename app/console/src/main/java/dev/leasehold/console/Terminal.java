@@ -87,7 +87,10 @@ public final class Terminal {
     Optional<LiveTerminal.Size> size =
         out.equals(System.out) && isTerminal(1) ? LiveTerminal.size() : Optional.empty();
     int width = size.map(LiveTerminal.Size::columns).orElse(Integer.MAX_VALUE);
-    text.lines().forEach(line -> print(Help.broken(line, width, INDENT) + "\n"));
+    // Standard output is flushed with every call, so a long table is printed with one.
+    StringBuilder all = new StringBuilder(text.length());
+    text.lines().forEach(line -> all.append(Help.broken(line, width, INDENT)).append('\n'));
+    print(all.toString());
   }
 
   /**

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.cluster;
 
+import dev.leasehold.cli.view.LocalHost;
+import java.util.Optional;
+import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cli.view.Table;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.LeaseholdConfig;
@@ -133,8 +136,18 @@ public final class KeyCommand implements Command {
   }
 
   private static void show(Arguments arguments, Terminal terminal) throws Failure, IOException {
-    GuestStore store = store(arguments);
-    List<String> own = store.keyIds();
+    Optional<String> outage = LocalHost.outage(Configuration.read(arguments).config());
+    if (outage.isPresent()) {
+      List<String> ids = ClusterKey.read(ClusterKey.FILE).ids();
+      terminal.say(StatusText.notCurrent(outage) + "The keys of the other hosts cannot be read.");
+      if (arguments.flag("json")) {
+        terminal.print(new Json().put("keys", ids).put("hosts", List.of()).put("foreign_keys", List.of()).put("fault", outage));
+      } else {
+        terminal.print("This host has " + inWords(ids) + ".\n");
+      }
+      return;
+    }
+    GuestStore store = store(arguments); List<String> own = store.keyIds();
     GuestStore.Survey survey = store.survey();
     List<String> foreign = survey.foreignKeys();
     Instant now = HostPorts.clock().wallTime();

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.cluster;
 
+import dev.leasehold.cli.view.LocalHost;
+import dev.leasehold.cluster.state.RecordDirectory;
+import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.config.ClusterSettings;
@@ -93,10 +97,14 @@ public final class SettingsCommand implements Command {
       }
       return ExitCode.OK.number();
     }
-    return inCluster(
-        config,
-        (primary, lockspace) -> {
-          show(
+    Optional<String> outage = LocalHost.outage(config);
+    if (outage.isPresent()) {
+      terminal.say(StatusText.notCurrent(outage) + "This is the copy of the cluster's settings that this host keeps.");
+      Records memory = RecordDirectory.readableByAll(StateDirectory.path().resolve(ClusterSettings.MEMORY));
+      show(ClusterSettings.remembered(memory, config.diskLeaseDir()), Map.of(), arguments, terminal);
+      return ExitCode.OK.number();
+    }
+    return inCluster( config, (primary, lockspace) -> { show(
               ClusterSettings.read(primary.records()),
               hosts(primary, lockspace),
               arguments,

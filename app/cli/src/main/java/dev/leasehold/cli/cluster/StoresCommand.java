@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.cluster;
 
+import dev.leasehold.console.disk.LeaseDirectories;
+import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.cluster.OutagePreparation;
 import dev.leasehold.cluster.StoreChange;
@@ -101,7 +103,11 @@ public final class StoresCommand implements Command {
         new LeaseDirectory(config.diskLeaseDir(), LeaseDirectory.Origin.DAEMON);
     if (action.isEmpty()) {
       terminal.print(primary.shown() + "\n");
-      LocalHost.ask(primary).additional().forEach(store -> terminal.print(store.shown() + "\n"));
+      Optional<String> outage = LocalHost.outage(config);
+      LeaseDirectories.additional(primary, outage.isEmpty()).forEach(store -> terminal.print(store.shown() + "\n"));
+      if (outage.isPresent()) {
+        terminal.say(StatusText.notCurrent(outage) + "This is the copy of the list that this host keeps.");
+      }
       return ExitCode.OK.number();
     }
     if (converts) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.cli.view.LocalHost;
+import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.SettingsCommand;
 import dev.leasehold.cli.cluster.WritableGuests;
@@ -166,6 +168,12 @@ public final class HaCommand implements Command {
 
   private static void show(LeaseholdConfig config, GuestStore store, Terminal terminal)
       throws Failure, IOException {
+    Optional<String> outage = LocalHost.outage(config);
+    if (outage.isPresent()) {
+      terminal.print(SettingsCommand.haDefaultInWords(config.restarts().guests()));
+      terminal.say(StatusText.notCurrent(outage) + "\"leasehold guests\" shows which guests have HA.");
+      return;
+    }
     terminal.print(SettingsCommand.haDefaultInWords(SettingsCommand.restartGuests(config)));
     Map<String, Policy> policies = store.policies();
     Table table = new Table("GUEST", "HA", "KEPT APART IN GROUP");

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.HostPorts;
@@ -139,6 +140,17 @@ public record LocalHost(
   public Optional<String> staleness() {
     return reported()
         .flatMap(store -> store.staleness(store.readAt(), HostPorts.clock().wallTime()));
+  }
+
+  /**
+   * Says that the storage of the configured primary store does not answer the daemon, and since when;
+   * empty if it answers, or if no daemon knows. A command that would hang on that storage asks this first.
+   */
+  public static Optional<String> outage(LeaseholdConfig config) {
+    LocalHost host = ask(new LeaseDirectory(config.diskLeaseDir(), LeaseDirectory.Origin.DAEMON), Detail.HOSTS);
+    return host.storageHangs()
+        ? host.staleness().or(() -> Optional.of(StoreReport.Fault.hanging(config.diskLeaseDir()).words()))
+        : Optional.empty();
   }
 
   /** The additional stores of the cluster, if the directory is its primary store. */

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.console.report.Report;
+import dev.leasehold.daemon.verdict.StatusVerdict;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cli.view.TopSnapshot.Change;
@@ -52,6 +54,20 @@ class TopScreenTest {
   private static List<String> plain(
       TopSnapshot snapshot, List<Change> recent, int rows, int columns) {
     return new TopScreen(rows, columns, false, true).render(snapshot, recent, NOW, "  q quits");
+  }
+
+  @Test
+  void guestsComeFirstAndThoseInTroubleAreNotCutOff() {
+    List<Report.Guest> guests = new ArrayList<>(SampleReport.of(2, 200).report().guests());
+    guests.add(new Report.Guest("zulu", Optional.empty(), Report.Guest.State.FAILED, "kvm2", true, Report.Guest.Ha.ON, Optional.empty(), ""));
+    TopSnapshot snapshot =
+        new TopSnapshot(NOW, "/mnt/leases", Optional.of(StatusVerdict.ok("protected", "")), guests, List.of(host(1, Liveness.ALIVE, 3, true)), List.of(), List.of(),
+            new Counts(0, 0, 0, 0, 0), List.of(), Optional.empty(), List.of(), Optional.empty());
+    List<String> lines = plain(snapshot, List.of(), 24, 80);
+    assertThat(lines.get(1)).isEqualTo("protected");
+    assertThat(lines.get(3)).startsWith("GUEST ");
+    assertThat(lines.get(4)).matches("zulu +failed +kvm2 .*");
+    assertThat(lines).contains("and 194 more").anyMatch(line -> line.matches("1 +alive .*kvm1"));
   }
 
   @Test

@@ -30,7 +30,7 @@ public final class JsonParser {
    */
   public static Json parse(String text) {
     JsonParser parser = new JsonParser(text);
-    parser.expect("{");
+    parser.expect('{');
     Json object = parser.object(1);
     parser.skipSpace();
     if (parser.position < text.length()) {
@@ -43,14 +43,14 @@ public final class JsonParser {
     if (depth > MAX_DEPTH) {
       throw expected("less nesting");
     }
-    if (take("{")) {
+    if (take('"')) {
+      return string();
+    }
+    if (take('{')) {
       return object(depth + 1);
     }
-    if (take("[")) {
+    if (take('[')) {
       return list(depth + 1);
-    }
-    if (take("\"")) {
-      return string();
     }
     if (take("true")) {
       return true;
@@ -63,30 +63,36 @@ public final class JsonParser {
 
   private Json object(int depth) {
     Json object = new Json();
-    if (!take("}")) {
+    if (!take('}')) {
       do {
-        expect("\"");
+        expect('"');
         String name = string();
-        expect(":");
+        expect(':');
         object.members().put(name, value(depth));
-      } while (take(","));
-      expect("}");
+      } while (take(','));
+      expect('}');
     }
     return object;
   }
 
   private List<Object> list(int depth) {
     List<Object> items = new ArrayList<>();
-    if (!take("]")) {
+    if (!take(']')) {
       do {
         items.add(value(depth));
-      } while (take(","));
-      expect("]");
+      } while (take(','));
+      expect(']');
     }
     return items;
   }
 
   private String string() {
+    int end = text.indexOf('"', position);
+    if (end >= 0 && text.indexOf('\\', position, end) < 0) {
+      String plain = text.substring(position, end);
+      position = end + 1;
+      return plain;
+    }
     StringBuilder string = new StringBuilder();
     for (char c = next(); c != '"'; c = next()) {
       string.append(c == '\\' ? escaped() : c);
@@ -134,16 +140,29 @@ public final class JsonParser {
     return isNext;
   }
 
-  private void expect(String token) {
+  private boolean take(char token) {
+    skipSpace();
+    boolean isNext = position < text.length() && text.charAt(position) == token;
+    if (isNext) {
+      position++;
+    }
+    return isNext;
+  }
+
+  private void expect(char token) {
     if (!take(token)) {
-      throw expected(token);
+      throw expected(String.valueOf(token));
     }
   }
 
   private void skipSpace() {
-    while (position < text.length() && " \t\r\n".indexOf(text.charAt(position)) >= 0) {
+    while (position < text.length() && isSpace(text.charAt(position))) {
       position++;
     }
+  }
+
+  private static boolean isSpace(char c) {
+    return c == ' ' || c == '\n' || c == '\t' || c == '\r';
   }
 
   private IllegalArgumentException expected(String what) {
