@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli;
 
-import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.cli.view.SampleReport;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
@@ -16,6 +15,7 @@ import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.OwnDirectory;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.linux.Account;
+import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.run.local.LocalRuns;
 import dev.leasehold.run.local.RunEntry;
 import dev.leasehold.run.local.RunRecord;

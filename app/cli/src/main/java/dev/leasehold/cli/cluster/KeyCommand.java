@@ -2,7 +2,6 @@
 package dev.leasehold.cli.cluster;
 
 import dev.leasehold.cli.view.LocalHost;
-import java.util.Optional;
 import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cli.view.Table;
 import dev.leasehold.cluster.HostRecord;
@@ -141,13 +140,19 @@ public final class KeyCommand implements Command {
       List<String> ids = ClusterKey.read(ClusterKey.FILE).ids();
       terminal.say(StatusText.notCurrent(outage) + "The keys of the other hosts cannot be read.");
       if (arguments.flag("json")) {
-        terminal.print(new Json().put("keys", ids).put("hosts", List.of()).put("foreign_keys", List.of()).put("fault", outage));
+        terminal.print(
+            new Json()
+                .put("keys", ids)
+                .put("hosts", List.of())
+                .put("foreign_keys", List.of())
+                .put("fault", outage));
       } else {
         terminal.print("This host has " + inWords(ids) + ".\n");
       }
       return;
     }
-    GuestStore store = store(arguments); List<String> own = store.keyIds();
+    GuestStore store = store(arguments);
+    List<String> own = store.keyIds();
     GuestStore.Survey survey = store.survey();
     List<String> foreign = survey.foreignKeys();
     Instant now = HostPorts.clock().wallTime();

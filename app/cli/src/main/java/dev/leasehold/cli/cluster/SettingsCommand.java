@@ -2,8 +2,6 @@
 package dev.leasehold.cli.cluster;
 
 import dev.leasehold.cli.view.LocalHost;
-import dev.leasehold.cluster.state.RecordDirectory;
-import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.KnownStore;
@@ -17,6 +15,7 @@ import dev.leasehold.cluster.config.RestartPolicy.Which;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.store.DeadHostStall;
 import dev.leasehold.cluster.store.LeaseStore;
@@ -32,6 +31,7 @@ import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.console.report.OutageText;
 import dev.leasehold.guests.record.SealedHaRecord;
@@ -99,12 +99,19 @@ public final class SettingsCommand implements Command {
     }
     Optional<String> outage = LocalHost.outage(config);
     if (outage.isPresent()) {
-      terminal.say(StatusText.notCurrent(outage) + "This is the copy of the cluster's settings that this host keeps.");
-      Records memory = RecordDirectory.readableByAll(StateDirectory.path().resolve(ClusterSettings.MEMORY));
-      show(ClusterSettings.remembered(memory, config.diskLeaseDir()), Map.of(), arguments, terminal);
+      terminal.say(
+          StatusText.notCurrent(outage)
+              + "This is the copy of the cluster's settings that this host keeps.");
+      Records memory =
+          RecordDirectory.readableByAll(StateDirectory.path().resolve(ClusterSettings.MEMORY));
+      show(
+          ClusterSettings.remembered(memory, config.diskLeaseDir()), Map.of(), arguments, terminal);
       return ExitCode.OK.number();
     }
-    return inCluster( config, (primary, lockspace) -> { show(
+    return inCluster(
+        config,
+        (primary, lockspace) -> {
+          show(
               ClusterSettings.read(primary.records()),
               hosts(primary, lockspace),
               arguments,

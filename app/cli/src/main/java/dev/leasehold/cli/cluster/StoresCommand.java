@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.cluster;
 
-import dev.leasehold.console.disk.LeaseDirectories;
-import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cli.view.LocalHost;
+import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cluster.OutagePreparation;
 import dev.leasehold.cluster.StoreChange;
 import dev.leasehold.cluster.StoreFormat;
@@ -23,6 +22,7 @@ import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonReport;
@@ -104,9 +104,11 @@ public final class StoresCommand implements Command {
     if (action.isEmpty()) {
       terminal.print(primary.shown() + "\n");
       Optional<String> outage = LocalHost.outage(config);
-      LeaseDirectories.additional(primary, outage.isEmpty()).forEach(store -> terminal.print(store.shown() + "\n"));
+      LeaseDirectories.additional(primary, outage.isEmpty())
+          .forEach(store -> terminal.print(store.shown() + "\n"));
       if (outage.isPresent()) {
-        terminal.say(StatusText.notCurrent(outage) + "This is the copy of the list that this host keeps.");
+        terminal.say(
+            StatusText.notCurrent(outage) + "This is the copy of the list that this host keeps.");
       }
       return ExitCode.OK.number();
     }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
-import dev.leasehold.cli.view.LocalHost;
-import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.SettingsCommand;
 import dev.leasehold.cli.cluster.WritableGuests;
+import dev.leasehold.cli.view.LocalHost;
+import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cli.view.Table;
 import dev.leasehold.cli.view.VisibleEffect;
 import dev.leasehold.cluster.config.Key;
@@ -171,7 +171,8 @@ public final class HaCommand implements Command {
     Optional<String> outage = LocalHost.outage(config);
     if (outage.isPresent()) {
       terminal.print(SettingsCommand.haDefaultInWords(config.restarts().guests()));
-      terminal.say(StatusText.notCurrent(outage) + "\"leasehold guests\" shows which guests have HA.");
+      terminal.say(
+          StatusText.notCurrent(outage) + "\"leasehold guests\" shows which guests have HA.");
       return;
     }
     terminal.print(SettingsCommand.haDefaultInWords(SettingsCommand.restartGuests(config)));

@@ -59,12 +59,17 @@ final class HostVerdict {
 
   /** The verdict on this host's guests, regardless of the lease directory. */
   static StatusVerdict ofGuests(LocalHost host) {
-    return ofGuests(host, FullReport::own);
+    return ofGuests(host, FullReport::own, LockSocket.isVirtlockds());
   }
 
   /** The verdict that the daemon has reported, which is also that of its status page. */
   static StatusVerdict reported(LocalHost host) {
-    return ofGuests(host, FullReport::verdict);
+    return reported(host, LockSocket.isVirtlockds());
+  }
+
+  /** Like {@link #reported(LocalHost)}, with the result of {@link LockSocket#isVirtlockds}. */
+  static StatusVerdict reported(LocalHost host, boolean isVirtlockds) {
+    return ofGuests(host, FullReport::verdict, isVirtlockds);
   }
 
   /**
@@ -72,8 +77,8 @@ final class HostVerdict {
    * reported none, the verdict is worked out from the sanlock socket and the daemon's files.
    */
   private static StatusVerdict ofGuests(
-      LocalHost host, Function<FullReport, StatusVerdict> reported) {
-    if (LockSocket.isVirtlockds()) {
+      LocalHost host, Function<FullReport, StatusVerdict> reported, boolean isVirtlockds) {
+    if (isVirtlockds) {
       return StatusVerdict.critical(
           "NOT PROTECTED: libvirt asks virtlockd, so its guests here have no leases",
           LockSocket.REMEDY);

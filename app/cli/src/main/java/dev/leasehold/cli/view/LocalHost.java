@@ -143,13 +143,16 @@ public record LocalHost(
   }
 
   /**
-   * Says that the storage of the configured primary store does not answer the daemon, and since when;
-   * empty if it answers, or if no daemon knows. A command that would hang on that storage asks this first.
+   * Says that the storage of the configured primary store does not answer the daemon, and since
+   * when; empty if it answers, or if no daemon knows. A command that would hang on that storage
+   * asks this first.
    */
   public static Optional<String> outage(LeaseholdConfig config) {
-    LocalHost host = ask(new LeaseDirectory(config.diskLeaseDir(), LeaseDirectory.Origin.DAEMON), Detail.HOSTS);
+    LocalHost host =
+        ask(new LeaseDirectory(config.diskLeaseDir(), LeaseDirectory.Origin.DAEMON), Detail.HOSTS);
     return host.storageHangs()
-        ? host.staleness().or(() -> Optional.of(StoreReport.Fault.hanging(config.diskLeaseDir()).words()))
+        ? host.staleness()
+            .or(() -> Optional.of(StoreReport.Fault.hanging(config.diskLeaseDir()).words()))
         : Optional.empty();
   }
 

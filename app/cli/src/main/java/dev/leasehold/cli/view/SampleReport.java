@@ -1,40 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.cluster.Liveness;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.area.HolderLine;
+import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.args.Arguments;
-import java.util.ArrayList;
+import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonWatchdog;
-import java.time.Duration;
-import dev.leasehold.console.ExitCode;
-import dev.leasehold.console.Failure;
-import dev.leasehold.daemon.status.FullReport;
-import dev.leasehold.console.area.HolderLine;
-import dev.leasehold.ondisk.HolderNote;
-import dev.leasehold.daemon.verdict.HostAge;
-import dev.leasehold.console.HostPorts;
-import java.io.IOException;
-import java.time.Instant;
 import dev.leasehold.console.json.JsonWriter;
-import dev.leasehold.console.disk.LeaseDirectory;
-import dev.leasehold.console.area.LeaseLine;
-import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.daemon.status.FullReport;
+import dev.leasehold.daemon.status.StatusJson;
+import dev.leasehold.daemon.status.StoreReport;
+import dev.leasehold.daemon.verdict.HostAge;
+import dev.leasehold.daemon.verdict.SeenHost;
+import dev.leasehold.daemon.verdict.StatusVerdict;
+import dev.leasehold.ondisk.HolderNote;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
-import dev.leasehold.cluster.Liveness;
 import java.util.Map;
 import java.util.Optional;
-import java.nio.file.Path;
-import dev.leasehold.storage.Reason;
-import dev.leasehold.console.report.Report;
-import dev.leasehold.daemon.verdict.SeenHost;
 import java.util.Set;
-import dev.leasehold.daemon.status.StatusJson;
-import dev.leasehold.daemon.verdict.StatusVerdict;
-import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.daemon.status.StoreReport;
-import dev.leasehold.console.Terminal;
 import java.util.UUID;
+
 /**
  * The report of a cluster that does not exist. The warm-up draws it, because its own daemon has no
  * store and no guests, and the start-up cache gets only the code that has run.
@@ -49,7 +50,13 @@ public final class SampleReport {
     for (int guests : List.of(2, 201)) {
       try {
         FullReport report = StatusJson.parse(JsonWriter.line(StatusJson.encode(of(2, guests))));
-        int _ = StatusCommand.draw(hostOf(report), new Arguments(Map.of(), List.of(), List.of()), terminal);
+        LocalHost host = hostOf(report);
+        int _ =
+            StatusCommand.draw(
+                host,
+                HostVerdict.reported(host),
+                new Arguments(Map.of(), List.of(), List.of()),
+                terminal);
       } catch (IOException e) {
         throw new Failure(ExitCode.INTERNAL, "warm-up: " + Reason.of(e), e);
       }
@@ -57,7 +64,7 @@ public final class SampleReport {
   }
 
   /** Returns the host that has made a sample report. */
-  static LocalHost hostOf(FullReport report) {
+  private static LocalHost hostOf(FullReport report) {
     LeaseDirectory directory = new LeaseDirectory(STORE.path(), LeaseDirectory.Origin.DAEMON);
     return LocalHost.of(directory, Path.of("sanlock.sock"), report, Optional.empty(), List.of());
   }
@@ -78,7 +85,15 @@ public final class SampleReport {
     for (int i = 0; i < guestCount; i++) {
       int hostId = i % hostCount + 1;
       Report.Guest guest =
-          new Report.Guest("web" + i, Optional.of(new UUID(1, i)), Report.Guest.State.RUNNING, "kvm" + hostId, /* isProtected= */ true, Report.Guest.Ha.ON, Optional.empty(), "");
+          new Report.Guest(
+              "web" + i,
+              Optional.of(new UUID(1, i)),
+              Report.Guest.State.RUNNING,
+              "kvm" + hostId,
+              /* isProtected= */ true,
+              Report.Guest.Ha.ON,
+              Optional.empty(),
+              "");
       report.addGuest(guest);
       names.add(LeaseName.ofPath(diskOf(guest)));
       if (hostId == 1) {
@@ -86,14 +101,40 @@ public final class SampleReport {
       }
     }
     DaemonSpace space =
-        new DaemonSpace(STORE.lockspace(), STORE.lockspacePath(), 1, 1, 10, DaemonSpace.Health.WELL, /* hangs= */ false, Duration.ofSeconds(3), Optional.empty());
-    DaemonWatchdog watchdog = new DaemonWatchdog(Optional.empty(), /* protects= */ true, Optional.of(1L), 1, 60, Optional.empty());
+        new DaemonSpace(
+            STORE.lockspace(),
+            STORE.lockspacePath(),
+            1,
+            1,
+            10,
+            DaemonSpace.Health.WELL,
+            /* hangs= */ false,
+            Duration.ofSeconds(3),
+            Optional.empty());
+    DaemonWatchdog watchdog =
+        new DaemonWatchdog(
+            Optional.empty(), /* protects= */ true, Optional.of(1L), 1, 60, Optional.empty());
     StatusVerdict verdict = StatusVerdict.ok(StatusVerdict.PROTECTED, "");
     StoreReport store =
-        new StoreReport(STORE, Optional.of("sample"), hosts, Set.of(), Optional.of(now), Optional.of(Duration.ZERO), names, own, List.of(), Optional.empty());
+        new StoreReport(
+            STORE,
+            Optional.of("sample"),
+            hosts,
+            Set.of(),
+            Optional.of(now),
+            Optional.of(Duration.ZERO),
+            names,
+            own,
+            List.of(),
+            Optional.empty());
     return new FullReport(
-        DaemonReport.of("kvm1", watchdog, List.of(space), "", STORE.lockspacePath(), report.build()),
-        verdict, verdict, List.of(store), Optional.of(now), List.of());
+        DaemonReport.of(
+            "kvm1", watchdog, List.of(space), "", STORE.lockspacePath(), report.build()),
+        verdict,
+        verdict,
+        List.of(store),
+        Optional.of(now),
+        List.of());
   }
 
   private static String diskOf(Report.Guest guest) {
@@ -103,7 +144,22 @@ public final class SampleReport {
   private static LeaseLine leaseOf(Report.Guest guest, Instant since) {
     String disk = diskOf(guest);
     HolderNote note =
-        new HolderNote(/* shared= */ false, /* guest= */ true, 1, 1, 1, since.getEpochSecond(), 4242, 0, guest.name(), guest.uuid(), guest.host(), disk);
-    return new LeaseLine(LeaseName.ofPath(disk), Optional.of(disk), List.of(new HolderLine(1, 1, /* shared= */ false, 0, Optional.of(note))));
+        new HolderNote(
+            /* shared= */ false,
+            /* guest= */ true,
+            1,
+            1,
+            1,
+            since.getEpochSecond(),
+            4242,
+            0,
+            guest.name(),
+            guest.uuid(),
+            guest.host(),
+            disk);
+    return new LeaseLine(
+        LeaseName.ofPath(disk),
+        Optional.of(disk),
+        List.of(new HolderLine(1, 1, /* shared= */ false, 0, Optional.of(note))));
   }
 }

@@ -19,9 +19,12 @@ import dev.leasehold.daemon.status.Detail;
 import dev.leasehold.daemon.status.FullReport;
 import dev.leasehold.daemon.status.StoreReport;
 import dev.leasehold.daemon.verdict.StatusVerdict;
+import dev.leasehold.guests.check.LockSocket;
+import dev.leasehold.linux.Threads;
 import dev.leasehold.storage.Reason;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 
 /** {@code leasehold status}: shows whether guests are protected, and who holds which lease. */
 public final class StatusCommand implements Command {
@@ -55,6 +58,8 @@ public final class StatusCommand implements Command {
     if (arguments.flag("monitor")) {
       return monitor(LocalHost.ask(directory, Detail.VERDICT), terminal);
     }
+    // That check runs systemctl, which need not wait for the daemon's answer.
+    CompletableFuture<Boolean> isVirtlockds = Threads.supply("systemctl", LockSocket::isVirtlockds);
     Detail detail =
         arguments.flag("all") || arguments.flag("json") ? Detail.ALL_LEASES : Detail.STATUS;
     LocalHost host = LocalHost.ask(directory, detail);
@@ -62,7 +67,7 @@ public final class StatusCommand implements Command {
       host = LocalHost.ask(directory, detail);
     }
     return host.status().isPresent()
-        ? draw(host, arguments, terminal)
+        ? draw(host, HostVerdict.reported(host, isVirtlockds.join()), arguments, terminal)
         : read(host, arguments, terminal);
   }
 
@@ -85,7 +90,8 @@ public final class StatusCommand implements Command {
   }
 
   /** Prints the daemon's report. */
-  static int draw(LocalHost host, Arguments arguments, Terminal terminal) throws Failure {
+  static int draw(LocalHost host, StatusVerdict verdict, Arguments arguments, Terminal terminal)
+      throws Failure {
     Optional<StoreReport.Fault> fault = host.reported().flatMap(StoreReport::fault);
     Answer answer =
         new Answer(
@@ -94,8 +100,7 @@ public final class StatusCommand implements Command {
             /* isTold= */ false,
             StoreStatus.all(host, terminal, /* wait= */ false));
     try (View view = View.of(host, terminal)) {
-      int code =
-          answer.print(view, HostVerdict.reported(host), fault.map(StoreReport.Fault::words));
+      int code = answer.print(view, verdict, fault.map(StoreReport.Fault::words));
       if (fault.isPresent() && !fault.get().hangs()) {
         throw fault.get().failure();
       }

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
-import dev.leasehold.console.report.Report;
-import dev.leasehold.daemon.verdict.StatusVerdict;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cli.view.TopSnapshot.Change;
@@ -11,9 +9,11 @@ import dev.leasehold.cli.view.TopSnapshot.Kind;
 import dev.leasehold.cli.view.TopSnapshot.Renewal;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.console.area.HolderLine;
+import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.verdict.HostAge;
 import dev.leasehold.daemon.verdict.HostAge.Known;
 import dev.leasehold.daemon.verdict.SeenHost;
+import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.ondisk.HolderNote;
 import java.time.Duration;
 import java.time.Instant;
@@ -59,10 +59,30 @@ class TopScreenTest {
   @Test
   void guestsComeFirstAndThoseInTroubleAreNotCutOff() {
     List<Report.Guest> guests = new ArrayList<>(SampleReport.of(2, 200).report().guests());
-    guests.add(new Report.Guest("zulu", Optional.empty(), Report.Guest.State.FAILED, "kvm2", true, Report.Guest.Ha.ON, Optional.empty(), ""));
+    guests.add(
+        new Report.Guest(
+            "zulu",
+            Optional.empty(),
+            Report.Guest.State.FAILED,
+            "kvm2",
+            true,
+            Report.Guest.Ha.ON,
+            Optional.empty(),
+            ""));
     TopSnapshot snapshot =
-        new TopSnapshot(NOW, "/mnt/leases", Optional.of(StatusVerdict.ok("protected", "")), guests, List.of(host(1, Liveness.ALIVE, 3, true)), List.of(), List.of(),
-            new Counts(0, 0, 0, 0, 0), List.of(), Optional.empty(), List.of(), Optional.empty());
+        new TopSnapshot(
+            NOW,
+            "/mnt/leases",
+            Optional.of(StatusVerdict.ok("protected", "")),
+            guests,
+            List.of(host(1, Liveness.ALIVE, 3, true)),
+            List.of(),
+            List.of(),
+            new Counts(0, 0, 0, 0, 0),
+            List.of(),
+            Optional.empty(),
+            List.of(),
+            Optional.empty());
     List<String> lines = plain(snapshot, List.of(), 24, 80);
     assertThat(lines.get(1)).isEqualTo("protected");
     assertThat(lines.get(3)).startsWith("GUEST ");

@@ -3,6 +3,7 @@ package dev.leasehold.daemon.status;
 
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
@@ -214,6 +215,7 @@ public final class HostStatus {
     return state.resources().leases().stream()
         .filter(
             lease -> lease.granted() && lease.where().id().lockspace().sameName(view.spec().name()))
+        .filter(lease -> LeaseName.is(lease.where().id().resource().toString()))
         .map(
             lease ->
                 lineOf(

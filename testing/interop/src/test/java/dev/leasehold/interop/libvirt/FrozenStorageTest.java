@@ -89,7 +89,15 @@ class FrozenStorageTest {
   /** The guest is stopped 40 s after the storage began to hang, so all commands run at once. */
   private void viewsAnswerWithTheirAge() {
     List<CompletableFuture<String>> answers =
-        Stream.of("guests", "hosts", "top --count 2 --interval 1", "who web1", "why web1", "status", "settings", "stores")
+        Stream.of(
+                "guests",
+                "hosts",
+                "top --count 2 --interval 1",
+                "who web1",
+                "why web1",
+                "status",
+                "settings",
+                "stores")
             .map(
                 line ->
                     CompletableFuture.supplyAsync(
