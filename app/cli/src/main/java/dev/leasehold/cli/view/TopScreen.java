@@ -87,11 +87,7 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     snapshot
         .verdict()
         .ifPresent(verdict -> lines.add(new Line(verdict.line(), verdictStyle(verdict))));
-    snapshot
-        .fault()
-        .ifPresent(
-            words ->
-                lines.add(new Line(StatusText.notCurrent(Optional.of(words)).strip(), Style.BAD)));
+    snapshot.fault().ifPresent(words -> notCurrent(words, lines));
     guests(snapshot, lines);
     summary(snapshot, lines);
     plot(snapshot, lines);
@@ -128,6 +124,17 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     boolean isLongWord = space < Math.max(0, end - LONGEST_WORD);
     return text.substring(0, isLongWord ? end : space).stripTrailing()
         + (columns < dots.length() ? "" : dots);
+  }
+
+  /** Adds why the facts are old. Their age gets a line of its own rather than be cut off. */
+  private void notCurrent(String fault, List<Line> lines) {
+    String text = StatusText.notCurrent(Optional.of(fault)).strip();
+    int age = text.lastIndexOf("; ");
+    List<String> parts =
+        text.length() <= columns || age < 0
+            ? List.of(text)
+            : List.of(text.substring(0, age), text.substring(age + 2));
+    parts.forEach(part -> lines.add(new Line(part, Style.BAD)));
   }
 
   private static Style verdictStyle(StatusVerdict verdict) {
@@ -259,13 +266,15 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
 
   private void hosts(TopSnapshot snapshot, List<Line> lines) {
     int left = rows - lines.size() - 4;
+    // The table of guests says where each guest runs, so the leases then get only what is left.
+    boolean keepsRoom = !snapshot.held().isEmpty() && snapshot.guests().isEmpty();
     int bar = columns < NARROW ? 0 : Math.clamp((columns - HOST_WIDTH) * 2L / 3, 8, 40);
     Table table = new Table("HOST", "STATE", "AGE", "DEADLINE", "NAME");
     // The hosts in the worst state come first, so that only healthy hosts are cut off.
     List<SeenHost> hosts =
         snapshot.hosts().stream()
             .sorted(Comparator.comparingInt(TopScreen::urgency).thenComparingLong(SeenHost::hostId))
-            .limit(fitting(snapshot.hosts().size(), snapshot.held().isEmpty() ? left : left / 2))
+            .limit(fitting(snapshot.hosts().size(), keepsRoom ? left / 2 : left))
             .toList();
     hosts.forEach(host -> row(table, host, snapshot, bar));
     add(lines, table, hosts.stream().map(TopScreen::styleOf).toList(), snapshot.hosts().size());

@@ -99,8 +99,15 @@ public final class WhyCommand implements Command {
       Subject subject, LocalHost host, Arguments arguments, Terminal terminal) throws Failure {
     if (host.storageHangs()) {
       StatusVerdict known = ofHost(subject, host);
+      String then =
+          host.recordedGuests()
+              .lastHost(subject.operand())
+              .map(
+                  name ->
+                      "; %s was on host %s then".formatted(subject.guest(), Printable.line(name)))
+              .orElse("");
       return host.staleness()
-          .map(words -> known.amid(List.of(StatusVerdict.warning(words, ""))))
+          .map(words -> known.amid(List.of(StatusVerdict.warning(words + then, ""))))
           .orElse(known);
     }
     try (View view = View.open(host, terminal)) {

@@ -261,6 +261,14 @@ class TopScreenTest {
         .noneMatch(line -> line.endsWith("…"));
     String fault = "the storage does not answer ".repeat(4);
     assertThat(plain(snapshot.failed(NOW, fault), List.of(), 24, 80))
-        .contains("the storage does not answer ".repeat(2) + "the storage does not…");
+        .contains("NOT CURRENT: " + "the storage does not answer ".repeat(2) + "the…");
+    String age = "last read at 10:20:20, 47 s ago";
+    assertThat(
+            plain(
+                snapshot.failed(NOW, "the storage of /mnt/share/leases does not answer; " + age),
+                List.of(),
+                24,
+                80))
+        .contains(age);
   }
 }
