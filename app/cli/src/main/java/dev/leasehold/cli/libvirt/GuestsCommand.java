@@ -47,6 +47,7 @@ import dev.leasehold.guests.record.Policy;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -65,6 +66,9 @@ import java.util.stream.Collectors;
 public final class GuestsCommand implements Command {
   private static final String MISSING = "GUEST is missing: give the name or the UUID of a guest";
   private static final long LONGEST_PAUSE = 366L * 86_400;
+
+  /** The daemon reads the records for each question, unless it is no member of the store. */
+  private static final Duration CURRENT = Duration.ofSeconds(10);
 
   @Override
   public CommandSpec spec() {
@@ -172,7 +176,7 @@ public final class GuestsCommand implements Command {
   /**
    * Lists the guests of the daemon's report.
    *
-   * @return false if the records have to be read: the daemon keeps none because it has no HA, or
+   * @return false if the records have to be read: the daemon does not read them, as without HA, or
    *     only they can tell why the named guest is not listed
    * @throws Failure if the records would have to be read, and the storage does not answer
    */
@@ -181,7 +185,8 @@ public final class GuestsCommand implements Command {
       throws Failure {
     Optional<Report> report = host.daemon().said().flatMap(DaemonReport::report);
     Optional<Instant> readAt = host.status().flatMap(FullReport::guestsReadAt);
-    if (!host.storageHangs() && readAt.isEmpty()) {
+    Instant now = HostPorts.clock().wallTime();
+    if (!host.storageHangs() && readAt.filter(at -> at.plus(CURRENT).isAfter(now)).isEmpty()) {
       return false;
     }
     Optional<String> name = arguments.operands().stream().findFirst();
@@ -190,7 +195,6 @@ public final class GuestsCommand implements Command {
             .filter(guest -> guest.uuid().isPresent() || host.storageHangs())
             .filter(guest -> name.isEmpty() || isCalled(guest, name.get()))
             .toList();
-    Instant now = HostPorts.clock().wallTime();
     Optional<String> staleness =
         host.reported().isPresent()
             ? host.reported().get().staleness(readAt.or(host.reported().get()::readAt), now)

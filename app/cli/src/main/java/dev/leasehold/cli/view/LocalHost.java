@@ -33,7 +33,6 @@ import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.guests.RunningGuest;
 import dev.leasehold.lease.Member;
-import java.net.SocketTimeoutException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -68,22 +67,18 @@ public record LocalHost(
    */
   public static LocalHost ask(LeaseDirectory directory, Detail detail) {
     Path socket = DaemonSocket.of(System.getenv());
-    try {
-      Optional<FullReport> status =
-          directory.isDefault()
-              ? Optional.empty()
-              : StatusSocket.ask(socket, directory.path(), detail, DaemonInquiry.LIMIT);
-      return status.isEmpty()
-          ? ask(directory)
-          : of(
-              directory,
-              socket,
-              status.get(),
-              NotedHolders.read(socket, HostPorts.processes()),
-              LossBook.read(socket));
-    } catch (SocketTimeoutException e) {
-      return of(directory, DaemonInquiry.late(socket, DaemonInquiry.LIMIT));
-    }
+    Optional<FullReport> status =
+        directory.isDefault()
+            ? Optional.empty()
+            : StatusSocket.ask(socket, directory.path(), detail, DaemonInquiry.LIMIT);
+    return status.isEmpty()
+        ? ask(directory)
+        : of(
+            directory,
+            socket,
+            status.get(),
+            NotedHolders.read(socket, HostPorts.processes()),
+            LossBook.read(socket));
   }
 
   /**
@@ -91,10 +86,7 @@ public record LocalHost(
    * the storage itself. A daemon that hangs delays this by some seconds.
    */
   public static LocalHost ask(LeaseDirectory directory) {
-    return of(directory, DaemonInquiry.ask(directory, System.getenv()));
-  }
-
-  private static LocalHost of(LeaseDirectory directory, DaemonAnswer daemon) {
+    DaemonAnswer daemon = DaemonInquiry.ask(directory, System.getenv());
     return new LocalHost(
         directory,
         daemon,

@@ -8,7 +8,6 @@ import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.status.Detail;
 import dev.leasehold.daemon.status.FullReport;
 import dev.leasehold.daemon.status.StatusSocket;
-import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.function.Predicate;
@@ -65,12 +64,8 @@ public final class VisibleEffect {
   }
 
   private static Optional<Report> freshReport(String store) {
-    try {
-      return StatusSocket.ask(DaemonSocket.of(System.getenv()), store, Detail.GUESTS, ANSWER)
-          .filter(full -> full.store(store).filter(it -> it.fault().isEmpty()).isPresent())
-          .map(FullReport::report);
-    } catch (SocketTimeoutException e) {
-      return Optional.empty();
-    }
+    return StatusSocket.ask(DaemonSocket.of(System.getenv()), store, Detail.GUESTS, ANSWER)
+        .filter(full -> full.store(store).filter(it -> it.fault().isEmpty()).isPresent())
+        .map(FullReport::report);
   }
 }

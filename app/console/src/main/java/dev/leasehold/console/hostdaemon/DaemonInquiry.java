@@ -137,8 +137,7 @@ public final class DaemonInquiry {
     }
   }
 
-  /** Returns the answer of a daemon that has said nothing within a time. */
-  public static DaemonAnswer late(Path socket, Duration limit) {
+  private static DaemonAnswer late(Path socket, Duration limit) {
     return new DaemonAnswer.Mute(socket, false, "no answer within " + limit.toSeconds() + " s");
   }
 }

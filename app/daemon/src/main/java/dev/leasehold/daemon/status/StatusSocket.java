@@ -3,7 +3,6 @@ package dev.leasehold.daemon.status;
 
 import dev.leasehold.console.hostdaemon.ReportSocket;
 import java.io.IOException;
-import java.net.SocketTimeoutException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -30,12 +29,11 @@ public final class StatusSocket {
    *
    * @param limit for how long the daemon may send nothing at all
    * @return empty if no daemon gives an answer that this command can read. So it is with sanlock's
-   *     daemon, with Leasehold 0.2.0, with another store, and for a user who may not ask
-   * @throws SocketTimeoutException if the daemon hangs
+   *     daemon, with Leasehold 0.2.0, with another store, and for a user who may not ask. So it is,
+   *     too, if the daemon is busy or hangs; the sanlock socket then tells which
    */
   public static Optional<FullReport> ask(
-      Path sanlockSocket, String store, Detail detail, Duration limit)
-      throws SocketTimeoutException {
+      Path sanlockSocket, String store, Detail detail, Duration limit) {
     Path socket = beside(sanlockSocket);
     if (!Files.isWritable(socket)) {
       return Optional.empty();
@@ -44,8 +42,7 @@ public final class StatusSocket {
       return Optional.of(
           StatusJson.parse(
               ReportSocket.exchange(socket, detail.name() + " " + store + "\n", limit)));
-    } catch (SocketTimeoutException e) {
-      throw e;
+
     } catch (IOException e) {
       return Optional.empty();
     }

@@ -213,7 +213,8 @@ public record SeenHost(
     boolean isHeld = liveness != Liveness.LEFT && age.heartbeat().mark() != Heartbeat.Mark.FENCED;
     boolean hasRenewed = isHeld && liveness != Liveness.ALIVE && read.timestamp > timestamp;
     if (order == 0 && !hasRenewed) {
-      return this;
+      // An engine that no longer reads the lockspace would never find out.
+      return liveness == Liveness.UNKNOWN && read.isUnresponsive() ? asUnresponsive() : this;
     }
     return isRecent && read.liveness == Liveness.UNKNOWN ? read.seenToRenew() : read;
   }

@@ -14,6 +14,8 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Which hosts are listed, and in which state. The io timeout is 10 s. */
 class SeenHostTest {
@@ -86,5 +88,36 @@ class SeenHostTest {
   void duringAnOutageOnlyAHostThatAsksForPromisesIsAlive() {
     assertThat(unreadSince100(Duration.ofSeconds(400))).isEqualTo(Liveness.ALIVE);
     assertThat(unreadSince100(Duration.ZERO)).isEqualTo(Liveness.UNKNOWN);
+  }
+
+  private static SeenHost seen(Liveness liveness, long generation, long timestamp) {
+    HostAge age = HostAge.of(Duration.ZERO, HostAge.Known.AT_LEAST, 10, 60, Instant.EPOCH);
+    return new SeenHost(2, "kvm2", generation, timestamp, 10, liveness, age, Optional.empty());
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    // The engine has generation 2 and timestamp 100.
+    "an unchanged record,       UNRESPONSIVE, UNKNOWN,      2, 100, true,  UNRESPONSIVE",
+    "a renewal,                 UNRESPONSIVE, UNKNOWN,      2, 120, true,  ALIVE",
+    "a renewal of unknown age,  UNRESPONSIVE, UNKNOWN,      2, 120, false, UNKNOWN",
+    "a release,                 ALIVE,        LEFT,         2, 0,   true,  LEFT",
+    "a new join,                LEFT,         UNKNOWN,      3, 5,   true,  ALIVE",
+    "a read before the release, LEFT,         ALIVE,        2, 120, true,  LEFT",
+    "a read before the join,    ALIVE,        LEFT,         1, 0,   true,  ALIVE",
+    "a long watch,              UNKNOWN,      UNRESPONSIVE, 2, 100, false, UNRESPONSIVE"
+  })
+  void aDirectReadCountsOnlyForWhatTheEngineHasNotSeen(
+      String what,
+      Liveness watched,
+      Liveness read,
+      long generation,
+      long timestamp,
+      boolean isRecent,
+      Liveness shown) {
+    assertThat(
+            seen(watched, 2, 100).updatedBy(seen(read, generation, timestamp), isRecent).liveness())
+        .as(what)
+        .isEqualTo(shown);
   }
 }
