@@ -17,12 +17,16 @@ import dev.leasehold.guests.record.GuestRecord.RecordedLease;
 import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.lease.Member;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Waiting;
 import java.io.ByteArrayInputStream;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -44,6 +48,7 @@ class GuestRecordCommandsTest {
 
   private Sandbox box;
   private Sandbox machine;
+  private Cli daemon;
 
   /** An empty directory on a storage of its own. */
   private String fast;
@@ -60,7 +65,7 @@ class GuestRecordCommandsTest {
     Path own = Files.createDirectory(box.directory().resolve("host"));
     configuration = Files.copy(GuestHost.of(box).configuration(), own.resolve("leasehold.conf"));
     ClusterKey.generate().write(own.resolve("cluster.key"));
-    leasehold("daemon").awaitErr("event=lockspace_joined");
+    daemon = leasehold("daemon").awaitErr("event=lockspace_joined");
     primary = LeaseStore.at(HostPorts.system(), StoreAddress.primary(box.leases().toString()));
     UUID cluster = primary.lockspace().orElseThrow().identity().orElseThrow().id();
     store =
@@ -113,6 +118,40 @@ class GuestRecordCommandsTest {
         .contains("Would remove the record of the deleted guest web (" + OLD + ").");
     assertThat(leasehold("cleanup").expect(0).out()).contains("Removed the record of");
     assertThat(store.records()).containsExactly(crashedWeb(NEW));
+  }
+
+  /** The command sees an empty directory in place of the store, so its list is the daemon's. */
+  @Test
+  void theDaemonReadsTheRecordsForEachListOfGuests() throws Exception {
+    daemon.signal("TERM");
+    daemon.code();
+    Files.writeString(configuration, "\nrestart_guests = \"all\"\n", StandardOpenOption.APPEND);
+    leasehold("daemon").awaitErr("event=lockspace_joined");
+    Sandbox blind = box.mounting("mount -t tmpfs none " + box.leases());
+    Waiting.until(
+        "the daemon's first read",
+        Cli.PATIENCE,
+        () -> guestsJson(blind).contains("\"read_at\": \""));
+
+    store.keep(crashedWeb(NEW).ended(End.ON_PURPOSE), GuestArchive.EMPTY);
+    assertThat(guestsJson(blind)).contains(NEW.toString(), "\"stopped\"", "\"paused_until\": null");
+    store.change(NEW.toString(), it -> it.withPause(Instant.now().plus(Duration.ofHours(1))));
+    assertThat(guestsJson(blind)).contains("its failover is paused until");
+  }
+
+  /** Asks again if a busy machine has kept the daemon from reading in time. */
+  private String guestsJson(Sandbox host) throws IOException {
+    List<String> answers = new ArrayList<>();
+    Waiting.until(
+        "an answer",
+        Cli.PATIENCE,
+        () -> {
+          Cli guests = host.startWith(configuration, "guests", "--json");
+          var _ = guests.code();
+          answers.add(guests.out());
+          return guests.out().contains("\"fault\": null");
+        });
+    return answers.getLast();
   }
 
   @Test

@@ -177,15 +177,25 @@ public final class HostStatus {
       Optional<LockspaceView> view, DaemonReport about, List<SeenHost> scanned) {
     Map<Long, SeenHost> hosts = new TreeMap<>();
     if (view.isPresent()) {
-      for (SeenHost host :
-          daemon.named(view.get(), daemon.hosts(view.get()), state.lockspaces().size())) {
-        hosts.put(host.hostId(), host);
-      }
+      List<SeenHost> all = daemon.hosts(view.get());
+      Set<Long> scannedIds = scanned.stream().map(SeenHost::hostId).collect(Collectors.toSet());
+      // Both lists are limited in length, because hosts can be forged.
+      daemon
+          .named(view.get(), all, state.lockspaces().size())
+          .forEach(host -> hosts.put(host.hostId(), host));
+      all.stream()
+          .filter(host -> scannedIds.contains(host.hostId()))
+          .forEach(host -> hosts.put(host.hostId(), host));
     }
     boolean isRecent = about.here().filter(it -> !it.isRenewalOverdue()).isPresent();
-    scanned.forEach(
-        host ->
-            hosts.merge(host.hostId(), host, (watched, read) -> watched.updatedBy(read, isRecent)));
+    for (SeenHost read : scanned) {
+      SeenHost watched = hosts.get(read.hostId());
+      hosts.put(
+          read.hostId(),
+          watched != null
+              ? watched.updatedBy(read, isRecent)
+              : isRecent ? read.untilEngineReads() : read);
+    }
     about
         .here()
         .ifPresent(here -> hosts.put(here.hostId(), SeenHost.ofDaemon(about, daemon.clock())));

@@ -214,9 +214,26 @@ public record SeenHost(
     boolean hasRenewed = isHeld && liveness != Liveness.ALIVE && read.timestamp > timestamp;
     if (order == 0 && !hasRenewed) {
       // An engine that no longer reads the lockspace would never find out.
-      return liveness == Liveness.UNKNOWN && read.isUnresponsive() ? asUnresponsive() : this;
+      return !isRecent && liveness == Liveness.UNKNOWN && read.isUnresponsive()
+          ? asUnresponsive()
+          : this;
     }
-    return isRecent && read.liveness == Liveness.UNKNOWN ? read.seenToRenew() : read;
+    if (!isRecent) {
+      return read;
+    }
+    return read.liveness == Liveness.UNKNOWN ? read.seenToRenew() : read.untilEngineReads();
+  }
+
+  /**
+   * Returns this host, whose record the engine has yet to read, without calling it unresponsive.
+   * The engine counts from its own read, so the time at which the disks are free is not known
+   * before.
+   */
+  public SeenHost untilEngineReads() {
+    return isUnresponsive() && age.heartbeat().mark() != Heartbeat.Mark.FENCED
+        ? new SeenHost(
+            hostId, signed, generation, timestamp, ioTimeout, Liveness.UNKNOWN, age, fault)
+        : this;
   }
 
   private SeenHost seenToRenew() {

@@ -101,6 +101,7 @@ class SeenHostTest {
     "an unchanged record,       UNRESPONSIVE, UNKNOWN,      2, 100, true,  UNRESPONSIVE",
     "a renewal,                 UNRESPONSIVE, UNKNOWN,      2, 120, true,  ALIVE",
     "a renewal of unknown age,  UNRESPONSIVE, UNKNOWN,      2, 120, false, UNKNOWN",
+    "a last renewal,            UNKNOWN,      UNRESPONSIVE, 2, 120, true,  UNKNOWN",
     "a release,                 ALIVE,        LEFT,         2, 0,   true,  LEFT",
     "a new join,                LEFT,         UNKNOWN,      3, 5,   true,  ALIVE",
     "a read before the release, LEFT,         ALIVE,        2, 120, true,  LEFT",
