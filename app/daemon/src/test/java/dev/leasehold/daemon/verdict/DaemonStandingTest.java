@@ -123,7 +123,7 @@ class DaemonStandingTest {
   void whoHasNotStoppedYetMustNotBeStartedElsewhere() {
     LossReport.Stopped guest =
         new LossReport.Stopped(
-            new ProcessId(7, 7), Optional.empty(), HolderLabel.ofWords("guest web1"));
+            new ProcessId(7, 7), Optional.empty(), HolderLabel.guest("web1", Optional.empty()));
     LossReport loss =
         new LossReport(
             "disks", "/disks", Optional.empty(), NOW, Optional.empty(), "no power", List.of(guest));

@@ -27,13 +27,6 @@ public record HolderLabel(String name, boolean guest, Optional<UUID> guestUuid) 
     return new HolderLabel(name, true, uuid);
   }
 
-  /** Parses the result of {@link #inWords}. */
-  public static HolderLabel ofWords(String words) {
-    return words.startsWith(GUEST)
-        ? guest(words.substring(GUEST.length()), Optional.empty())
-        : command(words);
-  }
-
   /** The label as text, for example {@code guest web1}; empty if the holder has no name. */
   public String inWords() {
     return guest && !name.isEmpty() ? GUEST + name : name;
