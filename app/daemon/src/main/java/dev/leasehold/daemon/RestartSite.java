@@ -180,7 +180,10 @@ final class RestartSite implements SelfRestart.Site {
   /** Says why this host cannot change to a timeout while it keeps its leases. */
   private Optional<String> whyKept(int wanted) {
     if (wanted == refused) {
-      return Optional.of("the watchdog device cannot be set to " + wanted + " s");
+      return Optional.of(
+          "the watchdog device refuses "
+              + wanted
+              + " s, so this host needs another driver for that");
     }
     if (watchdogs.usesWdmd()) {
       return Optional.of(
@@ -227,7 +230,7 @@ final class RestartSite implements SelfRestart.Site {
     }
     int wanted = next.getAsInt();
     try {
-      if (armed.change(wanted, new HostRecords(cluster().orElseThrow()), watchdogs::arm)) {
+      if (armed.change(wanted, new OwnRecords(cluster().orElseThrow()), watchdogs::arm)) {
         return Optional.empty();
       }
       refused = wanted;
@@ -239,7 +242,7 @@ final class RestartSite implements SelfRestart.Site {
     }
   }
 
-  private record HostRecords(Cluster cluster) implements ArmedTimeout.Publication {
+  private record OwnRecords(Cluster cluster) implements ArmedTimeout.Publication {
     @Override
     public void publish(int seconds) throws LeaseFailure {
       cluster.publishFireTimeout(seconds);

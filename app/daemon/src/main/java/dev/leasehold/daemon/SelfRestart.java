@@ -133,7 +133,7 @@ final class SelfRestart {
       waiting.add(
           ProblemKind.SETTINGS_PENDING.problem().with(Field.SETTINGS, names).because(outlook));
     }
-    return waiting;
+    return List.copyOf(waiting);
   }
 
   /** Takes the next step towards a restart, and says what happens now. */

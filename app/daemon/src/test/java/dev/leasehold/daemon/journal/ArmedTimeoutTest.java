@@ -77,11 +77,11 @@ class ArmedTimeoutTest {
   }
 
   /** A daemon that starts in the order of the real one. */
-  private final class Process implements ArmedTimeout.Publication {
+  private final class HostDaemon implements ArmedTimeout.Publication {
     private final ArmedTimeout timeout;
     private final DirectWatchdog watchdog;
 
-    Process(int configured, boolean resumes) {
+    HostDaemon(int configured, boolean resumes) {
       timeout = ArmedTimeout.choose(directory, () -> configured, 60, resumes, _ -> {});
       LinuxClock clock = new LinuxClock();
       watchdog = new DirectWatchdog(Device::new, clock, timeout.seconds(), _ -> {});
@@ -131,7 +131,7 @@ class ArmedTimeoutTest {
     boolean hasCrashed = true;
     for (int steps = 0; hasCrashed; steps++) {
       armed = 0;
-      Process old = new Process(before, false);
+      HostDaemon old = new HostDaemon(before, false);
       stepsUntilCrash = steps;
       try {
         assertThat(old.change(wanted)).isEqualTo(after == wanted);
@@ -141,7 +141,7 @@ class ArmedTimeoutTest {
       }
       stepsUntilCrash = Integer.MAX_VALUE;
 
-      Process next = new Process(wanted, true);
+      HostDaemon next = new HostDaemon(wanted, true);
 
       assertThat(List.of(next.timeout.seconds(), armed, published))
           .as("after %d steps", steps)
@@ -153,26 +153,27 @@ class ArmedTimeoutTest {
   @Test
   void aDeviceThatRefusesAShorterTimeoutKeepsItsOwn() throws Exception {
     hardware = seconds -> Math.max(seconds, 30);
-    Process daemon = new Process(60, false);
+    HostDaemon daemon = new HostDaemon(60, false);
 
     assertThat(daemon.change(15)).isFalse();
 
-    assertThat(List.of(armed, published, new Process(15, true).timeout.seconds())).containsOnly(60);
+    assertThat(List.of(armed, published, new HostDaemon(15, true).timeout.seconds()))
+        .containsOnly(60);
   }
 
   @Test
   void aTimeoutThatCannotBePublishedIsNotArmed() {
-    Process daemon = new Process(15, false);
+    HostDaemon daemon = new HostDaemon(15, false);
     isStorageAway = true;
 
     assertThatThrownBy(() -> daemon.change(60)).isInstanceOf(LeaseFailure.class);
 
-    assertThat(List.of(armed, new Process(60, true).timeout.seconds())).containsOnly(15);
+    assertThat(List.of(armed, new HostDaemon(60, true).timeout.seconds())).containsOnly(15);
   }
 
   @Test
   void aTimeoutThatCannotBeNotedIsTakenBack() throws Exception {
-    Process daemon = new Process(15, false);
+    HostDaemon daemon = new HostDaemon(15, false);
     Path note = directory.resolve("leasehold.watchdog");
     Files.delete(note);
     Files.createDirectories(note.resolve("in the way"));
