@@ -110,7 +110,8 @@ class StatusBesideDaemonTest {
                   + "; ");
       String[] top = {"top", "--json", "--count", "1", "--lease-dir", dir};
       Map<String, Object> heard = until(box, all -> all.get("daemon") != null, top);
-      assertThat(host(heard, 9)).containsEntry("dead_after_seconds", 47L);
+      // The run obeys 60 s, whatever the daemon's own file says.
+      assertThat(host(heard, 9)).containsEntry("dead_after_seconds", 77L);
     }
   }
 

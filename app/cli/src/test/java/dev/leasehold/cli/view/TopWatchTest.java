@@ -139,7 +139,8 @@ class TopWatchTest {
             Duration.ofSeconds(readAgo),
             Duration.ofSeconds(changed),
             Duration.ZERO,
-            Duration.ZERO));
+            Duration.ZERO,
+            60));
   }
 
   @Test

@@ -129,19 +129,6 @@ public record DaemonReport(
   }
 
   /**
-   * The fire timeout, in seconds, that a host has published in the store that the daemon was asked
-   * about; 0 if it is not known.
-   */
-  public int publishedFireTimeout(long hostId) {
-    return report.filter(it -> it.isPrimary(askedPath)).stream()
-        .flatMap(it -> it.hosts().stream())
-        .filter(host -> host.hostId() == hostId)
-        .mapToInt(Report.Host::fireTimeout)
-        .max()
-        .orElse(0);
-  }
-
-  /**
    * Returns whether and how the guests of the daemon's host would survive an outage of the store at
    * this path.
    */

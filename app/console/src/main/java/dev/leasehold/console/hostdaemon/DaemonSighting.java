@@ -16,6 +16,7 @@ import java.time.Duration;
  * @param respite how much longer than usual the daemon waits for the host, because of the waiting
  *     times that the host has published for a storage outage
  * @param promised the time that is left of a promise to wait for the host during a storage outage
+ * @param fireTimeout the watchdog timeout in seconds by which the daemon waits for the host
  */
 public record DaemonSighting(
     long generation,
@@ -24,4 +25,5 @@ public record DaemonSighting(
     Duration readAgo,
     Duration changedAgo,
     Duration respite,
-    Duration promised) {}
+    Duration promised,
+    int fireTimeout) {}

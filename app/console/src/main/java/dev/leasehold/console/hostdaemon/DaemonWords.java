@@ -141,7 +141,8 @@ public final class DaemonWords {
             between(lastRead, scanClock),
             between(changed, scanClock),
             Duration.ofSeconds(number(words, "respite", 0)),
-            Duration.ofSeconds(number(words, "promised", 0))));
+            Duration.ofSeconds(number(words, "promised", 0)),
+            (int) number(words, "fire_timeout", DaemonWatchdog.USUAL)));
   }
 
   List<DaemonHeld> held(Name lockspace) {

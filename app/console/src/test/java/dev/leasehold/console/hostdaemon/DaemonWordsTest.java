@@ -128,7 +128,8 @@ class DaemonWordsTest {
                 Duration.ofSeconds(5),
                 Duration.ofSeconds(10),
                 Duration.ZERO,
-                Duration.ZERO));
+                Duration.ZERO,
+                60));
     assertThat(words(leasehold(1, 1)).sighting(host, true).orElseThrow().changedAgo())
         .hasSeconds(310);
     assertThat(words(SANLOCK).sighting(Map.of("last_check", "995", "last_live", "0"), true))

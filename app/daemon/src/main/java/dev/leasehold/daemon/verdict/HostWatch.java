@@ -2,6 +2,7 @@
 package dev.leasehold.daemon.verdict;
 
 import dev.leasehold.cluster.Heartbeat;
+import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.console.area.LockspaceImage.Slot;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSighting;
@@ -38,8 +39,8 @@ public final class HostWatch {
    *
    * @param isOwn whether a run or the daemon of this machine has written the record in this boot
    * @param daemon the daemon's report, if it has joined the lockspace
-   * @param fireTimeout this host's watchdog timeout (W) in seconds; a longer one that the other
-   *     host has published counts instead
+   * @param fireTimeout this host's watchdog timeout (W) in seconds; a longer one by which the
+   *     daemon waits for the other host counts instead
    */
   public SeenHost judge(Slot slot, boolean isOwn, Optional<DaemonReport> daemon, int fireTimeout) {
     Seen now = seen.merge(slot.hostId(), first(slot, daemon), this::follow);
@@ -48,7 +49,12 @@ public final class HostWatch {
         isOwn
             ? Duration.ofSeconds(clock.monotonicSeconds() - slot.record().timestamp())
             : Duration.ofNanos(clock.bootNanos() - now.sinceNanos());
-    int published = daemon.map(facts -> facts.publishedFireTimeout(slot.hostId())).orElse(0);
+    int published =
+        daemon
+            .map(facts -> facts.hosts().get(slot.hostId()))
+            .filter(it -> it.generation() == slot.record().ownerGeneration())
+            .map(DaemonSighting::fireTimeout)
+            .orElse(HostRecord.UNPUBLISHED_FIRE_TIMEOUT);
     Known known = isOwn ? Known.EXACTLY : now.known();
     return SeenHost.of(
         slot,

@@ -14,6 +14,7 @@ import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.PaxosHold;
+import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaseException;
@@ -256,6 +257,9 @@ record StatusCommands(ServerContext context) {
     if (!host.respite().extra().isZero()) { // These two keys are not sanlock's.
       words.add("respite", host.respite().extra().toSeconds());
       words.add("promised", host.respite().promised().toSeconds());
+    }
+    if (host.fireTimeout() != Timing.DEFAULT.watchdogFire()) { // Nor is this key.
+      words.add("fire_timeout", host.fireTimeout());
     }
     return words.state(WireState.HOST, (int) host.hostId(), host.timestamp(), Name.EMPTY);
   }
