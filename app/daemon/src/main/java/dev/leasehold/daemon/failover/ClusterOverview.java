@@ -213,7 +213,27 @@ final class ClusterOverview {
     cluster.ifPresent(it -> reportHosts(it, report));
     scheduler.troubles().forEach(it -> report.addProblem(problemOf(it, ports.settings().store())));
     refusals.forEach(report::addProblem);
-    outlook.ifPresent(it -> it.problems().forEach(report::addProblem));
+    outlook.ifPresent(it -> forecasts(it, cluster, guests).forEach(report::addProblem));
+  }
+
+  /**
+   * Returns the problems of the failover check, which is repeated less often than the policies are
+   * read. Just after the end of a drain or a pause, a warning counts only if the guests confirm it.
+   */
+  private static List<Problem> forecasts(
+      FailoverOutlook outlook, Optional<ClusterSnapshot> cluster, List<Guest> guests) {
+    boolean isCurrent = cluster.map(it -> outlook.restsOn(it.facts().policies())).orElse(true);
+    return outlook.problems().stream()
+        .filter(
+            problem ->
+                isCurrent
+                    || problem.kind() != ProblemKind.HOST_LOSS_NOT_COVERED
+                    || guests.stream()
+                        .anyMatch(
+                            it ->
+                                it.ha() == Guest.Ha.BLOCKED
+                                    && it.host().equals(problem.get(Field.HOST))))
+        .toList();
   }
 
   /**

@@ -19,6 +19,7 @@ import dev.leasehold.guests.placement.FailoverForecast;
 import dev.leasehold.guests.placement.FailoverWarnings;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestStore;
+import dev.leasehold.guests.record.Policy;
 import dev.leasehold.guests.record.PollInterval;
 import dev.leasehold.guests.record.Verdicts;
 import dev.leasehold.lease.Member;
@@ -27,6 +28,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -52,6 +54,9 @@ final class FailoverOutlook {
   private long forecastDue;
   private volatile Verdicts verdicts = Verdicts.NONE;
   private volatile List<Problem> problems = List.of();
+
+  /** The policies on which {@link #problems} rests. */
+  private volatile Map<String, Policy> policies = Map.of();
 
   /**
    * Creates the check, which does nothing before {@link #update}.
@@ -90,6 +95,13 @@ final class FailoverOutlook {
   /** Returns the hosts without HA, and the hosts whose guests would not all fail over. */
   List<Problem> problems() {
     return problems;
+  }
+
+  /**
+   * Whether {@link #problems} was found under these policies, and not before a pause or a drain.
+   */
+  boolean restsOn(Map<String, Policy> current) {
+    return policies.equals(current);
   }
 
   /** Does the work that is due. */
@@ -148,6 +160,7 @@ final class FailoverOutlook {
                         .with(Field.HOST, host)
                         .with(Field.HOLDER, guests)));
     problems = List.copyOf(found);
+    policies = facts.policies();
   }
 
   private static Problem withoutHa(HostRecord host) {

@@ -271,6 +271,11 @@ public final class HostStatus {
 
   // ---- the verdict ----
 
+  /** Whether every lease of every store was read lately. */
+  boolean isComplete() {
+    return isComplete;
+  }
+
   /** Whether the verdict depends on the leases of other hosts. */
   boolean mayGuestsBeDown() {
     return stores.stream()

@@ -34,6 +34,9 @@ public final class StatusMaker {
   /** How often the stores are read for the status page, however many people watch it. */
   private static final Duration PAGE_REFRESH = Duration.ofSeconds(3);
 
+  /** How long an answer of the status page waits for leases that were not read yet. */
+  private static final Duration PAGE_PATIENCE = Duration.ofSeconds(1);
+
   /** The most leases, holders and notes that are kept, of all stores together. */
   private static final int MOST_RECORDS = 20_000;
 
@@ -85,16 +88,38 @@ public final class StatusMaker {
     Report report = daemon.context().report().get();
     Map<StoreAddress, StoreScanner> stores = scannersOf(report);
     long now = daemon.clock().bootNanos();
-    if (isPageDue(now)) {
-      readHosts(stores, report, now)
-          .forEach(
-              (store, scanner) -> {
-                if (renewsInTime(store)) {
-                  scanner.wantLeases(LEASES_PER_REFRESH);
-                }
-              });
+    if (!isPageDue(now)) {
+      return new HostStatus(daemon, report, stores);
     }
+    List<StoreScanner> reading =
+        readHosts(stores, report, now).entrySet().stream()
+            .filter(store -> renewsInTime(store.getKey()))
+            .map(Map.Entry::getValue)
+            .toList();
+    reading.forEach(scanner -> scanner.wantLeases(LEASES_PER_REFRESH));
+    HostStatus known = new HostStatus(daemon, report, stores);
+    if (known.isComplete() || reading.isEmpty()) {
+      return known;
+    }
+    // Without the leases, the first answer would call a host healthy whose status says GUESTS DOWN.
+    if (known.mayGuestsBeDown()) {
+      reading.forEach(scanner -> scanner.wantAllLeases(now));
+    }
+    awaitBriefly(reading, now);
     return new HostStatus(daemon, report, stores);
+  }
+
+  private void awaitBriefly(List<StoreScanner> reading, long askedAt) {
+    try {
+      for (StoreScanner scanner : reading) {
+        Duration left = PAGE_PATIENCE.minusNanos(daemon.clock().bootNanos() - askedAt);
+        if (left.toMillis() > 0) {
+          boolean _ = scanner.await(askedAt, /* withLeases= */ true, left);
+        }
+      }
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
   }
 
   /** Whether no renewal of this host is overdue, so that the storage can bear reads for a page. */

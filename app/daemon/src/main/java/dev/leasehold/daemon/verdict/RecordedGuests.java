@@ -67,17 +67,21 @@ public record RecordedGuests(Optional<Report> report) {
    * Returns the verdicts on the recorded guests of a host that is unresponsive or dead. They are
    * critical once that host has lost its leases, because its guests are then down.
    *
+   * @param isBack whether the host is alive under another host id
    * @param fence the advice that frees the host's disks sooner; may be empty
    * @param isHeld whether the host keeps a lease of the guest with this name
    */
-  List<StatusVerdict> ofHost(SeenHost host, Predicate<String> isHeld, String fence) {
+  List<StatusVerdict> ofHost(
+      SeenHost host, boolean isBack, Predicate<String> isHeld, String fence) {
     List<Guest> all =
         guests()
             .filter(guest -> HostNames.mayBeOf(host.signed(), guest.host()))
             .filter(guest -> isHeld.test(guest.name()))
             .toList();
     boolean isDown = host.age().isLost();
-    String state = "host %s is %s".formatted(Printable.line(host.name()), host.stateWords());
+    String former = isBack ? "back, but its former host id " + host.hostId() + " is " : "";
+    String state =
+        "host %s is %s%s".formatted(Printable.line(host.name()), former, host.stateWords());
     List<StatusVerdict> matters = new ArrayList<>();
     HolderNames failingOver = names(all, State.FAILING_OVER);
     if (isDown && !failingOver.isEmpty()) { // until then the daemon's own warning says all
@@ -92,7 +96,13 @@ public record RecordedGuests(Optional<Report> report) {
     HolderNames unfenced = names(all, State.WAITING_FOR_FENCING);
     if (!unfenced.isEmpty()) {
       String words = state + " and has no watchdog; " + unfenced.words("waits", "wait");
-      matters.add(verdict(isDown, words + " for fencing", host.fenced()));
+      matters.add(
+          verdict(
+              isDown,
+              words + " for fencing",
+              isBack
+                  ? SeenHost.fenced(Long.toString(host.hostId()), host.hostId())
+                  : host.fenced()));
     }
     HolderNames left = names(all, State.FAILED, State.UNKNOWN);
     if (!left.isEmpty()) {

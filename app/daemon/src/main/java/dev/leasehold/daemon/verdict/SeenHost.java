@@ -464,7 +464,8 @@ public record SeenHost(
       HolderNames holders, List<SeenHost> hosts, RecordedGuests recorded, Instant now) {
     boolean isBack = successor(hosts).isPresent();
     String fence = age.isDead() || isBack ? "" : fenced();
-    List<StatusVerdict> matters = new ArrayList<>(recorded.ofHost(this, holders::hasGuest, fence));
+    List<StatusVerdict> matters =
+        new ArrayList<>(recorded.ofHost(this, isBack, holders::hasGuest, fence));
     HolderNames others = holders.withoutGuests(recorded::isKnown);
     if (!others.isEmpty()) {
       String words =

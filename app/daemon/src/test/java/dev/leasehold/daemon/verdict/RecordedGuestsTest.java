@@ -106,6 +106,20 @@ class RecordedGuestsTest {
   }
 
   @Test
+  void aHostThatIsBackUnderAnotherHostIdIsNotCalledDead() {
+    guest("web", State.WAITING_FOR_FENCING, "kvm1", "");
+    HolderNames held = new HolderNames();
+    held.addGuest("web");
+    SeenHost back =
+        new SeenHost(
+            3, "kvm1", 1, 5, 10, Liveness.ALIVE, kvm1(Liveness.ALIVE, 3).age(), Optional.empty());
+    List<SeenHost> hosts = List.of(kvm1(Liveness.DEAD, 200), back);
+    assertThat(SeenHost.gone(hosts, _ -> false, _ -> held, recorded(), NOW).getFirst().line())
+        .startsWith("GUESTS DOWN: host kvm1 is back, but its former host id 1 is dead")
+        .endsWith("leasehold fenced 1");
+  }
+
+  @Test
   void theLeasesGiveTheAdviceForAGuestWithoutAState() {
     guest("moved", State.RUNNING, "kvm2", "");
     assertThat(status(kvm1(Liveness.DEAD, 200), "moved", "plain"))
