@@ -19,6 +19,7 @@ import dev.leasehold.console.hostdaemon.DaemonAnswer;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
+import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.ondisk.HostNames;
@@ -84,6 +85,11 @@ final class Settling {
       terminal.progress("waiting until the running guests have their leases");
       await(PATIENCE, this::haveGuestsSettled);
     }
+    if (joined && !plan.isEmpty()) {
+      // The daemon starts before libvirt is restarted, and checks libvirt only periodically.
+      terminal.progress("waiting until the daemon has seen that libvirt asks for leases");
+      await(PATIENCE, daemon -> daemon.problems(ProblemKind.LIBVIRT_UNPROTECTED).isEmpty());
+    }
     if (joined && !plan.isEmpty() && plan.toDo().isEmpty()) {
       terminal.progress("waiting until HA is in effect, and the other hosts have answered");
       // A host is named as a witness once it was seen to renew, which takes two renewals.
@@ -134,7 +140,8 @@ final class Settling {
               && !config.restarts().optsOut()
               && ClusterSettings.read(store.records()).switchesHaOn();
       if (wantsHa
-          && HostRecord.read(store.records(), own).filter(HostRecord::hasFailover).isEmpty()) {
+          && (HostRecord.read(store.records(), own).filter(HostRecord::hasFailover).isEmpty()
+              || isUnfit(daemon))) {
         return false;
       }
       LockspaceSnapshot lockspace =
@@ -152,6 +159,11 @@ final class Settling {
     } catch (IOException | LeaseException e) {
       return true; // The status reports that the store cannot be read.
     }
+  }
+
+  private boolean isUnfit(DaemonAnswer daemon) {
+    return daemon.problems(ProblemKind.HOST_UNFIT).stream()
+        .anyMatch(problem -> machine.name().equals(problem.get(Problem.Field.HOST)));
   }
 
   private static boolean isDaemon(LeaderRecord member) {
