@@ -207,7 +207,7 @@ class ViewTest {
       String dir = box.leases().toString();
       Sandbox other = box.otherMachine("two");
       assertThat(other.start("hosts", "--no-wait", "--lease-dir", dir).expect(0).out())
-          .containsPattern("1 +unknown +not known +1 ");
+          .containsPattern("1 +unknown +not known +2 s ");
       assertThat(other.start("who", "--lease-dir", dir, a.toString()).expect(0).out())
           .containsPattern(
               "the host has been unresponsive for at least [0-9]+ s; its disks are free by "
