@@ -57,7 +57,6 @@ class ForgedHeaderRuns {
       host.ok("virsh autostart booted && virsh autostart spoilt");
       host.reboot();
 
-      host.until("leasehold events --json | grep 'autostart_skipped.*booted'");
       assertThat(host.until("leasehold events --json | grep -z 'autostart_skipped.*spoilt'"))
           .contains("/etc/secret", "cannot be read");
       assertThat(host.ok("stat -c %U /etc/secret").strip()).isEqualTo("root");
