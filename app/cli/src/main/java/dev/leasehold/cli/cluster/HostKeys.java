@@ -24,7 +24,7 @@ record HostKeys(String host, List<String> keys, boolean isLive, Optional<Instant
    * Returns one entry for each host, sorted by name. A host that was reinstalled or reset leaves
    * records behind, so of several records with one name, those of a live host count.
    *
-   * @param members the records of the hosts that have not left the primary store
+   * @param members the records of the hosts in the primary store, also of those that have left
    * @param offers the offers of the hosts with HA, which remain when a host leaves
    */
   static List<HostKeys> of(

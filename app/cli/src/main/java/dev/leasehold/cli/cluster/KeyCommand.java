@@ -28,6 +28,7 @@ import dev.leasehold.console.hostdaemon.DaemonSighting;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.guests.record.GuestStore.Offer;
+import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
@@ -36,7 +37,6 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -186,7 +186,6 @@ public final class KeyCommand implements Command {
     }
   }
 
-  /** Reads which keys the hosts have. A member counts as live unless the daemon knows better. */
   private static List<HostKeys> hosts(Arguments arguments, List<Offer> offers, Instant now)
       throws Failure, IOException {
     LeaseholdConfig config = Configuration.read(arguments).config();
@@ -195,32 +194,46 @@ public final class KeyCommand implements Command {
         DaemonInquiry.ask(
                 new LeaseDirectory(primary.path(), LeaseDirectory.Origin.DAEMON), System.getenv())
             .said();
+    return hosts(primary, daemon, ClusterKey.read(ClusterKey.FILE).ids(), offers, now);
+  }
+
+  /**
+   * Reads which keys the hosts have. A host that has left the store counts until it is retired,
+   * because it may be rebooting. A member counts as live unless the daemon knows better.
+   *
+   * @param own the ids in this host's key file, which its record follows only after some seconds
+   */
+  static List<HostKeys> hosts(
+      LeaseStore primary,
+      Optional<DaemonReport> daemon,
+      List<String> own,
+      List<Offer> offers,
+      Instant now)
+      throws IOException {
     Map<Long, DaemonSighting> seen = daemon.map(DaemonReport::hosts).orElse(Map.of());
-    List<HostRecord> members = new ArrayList<>();
-    Set<Long> off = new HashSet<>();
+    Set<Member> live = new HashSet<>();
     try {
       for (LeaderRecord lease :
           primary.lockspace().map(LockspaceSnapshot::members).orElse(List.of())) {
-        HostRecord.read(primary.records(), lease.ownerId()).ifPresent(members::add);
         DaemonSighting last = seen.get(lease.ownerId());
-        if (lease.hasFlag(LeaderRecord.DECLARED_DEAD)
-            || (last != null
+        boolean isUnresponsive =
+            last != null
                 && last.timestamp() == lease.timestamp()
-                && last.changedAgo().compareTo(Timing.longestPause(lease.ioTimeout())) > 0)) {
-          off.add(lease.ownerId());
+                && last.changedAgo().compareTo(Timing.longestPause(lease.ioTimeout())) > 0;
+        if (!isUnresponsive && !lease.hasFlag(LeaderRecord.DECLARED_DEAD)) {
+          live.add(new Member(lease.ownerId(), lease.ownerGeneration()));
         }
       }
     } catch (LeaseException e) {
       throw new IOException(e.detail(), e);
     }
-    // This host's record follows its key file only after some seconds.
-    List<String> own = ClusterKey.read(ClusterKey.FILE).ids();
+    List<HostRecord> records = HostRecord.readAll(primary.records());
     List<String> here =
-        members.stream()
-            .filter(member -> daemon.filter(it -> it.isOwn(member.member())).isPresent())
+        records.stream()
+            .filter(record -> daemon.filter(it -> it.isOwn(record.member())).isPresent())
             .map(HostRecord::name)
             .toList();
-    return HostKeys.of(members, it -> !off.contains(it.member().hostId()), offers, now).stream()
+    return HostKeys.of(records, it -> live.contains(it.member()), offers, now).stream()
         .map(
             it ->
                 here.contains(it.host()) ? new HostKeys(it.host(), own, true, it.lastOffer()) : it)
@@ -229,7 +242,9 @@ public final class KeyCommand implements Command {
 
   private static String nameOf(HostKeys host, Instant now) {
     String absence =
-        host.lastOffer().map(at -> "last seen " + ClockTime.of(at, now)).orElse("unresponsive");
+        host.lastOffer()
+            .map(at -> "last seen " + ClockTime.of(at, now))
+            .orElse("off or unresponsive");
     return Printable.line(host.host()) + (host.isLive() ? "" : " (" + absence + ")");
   }
 

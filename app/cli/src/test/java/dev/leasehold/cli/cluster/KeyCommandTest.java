@@ -5,16 +5,29 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.cluster.HostFacts;
 import dev.leasehold.cluster.HostRecord;
+import dev.leasehold.cluster.RetiredHosts;
 import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
 import dev.leasehold.guests.record.GuestStore.Offer;
 import dev.leasehold.guests.record.Room;
 import dev.leasehold.guests.record.Verdicts;
 import dev.leasehold.lease.Member;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** When {@code key retire} refuses. GuestFailoverTest changes the key of real hosts. */
 class KeyCommandTest {
@@ -51,8 +64,43 @@ class KeyCommandTest {
     List<HostKeys> hosts = hosts(List.of(), member(2, "kvm2"), member(13, "kvm3", "old"));
 
     assertThatThrownBy(() -> KeyCommand.requireOnAllHosts("new", hosts, NOW, false))
-        .hasMessageContainingAll("kvm2, kvm3 (unresponsive)", "retire --force");
+        .hasMessageContainingAll("kvm2, kvm3 (off or unresponsive)", "retire --force");
     KeyCommand.requireOnAllHosts("new", hosts, NOW, true);
+  }
+
+  /** Without HA such a host has no offer, and its delta lease is free. */
+  @Test
+  void aHostThatWasShutDownCountsUntilItIsRetired(@TempDir Path directory) throws Exception {
+    Path empty = Files.writeString(directory.resolve("leasehold.conf"), "");
+    LeaseholdConfig config = ConfigFiles.read(empty, directory.resolve("none.conf")).config();
+    LeaseStore store =
+        LeaseStore.at(
+            HostPorts.system(directory.resolve("state")),
+            StoreAddress.primary(directory.resolve("leases").toString()));
+    store.prepare(UUID.randomUUID(), config, _ -> {});
+    store.createLockspace(UUID.randomUUID(), config);
+    Fields record =
+        new Fields()
+            .put("generation", 1)
+            .put("name", "kvm2")
+            .put("version", "1")
+            .put("watchdog", true)
+            .put("room", 0)
+            .put("fire_timeout", 60)
+            .put("key", "old");
+    store.records().replace("host-2", new RecordKind("host", 1).encode(record));
+
+    assertThatThrownBy(() -> retire(store, false))
+        .hasMessageContainingAll("lack the new one: kvm2 (off", "retire --force");
+    retire(store, true);
+    RetiredHosts.mark(store.records(), new Member(2, 1));
+    retire(store, false);
+  }
+
+  private static void retire(LeaseStore store, boolean force) throws Failure, IOException {
+    List<HostKeys> hosts =
+        KeyCommand.hosts(store, Optional.empty(), List.of("new", "old"), List.of(), NOW);
+    KeyCommand.requireOnAllHosts("new", hosts, NOW, force);
   }
 
   /** kvm1 was reset, kvm2 runs 0.2.0 with HA, and kvm3 has switched HA off. */
