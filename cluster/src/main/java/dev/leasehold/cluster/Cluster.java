@@ -10,13 +10,10 @@ import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.store.LeaseStore;
-import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.outage.PromiseMessage;
 import dev.leasehold.engine.port.Tasks;
-import dev.leasehold.lease.Member;
-import dev.leasehold.ondisk.Name;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -25,7 +22,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -340,20 +336,11 @@ public final class Cluster implements AutoCloseable {
   }
 
   /**
-   * Whether each host that may be alive has a record in each store that this host has joined. Such
-   * a host also reads the records of the others, which a host with sanlock does not.
+   * Whether each member that may be alive has a record in each store that this host has joined.
+   * Such a member also reads the records of the others, which a host with sanlock does not.
    */
   public boolean doAllHostsPublish() {
-    return stores.all().allMatch(this::doAllHostsPublish);
-  }
-
-  private boolean doAllHostsPublish(StoreMembership store) {
-    Set<Member> recorded =
-        store.registry().hosts().stream().map(HostRecord::member).collect(Collectors.toSet());
-    Name lockspace = Name.of(store.store().address().lockspace());
-    return services.manager().lockspaces().hostsIfKnown(lockspace).stream()
-        .filter(host -> host.state() != HostState.FREE && host.state() != HostState.DEAD)
-        .allMatch(host -> recorded.contains(new Member(host.hostId(), host.generation())));
+    return stores.all().allMatch(store -> store.registry().doAllMembersPublish());
   }
 
   // ---- outages of the storage ----

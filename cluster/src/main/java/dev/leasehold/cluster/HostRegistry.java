@@ -190,6 +190,15 @@ final class HostRegistry implements HostPublications {
         .toList();
   }
 
+  /** Whether each member that may be alive, be it a daemon or a run, has a record of its own. */
+  boolean doAllMembersPublish() {
+    List<Member> recorded =
+        last.records().values().stream().flatMap(Optional::stream).map(HostRecord::member).toList();
+    return manager.lockspaces().hostsIfKnown(lockspace()).stream()
+        .filter(host -> host.state() != HostState.FREE && host.state() != HostState.DEAD)
+        .allMatch(host -> recorded.contains(new Member(host.hostId(), host.generation())));
+  }
+
   /** Why the host records could not be read or written the last time; empty if they could. */
   Optional<String> fault() {
     return fault;
@@ -343,8 +352,8 @@ final class HostRegistry implements HostPublications {
    * Publishes this host's fire timeout if necessary, so that other hosts wait long enough for this
    * host. Call this before a lease is granted.
    *
-   * @throws LeaseFailure if the storage hangs; or if the record cannot be written, and the fire
-   *     timeout exceeds both the default and the value in the record that is already stored
+   * @throws LeaseFailure if the storage hangs; or if the record cannot be written, and other hosts
+   *     would assume a shorter fire timeout of this host
    */
   void requirePublished(LockspaceView member) throws LeaseFailure {
     try {
@@ -352,12 +361,8 @@ final class HostRegistry implements HostPublications {
         publish(member);
       }
     } catch (LeaseFailure e) {
-      // Other hosts also use the timeout in the record that an earlier generation of this host
-      // id has left.
-      int assumed =
-          Math.max(
-              HostRecord.UNPUBLISHED_FIRE_TIMEOUT,
-              own.map(it -> it.record().fireTimeout()).orElse(0));
+      // Other hosts judge this host by the record that is stored, whoever has left it.
+      int assumed = HostRecord.fireTimeoutOf(own.map(Published::record), member.generation(), 0);
       if (ownFireTimeout() > assumed || e.kind() == LeaseFailure.Kind.HANGS) {
         throw e;
       }

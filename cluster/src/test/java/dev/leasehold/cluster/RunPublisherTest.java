@@ -35,6 +35,7 @@ import dev.leasehold.ondisk.HostEvent;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.testkit.Waiting;
+import java.io.IOException;
 import java.lang.reflect.Proxy;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -238,5 +239,44 @@ class RunPublisherTest {
     assertThatThrownBy(() -> publishRun(61))
         .isInstanceOf(LeaseFailure.class)
         .hasMessageContaining("cannot be written");
+  }
+
+  /** Generations begin anew in a lockspace that was recreated, while the old records remain. */
+  @Test
+  void aRunIsRefusedIfItCannotReplaceAShorterTimeoutOfItsOwnGeneration() throws Exception {
+    publishDaemon(new Member(2, GENERATION), 15);
+    host = withReadOnlyRecords(HostSystem.class, host);
+
+    assertThat(daemon().fireTimeoutOf(2)).isEqualTo(15);
+    assertThatThrownBy(() -> publishRun(60))
+        .isInstanceOf(LeaseFailure.class)
+        .hasMessageContaining("cannot be written");
+  }
+
+  private static <T> T withReadOnlyRecords(Class<T> type, T real) {
+    return type.cast(
+        Proxy.newProxyInstance(
+            type.getClassLoader(),
+            new Class<?>[] {type},
+            (_, method, arguments) -> {
+              if (method.getName().equals("replace")) {
+                throw new IOException("Permission denied");
+              }
+              Object result = method.invoke(real, arguments);
+              return result instanceof Records found
+                  ? withReadOnlyRecords(Records.class, found)
+                  : result;
+            }));
+  }
+
+  @Test
+  void aRunWithARecordIsKnownToReadTheRecordsOfOthers() throws Exception {
+    publishDaemon(new Member(1, GENERATION), 10);
+    publishDaemon(new Member(2, GENERATION - 1), 10);
+    assertThat(daemon().doAllMembersPublish()).isFalse();
+
+    publishRun(60);
+
+    assertThat(daemon().doAllMembersPublish()).isTrue();
   }
 }

@@ -148,6 +148,12 @@ final class RestartSite implements SelfRestart.Site {
   }
 
   @Override
+  public boolean isHostShuttingDown() {
+    ServiceJob job = ServiceJob.now(context.environment().variables());
+    return job == ServiceJob.SHUTDOWN || job == ServiceJob.LAST_OF_SHUTDOWN;
+  }
+
+  @Override
   public void expectRestart(boolean isExpected) {
     cluster().ifPresent(it -> it.expectRestart(isExpected));
   }

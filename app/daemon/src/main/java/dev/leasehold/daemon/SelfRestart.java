@@ -32,7 +32,7 @@ final class SelfRestart {
    */
   static final int MOST_IN_A_ROW = 10;
 
-  /** A series of restarts ends when no restart was wanted for this long. */
+  /** A series of restarts ends when no further setting has changed for this long. */
   static final Duration QUIET = Duration.ofHours(1);
 
   private static final String FILE = "leasehold.restarts";
@@ -58,6 +58,9 @@ final class SelfRestart {
      * block on storage.
      */
     Optional<String> obstacle();
+
+    /** Asks systemd whether the host is shutting down. */
+    boolean isHostShuttingDown();
 
     /**
      * Makes the leases last for 8 io timeouts after a renewal, in spite of a fast failover, or ends
@@ -86,7 +89,12 @@ final class SelfRestart {
   private final Site site;
   private final Records run;
   private int inARow;
-  private long wantedAt;
+
+  /** The settings that the last poll has found changed. */
+  private Set<Key> pending = Set.of();
+
+  /** When a poll last found a further changed setting, by the boot-time clock. */
+  private long changedAt;
 
   /**
    * Takes over the number of restarts in a row. The note of that number is removed, so a restart by
@@ -97,7 +105,7 @@ final class SelfRestart {
   SelfRestart(Site site, Records run) {
     this.site = site;
     this.run = run;
-    this.wantedAt = site.nanos();
+    this.changedAt = site.nanos();
     try {
       Optional<Fields> note = run.read(FILE, KIND);
       if (note.isPresent()) {
@@ -114,14 +122,16 @@ final class SelfRestart {
     Set<Key> keys = EnumSet.noneOf(Key.class);
     keys.addAll(site.changedSettings());
     boolean isMended = site.areFilesMended();
+    if (!pending.containsAll(keys)) {
+      changedAt = site.nanos();
+    } else if (site.nanos() - changedAt >= QUIET.toNanos()) {
+      inARow = 0;
+    }
+    pending = keys;
     if (keys.isEmpty() && !isMended) {
       site.expectRestart(false);
-      if (site.nanos() - wantedAt >= QUIET.toNanos()) {
-        inARow = 0;
-      }
       return List.of();
     }
-    wantedAt = site.nanos();
     String names = keys.stream().map(Key::text).collect(Collectors.joining(" "));
     String outlook =
         restart(keys.isEmpty() ? "the mended configuration" : "the cluster's settings " + names);
@@ -143,7 +153,7 @@ final class SelfRestart {
       site.expectRestart(false);
       return BY_HAND + "; it does not restart itself, because " + byHand.get();
     }
-    Optional<String> obstacle = site.obstacle();
+    Optional<String> obstacle = site.obstacle().or(this::shutdown);
     if (obstacle.isEmpty()) {
       site.expectRestart(true);
       if (site.hasTimeToRestart()) {
@@ -155,6 +165,14 @@ final class SelfRestart {
     }
     return "the daemon restarts itself to apply that, and guests keep running"
         + obstacle.map(it -> "; it waits, because " + it).orElse("");
+  }
+
+  /**
+   * systemd starts no successor during a shutdown, although the guests may need minutes to stop.
+   * Nobody would renew their leases, and the watchdog would reset the host.
+   */
+  private Optional<String> shutdown() {
+    return site.isHostShuttingDown() ? Optional.of("this host is shutting down") : Optional.empty();
   }
 
   private Optional<String> tooOften() {

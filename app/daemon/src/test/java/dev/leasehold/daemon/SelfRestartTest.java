@@ -30,6 +30,7 @@ class SelfRestartTest {
     Optional<String> watchdogFault = Optional.empty();
     boolean hasTime = true;
     boolean isExpected;
+    boolean isShuttingDown;
 
     @Override
     public long nanos() {
@@ -54,6 +55,11 @@ class SelfRestartTest {
     @Override
     public Optional<String> obstacle() {
       return obstacle;
+    }
+
+    @Override
+    public boolean isHostShuttingDown() {
+      return isShuttingDown;
     }
 
     @Override
@@ -120,6 +126,19 @@ class SelfRestartTest {
   }
 
   @Test
+  void aDaemonKeepsRunningWhileItsHostShutsDown() {
+    SelfRestart daemon = daemon();
+    site.obstacle = Optional.of("guest web1 is being started, saved or migrated");
+    poll(daemon);
+
+    site.obstacle = Optional.empty();
+    site.isShuttingDown = true;
+
+    assertThat(poll(daemon)).contains("this host is shutting down");
+    assertThat(site.done).isEmpty();
+  }
+
+  @Test
   void aSettingThatIsTakenBackEndsThePreparation() {
     SelfRestart daemon = daemon();
     site.hasTime = false;
@@ -174,6 +193,19 @@ class SelfRestartTest {
     poll(daemon);
     site.changed = Set.of(Key.REBOOT_WAIT);
     poll(daemon);
+    assertThat(site.done).contains("exit");
+  }
+
+  @Test
+  void theSettingThatWasOneTooManyTakesEffectAfterAQuietHour() {
+    SelfRestart daemon = flap();
+    site.nanos += SelfRestart.QUIET.toNanos() - 1;
+    poll(daemon);
+    assertThat(site.done).isEmpty();
+
+    site.nanos++;
+    poll(daemon);
+
     assertThat(site.done).contains("exit");
   }
 
