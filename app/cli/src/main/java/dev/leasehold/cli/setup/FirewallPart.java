@@ -52,7 +52,7 @@ final class FirewallPart {
         rules.stream().map(Rule::firewall).distinct().collect(Collectors.joining(" and "));
     if (choices.port().isWanted(site)) {
       plan.step(
-          "UDP port %s is opened for the other hosts, in %s".formatted(port.get(), firewalls),
+          "UDP port %s is opened for all senders, in %s".formatted(port.get(), firewalls),
           _ -> add(rules, machine));
     } else {
       plan.note(

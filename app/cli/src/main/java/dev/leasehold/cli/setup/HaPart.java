@@ -30,7 +30,7 @@ final class HaPart {
   static void addTo(Plan plan, Site site, Choices choices) throws Failure {
     switch (choices.ha()) {
       case ON -> switchOn(plan, site);
-      case OFF -> keepOut(plan, site);
+      case OFF -> keepOut(plan, site, false);
       case DEFAULT -> addDefault(plan, site);
     }
   }
@@ -45,7 +45,8 @@ final class HaPart {
     boolean clusterHasHa = site.settings().switchesHaOn();
     if (obstacle.isPresent() && (site.hasDefaults() || !clusterHasHa)) {
       plan.note("HA stays off on this host, because " + obstacle.get() + ".");
-      keepOut(plan, site);
+      // A cluster that gets HA later must not bring it to a host with another manager of guests.
+      keepOut(plan, site, site.hasDefaults() && !site.machine().usesPlugin());
     } else if (obstacle.isPresent()) {
       plan.note(
           "the cluster has HA, but "
@@ -119,9 +120,9 @@ final class HaPart {
     }
   }
 
-  private static void keepOut(Plan plan, Site site) {
+  private static void keepOut(Plan plan, Site site, boolean evenWithoutHa) {
     boolean wouldTakePart = site.settings().switchesHaOn() || site.config().restarts().isOn();
-    if (wouldTakePart && !site.config().restarts().optsOut()) {
+    if ((wouldTakePart || evenWithoutHa) && !site.config().restarts().optsOut()) {
       ConfLine line = optOut(site.machine());
       plan.step("this host takes no part in HA (" + line.file() + ")", _ -> line.set("none"));
       plan.restartDaemon();

@@ -44,6 +44,7 @@ final class KeyPart {
       if (choices.key().isPresent()) {
         requireSame(choices.key().get(), file);
       }
+      noteForeignKey(plan, site);
     } else if (choices.key().isPresent()) {
       ClusterKey key = choices.key().get();
       Optional<String> mismatch = mismatch(key, site);
@@ -78,10 +79,7 @@ final class KeyPart {
    * founder has a key.
    */
   private static boolean isAlone(Site site, Choices choices) {
-    boolean isUnused =
-        site.lockspace()
-            .filter(it -> it.first().ownerId() == 0 && it.members().isEmpty())
-            .isPresent();
+    boolean isUnused = site.lockspace().filter(Site::isUnused).isPresent();
     return !site.hasDefaults()
         && site.keyIds().isEmpty()
         && site.others().isEmpty()
@@ -99,6 +97,20 @@ final class KeyPart {
       }
     } catch (ClusterKeyException e) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, Reason.of(e), e);
+    }
+  }
+
+  /** The key of this host is never replaced, because the key ids in the store may be forged. */
+  private static void noteForeignKey(Plan plan, Site site) {
+    try {
+      mismatch(ClusterKey.read(site.machine().keyFile()), site)
+          .ifPresent(
+              words ->
+                  plan.leaveToDo(
+                      "this host %s. If that is the key of the other hosts, run here: %s"
+                          .formatted(words, fetchLine(site))));
+    } catch (ClusterKeyException e) {
+      plan.leaveToDo(Reason.of(e));
     }
   }
 
@@ -123,16 +135,29 @@ final class KeyPart {
               : missing);
       return;
     }
+    if (isAttended) {
+      plan.note(
+          ("the lease store names the hosts to ask for the cluster key, and whoever gives this host"
+                  + " its key becomes root here. Answer no unless all of these are your hosts: %s.")
+              .formatted(String.join(", ", hosts)));
+    }
     plan.step(
         "the cluster key is fetched with ssh from " + String.join(" or ", hosts),
         terminal -> {
           terminal.endProgress(); // ssh may ask for a password.
           for (String host : hosts) {
             Optional<ClusterKey> key = fetch(site, host, isAttended, terminal);
-            if (key.isPresent()) {
+            if (key.isEmpty()) {
+              continue;
+            }
+            Optional<String> mismatch = mismatch(key.get(), site);
+            if (mismatch.isEmpty()) {
               KeyCommand.write(key.get(), site.machine().keyFile());
               return;
             }
+            // No further host is asked, or forged key ids would lead past the real host.
+            terminal.say(host + " " + mismatch.get() + ", so its key was not taken");
+            break;
           }
           plan.leaveToDo(missing);
         });
@@ -164,15 +189,8 @@ final class KeyPart {
                   .reduce((_, last) -> last)
                   .orElse("exit code " + result.code());
       terminal.say("the cluster key was not fetched from " + host + ": " + Printable.line(cause));
-      return key;
     }
-    Optional<String> mismatch = mismatch(key.get(), site);
-    mismatch.ifPresent(words -> terminal.say(host + " " + words + ", so its key was not taken"));
-    return key.filter(_ -> mismatch.isEmpty());
-  }
-
-  private static Stream<String> names(Site site) {
-    return site.others().stream().map(HostRecord::name).filter(HOST.asMatchPredicate()).distinct();
+    return key;
   }
 
   /** The first address of a host follows its name, for sites whose names do not resolve. */
@@ -194,7 +212,13 @@ final class KeyPart {
   /** The hosts whose names differ from this host's only in their numbers, as kvm1 and kvm2 do. */
   private static List<String> namesLikeOurs(Site site) {
     String own = withoutNumbers(site.machine().name());
-    return names(site).filter(name -> withoutNumbers(name).equals(own)).limit(MOST_HOSTS).toList();
+    return site.others().stream()
+        .map(HostRecord::name)
+        .filter(HOST.asMatchPredicate())
+        .filter(name -> withoutNumbers(name).equals(own))
+        .distinct()
+        .limit(MOST_HOSTS)
+        .toList();
   }
 
   /** Numbers in the domain count, because they may belong to somebody else's domain. */
@@ -204,7 +228,9 @@ final class KeyPart {
         .toLowerCase(Locale.ROOT);
   }
 
+  /** People paste this line, so it names only a host that the setup would ask without a person. */
   private static String fetchLine(Site site) {
-    return ClusterKey.FETCH.replace("HOST", names(site).findFirst().orElse("HOST"));
+    return ClusterKey.FETCH.replace(
+        "HOST", namesLikeOurs(site).stream().findFirst().orElse("HOST"));
   }
 }

@@ -147,7 +147,10 @@ public final class SetupCommand implements Command {
     HaPart.addTo(plan, site, choices);
     WatchdogPart.addTo(plan, site, choices);
     FirewallPart.addTo(plan, site, choices);
-    if (site.isFounder()) {
+    if (site.isFounder() && site.store().supports(LeaseStore.Use.WITHOUT_DAEMON)) {
+      plan.step("", _ -> site.endFounding());
+    } else if (site.isFounder()) {
+      // On a device, the default for HA is sealed only after the join.
       plan.stepAfterJoin("", _ -> site.endFounding());
     }
     return plan;

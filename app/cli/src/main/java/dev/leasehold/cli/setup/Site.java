@@ -97,7 +97,9 @@ record Site(
           store,
           lockspace,
           isFounder,
-          isFounder ? founding.get().get("defaults", Boolean::parseBoolean) : isMarked(store),
+          isFounder
+              ? founding.get().get("defaults", Boolean::parseBoolean)
+              : isMarked(store) || isBeingCreated(lockspace.get()),
           ClusterSettings.read(store.records()),
           others(machine, store, lockspace.get()),
           isFounder ? List.of() : guests(machine, files.config(), store).claimedKeyIds());
@@ -118,6 +120,16 @@ record Site(
     return files.place(Key.DISK_LEASE_DIR).isPresent()
         && !former.path().equals(store.path())
         && !isMarked(LeaseStore.at(machine.system(), former));
+  }
+
+  /** Whether no host has ever joined the lockspace. */
+  static boolean isUnused(LockspaceSnapshot lockspace) {
+    return lockspace.first().ownerId() == 0 && lockspace.members().isEmpty();
+  }
+
+  /** Only a setup creates a lockspace in Leasehold's format, and it marks the store afterwards. */
+  private static boolean isBeingCreated(LockspaceSnapshot lockspace) {
+    return isUnused(lockspace) && lockspace.first().hasLeaseholdFormat();
   }
 
   private static boolean isMarked(LeaseStore store) {

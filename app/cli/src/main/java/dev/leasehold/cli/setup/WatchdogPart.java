@@ -2,11 +2,16 @@
 package dev.leasehold.cli.setup;
 
 import dev.leasehold.cluster.config.WatchdogChoice;
+import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.guests.check.Surroundings;
+import java.io.IOException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * Plans the watchdog. A unit loads softdog unless udev has loaded the driver of a hardware
@@ -19,7 +24,7 @@ final class WatchdogPart {
 
   private WatchdogPart() {}
 
-  static void addTo(Plan plan, Site site, Choices choices) {
+  static void addTo(Plan plan, Site site, Choices choices) throws Failure {
     SetupHost machine = site.machine();
     if (choices.watchdog() == Choices.Choice.OFF
         || site.config().watchdog() == WatchdogChoice.NONE
@@ -27,18 +32,23 @@ final class WatchdogPart {
       return;
     }
     boolean isWanted = choices.watchdog().isWanted(site);
+    boolean hasWdmd = Surroundings.listens(machine.file("/run/wdmd/wdmd.sock"));
     if (Files.exists(machine.file(DEVICE))) {
+      if (!hasWdmd && !site.isConfigured()) {
+        requireFree(machine);
+      }
       // A softdog that somebody has loaded by hand would be missing after the next boot.
       if (isWanted
           && Files.exists(machine.file("/sys/module/softdog/initstate"))
-          && !isEnabled(machine)) {
+          && !isEnabled(machine)
+          && !hasOtherDriver(machine)) {
         plan.step(
             "softdog is loaded at boot, unless there is a hardware watchdog (" + UNIT + ")",
             _ -> machine.programs().must("systemctl", "--quiet", "enable", UNIT));
       }
       return;
     }
-    if (Surroundings.listens(machine.file("/run/wdmd/wdmd.sock"))) {
+    if (hasWdmd) {
       return;
     }
     Optional<String> obstacle = obstacle(machine);
@@ -59,9 +69,57 @@ final class WatchdogPart {
     }
   }
 
+  /**
+   * Fails if another program uses the device. Only one program can open it, so the daemon would not
+   * join, and libvirt would start no guest after the setup.
+   */
+  private static void requireFree(SetupHost machine) throws Failure {
+    if (systemdUsesDevice(machine)) {
+      throw inUse(
+          "systemd",
+          "Set RuntimeWatchdogSec=0 in systemd's system.conf and run \"systemctl daemon-reexec\","
+              + " or name another device as watchdog_device in "
+              + machine.conf());
+    }
+    if (machine.programs().succeeds("systemctl", "--quiet", "is-active", "sbd.service")) {
+      throw inUse("Pacemaker's sbd", "Name another device as watchdog_device in " + machine.conf());
+    }
+  }
+
+  private static Failure inUse(String program, String remedy) {
+    return new Failure(
+        ExitCode.BAD_CONFIGURATION,
+        "%s uses the watchdog %s, so Leasehold's daemon could not open it, and no guest could start\n%s. Then run this again."
+            .formatted(program, DEVICE, remedy));
+  }
+
+  /** Whether systemd has the device open, or opens it as soon as it appears. */
+  private static boolean systemdUsesDevice(SetupHost machine) {
+    return !Set.of("", "0", "infinity").contains(ofSystemd(machine, "RuntimeWatchdogUSec"))
+        && Set.of("", DEVICE, DEVICE + "0").contains(ofSystemd(machine, "WatchdogDevice"));
+  }
+
+  private static String ofSystemd(SetupHost machine, String property) {
+    return machine.programs().run("systemctl", "show", "--value", "-p", property).out().strip();
+  }
+
+  /** Whether the administrator has enabled the unit for a driver that softdog would race with. */
+  private static boolean hasOtherDriver(SetupHost machine) {
+    try (DirectoryStream<Path> units =
+        Files.newDirectoryStream(
+            machine.file("/etc/systemd/system/multi-user.target.wants"), "leasehold-watchdog@*")) {
+      return units.iterator().hasNext();
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
   private static Optional<String> obstacle(SetupHost machine) {
     if (machine.programs().succeeds("systemd-detect-virt", "--quiet", "--container")) {
       return Optional.of("this host is a container");
+    }
+    if (systemdUsesDevice(machine)) {
+      return Optional.of("systemd would take it; set RuntimeWatchdogSec=0 in its system.conf");
     }
     return machine.programs().succeeds("modprobe", "--dry-run", "softdog")
         ? Optional.empty()

@@ -13,6 +13,7 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.ondisk.Name;
 import java.io.IOException;
@@ -21,6 +22,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.UUID;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -137,8 +139,8 @@ class SetupPlanTest {
   void aKeyThatTheStoreDoesNotShowIsNeitherTakenNorPrinted() throws Exception {
     foundCluster();
     String other = ClusterKey.generate().text();
-    kvm2.answer("-- kvm1 leasehold key export", other);
-    kvm2.answer("-- 10.0.0.1 leasehold key export", "Welcome\n" + kvm1.key());
+    kvm2.answer("-- kvm1 leasehold key export", "Welcome\n" + kvm1.key());
+    kvm2.answer("-- 10.0.0.1 leasehold key export", other);
     assertThat(kvm2.setUp().toDo()).hasSize(1);
     assertThat(kvm2.machine.keyFile()).doesNotExist();
     assertThat(kvm2.printed())
@@ -148,6 +150,41 @@ class SetupPlanTest {
     kvm2.write("/key", other);
     assertThatThrownBy(() -> kvm2.plan("key-file=" + kvm2.machine.file("/key")))
         .hasMessageContaining("are sealed with the key");
+  }
+
+  @Test
+  void forgedKeyIdsDoNotLeadPastTheRealHostToAForgedAddress() throws Exception {
+    foundCluster();
+    ClusterKey forged = ClusterKey.generate();
+    forged.write(kvm1.machine.keyFile());
+    kvm1.site().sealedHa().write("all");
+    kvm1.publish(1, "kvm1", "10.0.0.66:7655");
+    kvm2.answer("-- 10.0.0.66 leasehold key export", forged.text());
+    Plan plan = kvm2.setUp();
+    assertThat(kvm2.machine.keyFile()).doesNotExist();
+    assertThat(sshOf(kvm2)).hasSize(1);
+    assertThat(plan.text()).contains("Answer no unless all of these are your hosts");
+  }
+
+  @Test
+  void aHostThatSetupWouldNotAskIsNotRecommendedEither() throws Exception {
+    kvm1.setUp();
+    kvm1.publish(1, "evil.example.org");
+    assertThat(kvm2.setUp("yes").toDo()).singleElement().asString().contains("ssh HOST leasehold");
+  }
+
+  /** A mistyped directory leaves a host with the key of a cluster of its own. */
+  @Test
+  void aHostWithAnotherKeyIsToldSoAndKeepsIt() throws Exception {
+    foundCluster();
+    ClusterKey own = ClusterKey.generate();
+    own.write(kvm2.machine.keyFile());
+    assertThat(kvm2.setUp().toDo())
+        .singleElement()
+        .asString()
+        .contains("this host has the key " + own.ids().getFirst(), "ssh kvm1 leasehold key export");
+    assertThat(kvm2.key()).isEqualTo(own.text());
+    assertThat(kvm1.plan().toDo()).isEmpty();
   }
 
   @Test
@@ -245,6 +282,29 @@ class SetupPlanTest {
   }
 
   @Test
+  void aFirstHostThatHasOnlyCreatedTheLockspaceIsNotOvertaken() throws Exception {
+    kvm1.store.initialize(
+        new LeaseStore.FirstLockspace(UUID.randomUUID(), 10, true, OptionalInt.empty()),
+        kvm1.site().config(),
+        _ -> {});
+    assertThat(kvm2.setUp().text()).contains("softdog is loaded");
+    assertThat(kvm2.machine.keyFile()).doesNotExist();
+  }
+
+  /** Otherwise a playbook's next run would switch on the HA that this run has left off. */
+  @Test
+  void theClusterIsCompleteBeforeTheWaitThatPeopleInterrupt() throws Exception {
+    Plan plan = kvm1.plan("no-ha");
+    plan.step(
+        "",
+        _ -> {
+          throw new IOException("Ctrl-C");
+        });
+    assertThatThrownBy(() -> kvm1.carryOut(plan)).hasMessageContaining("Ctrl-C");
+    assertThat(kvm1.plan("yes").text()).doesNotContain("all guests have HA");
+  }
+
+  @Test
   void ofTwoFirstHostsOnlyOneCreatesAKey() throws Exception {
     Plan late = kvm2.plan();
     foundCluster();
@@ -281,6 +341,14 @@ class SetupPlanTest {
     assertThat(kvm2.hasHa()).isFalse();
     kvm2.setUp("ha");
     assertThat(kvm2.hasHa()).isTrue();
+  }
+
+  @Test
+  void aHostWithPacemakerStaysOutWhenTheClusterGetsHaLater() throws Exception {
+    kvm1.write("/var/lib/pacemaker/cib/cib.xml", "<primitive id=\"web\" type=\"VirtualDomain\"/>");
+    kvm1.setUp();
+    kvm1.site().set(Key.RESTART_GUESTS, "all");
+    assertThat(kvm1.hasHa()).isFalse();
   }
 
   @Test
@@ -321,6 +389,34 @@ class SetupPlanTest {
     assertThat(kvm2.plan().text()).contains("softdog is loaded at boot");
     kvm2.answer("is-enabled " + UNIT, "");
     assertThat(kvm2.plan().text()).doesNotContain("softdog");
+  }
+
+  /** Only one program can open a watchdog, and a daemon that cannot open it joins no store. */
+  @Test
+  void aWatchdogThatAnotherProgramUsesIsFoundBeforeLibvirtNeedsTheDaemon() throws Exception {
+    kvm1.answer("RuntimeWatchdogUSec", "30s\n");
+    assertThat(kvm1.plan().text()).contains("systemd would take it").doesNotContain(UNIT);
+    kvm1.write("/dev/watchdog", "");
+    assertThatThrownBy(() -> kvm1.plan()).hasMessageContaining("RuntimeWatchdogSec");
+    kvm1.answer("WatchdogDevice", "/dev/watchdog1\n");
+    assertThat(kvm1.plan().text()).doesNotContain("watchdog");
+
+    kvm2.answer("RuntimeWatchdogUSec", "0\n");
+    kvm2.write("/dev/watchdog", "");
+    assertThat(kvm2.plan().text()).doesNotContain("watchdog");
+    kvm2.answer("is-active sbd.service", "");
+    assertThatThrownBy(() -> kvm2.plan()).hasMessageContaining("sbd");
+    kvm2.setUp("no-watchdog");
+    assertThat(kvm2.plan().isEmpty()).as("a host that is set up is not refused").isTrue();
+  }
+
+  @Test
+  void softdogIsNotEnabledBesideTheAdministratorsDriver() throws Exception {
+    kvm1.write("/dev/watchdog", "");
+    kvm1.write("/sys/module/softdog/initstate", "live");
+    kvm1.write(
+        "/etc/systemd/system/multi-user.target.wants/leasehold-watchdog@ipmi_watchdog.service", "");
+    assertThat(kvm1.plan().text()).doesNotContain("softdog");
   }
 
   @Test
