@@ -4,10 +4,12 @@ package dev.leasehold.daemon.fence;
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
+import dev.leasehold.lease.FencedHost;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.Name;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 
@@ -79,7 +81,7 @@ final class FenceVeto {
     }
     return hosts.stream()
         .filter(other -> other.state() != HostState.FREE)
-        .filter(other -> !isUnresponsive(other, now) || other.respite().isSpared())
+        .filter(other -> !hasStoppedRenewing(other, now) || other.respite().isSpared())
         .filter(other -> mayBeOf(other.ownerName(), HostNames.shown(signed)))
         .findAny()
         .map(
@@ -115,6 +117,15 @@ final class FenceVeto {
 
   private static String withoutDomain(String host) {
     return host.matches("[0-9.]+") ? host : host.replaceFirst("\\..*", "");
+  }
+
+  /**
+   * With fast failover, a host is shown as unresponsive before it has provably missed a renewal.
+   */
+  private static boolean hasStoppedRenewing(HostView host, long now) {
+    Heartbeat heartbeat = Heartbeat.of(host, Timing.DEFAULT.ioTimeout(), now);
+    Duration interval = FencedHost.interval(heartbeat.timing().ioTimeout());
+    return heartbeat.liveness().isGone() || heartbeat.age().compareTo(interval) > 0;
   }
 
   private static boolean isUnresponsive(HostView host, long now) {

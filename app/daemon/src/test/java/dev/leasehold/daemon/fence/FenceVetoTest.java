@@ -76,6 +76,20 @@ class FenceVetoTest {
     assertThat(doubt("10.0.0.2", host(6, "10.0.0.3", 3, HostState.LIVE))).isEmpty();
   }
 
+  /** With fast failover, a host is shown as unresponsive before a renewal of it is overdue. */
+  @Test
+  void notOneThatIsOnlyShownAsUnresponsiveInAnotherStore() {
+    Name signed = Name.of("0123456789abcdef.kvm2");
+    Respite fast = new Respite(Duration.ofSeconds(16 - 80), Duration.ZERO, false, false);
+    HostView there =
+        new HostView(
+            2, 2, 1, signed, 99, 10, 1, NOW, NOW, 0, HostState.LIVE, false, false, 15, fast);
+    assertThat(FenceVeto.elsewhere(signed, List.of(there), Duration.ofSeconds(NOW + 12).toNanos()))
+        .isPresent();
+    assertThat(FenceVeto.elsewhere(signed, List.of(there), Duration.ofSeconds(NOW + 40).toNanos()))
+        .isEmpty();
+  }
+
   @Test
   void inAnotherStoreOnlyTheOneRecordWithItsSignatureIsFreed() {
     String signed = "0123456789abcdef.kvm2";
