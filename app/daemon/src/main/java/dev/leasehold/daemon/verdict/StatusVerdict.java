@@ -2,6 +2,7 @@
 package dev.leasehold.daemon.verdict;
 
 import dev.leasehold.console.Failure;
+import dev.leasehold.console.Printable;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.console.report.ProblemText;
 import java.util.ArrayList;
@@ -106,9 +107,12 @@ public record StatusVerdict(
     return new StatusVerdict(level, words, remedy, also, asserted);
   }
 
-  /** Returns the words and the remedy in one line. */
+  /**
+   * Returns the words and the remedy in one line. Control characters are escaped, because the
+   * engine's messages quote names from the storage.
+   */
   public String line() {
-    return remedy.isEmpty() ? words : words + "; " + remedy;
+    return Printable.lines(remedy.isEmpty() ? words : words + "; " + remedy);
   }
 
   /** Returns {@link #line}, followed by one line for each less urgent verdict. */

@@ -3,6 +3,7 @@ package dev.leasehold.daemon.verdict;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
@@ -55,6 +56,21 @@ class DaemonStandingTest {
 
   private static StatusVerdict verdict(HostStanding disks, HostStanding... others) {
     return new DaemonStanding(disks, List.of(others), List.of(), List.of()).verdict(NOW);
+  }
+
+  @Test
+  void aForgedHostNameInAnObstacleDoesNotReachTheTerminal() {
+    HostStanding refused =
+        new HostStanding(
+            WATCHDOG,
+            Optional.empty(),
+            Optional.of(new Obstacle("host id 1 is in use by host \033[2Jprotected", false)),
+            Optional.empty(),
+            false,
+            new HolderNames(),
+            List.of(),
+            new StopOutcomes(_ -> true, _ -> true));
+    assertThat(verdict(refused).lines()).contains("[2Jprotected").doesNotContain("\033");
   }
 
   @Test
