@@ -33,6 +33,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -58,7 +59,9 @@ public final class HostStatus {
   /** The leases that this host holds, by store. */
   private final Map<StoreAddress, List<LeaseLine>> ownLeases = new HashMap<>();
 
-  private boolean isComplete = true;
+  /** The stores in which some lease was not read lately. */
+  private final Set<StoreAddress> partlyRead = new HashSet<>();
+
   private int leftOut;
 
   /**
@@ -128,7 +131,9 @@ public final class HostStatus {
         state.lockspaces().stream()
             .filter(it -> it.spec().path().equals(address.lockspacePath()))
             .findFirst();
-    isComplete &= scan.isComplete();
+    if (!scan.isComplete()) {
+      partlyRead.add(address);
+    }
     leftOut += scan.leftOut();
 
     List<LeaseLine> own = view.map(this::leasesHeldIn).orElse(List.of());
@@ -273,7 +278,7 @@ public final class HostStatus {
 
   /** Whether every lease of every store was read lately. */
   boolean isComplete() {
-    return isComplete;
+    return partlyRead.isEmpty();
   }
 
   /** Whether the verdict depends on the leases of other hosts. */
@@ -289,7 +294,7 @@ public final class HostStatus {
 
   private List<LossReport> missing(Predicate<String> isLeftOut) {
     // While this host's leases are lost, it cannot read those of other hosts.
-    boolean isKnown = isComplete || HostStanding.openLoss(losses).isPresent();
+    boolean isKnown = isComplete() || HostStanding.openLoss(losses).isPresent();
     return HostStanding.missing(
         losses,
         standing.disks().outcomes(),
@@ -328,7 +333,19 @@ public final class HostStatus {
     }
     matters.addAll(
         HostStanding.stopped(missing(recorded::hasHa), standing.disks().outcomes(), now));
+    if (stores.stream().anyMatch(this::mayHideGuestsThatAreDown)) {
+      matters.add(
+          StatusVerdict.warning(
+              "guests may be down: not all leases have been read yet",
+              "\"leasehold status\" reads them all"));
+    }
     return own.amid(matters);
+  }
+
+  private boolean mayHideGuestsThatAreDown(StoreReport store) {
+    return store.fault().isEmpty()
+        && partlyRead.contains(store.address())
+        && StoreLeases.mayGuestsBeDown(store.hosts(), losses, now);
   }
 
   // ---- the answer to a command ----

@@ -46,6 +46,9 @@ public final class StatusMaker {
   /** The longest that a command waits for leases which the storage delivers one by one. */
   private static final Duration LONGEST_WAIT = Duration.ofMinutes(5);
 
+  /** After a scan of the leases that has taken this long, the hosts are read again. */
+  private static final Duration LONG_SCAN = Duration.ofSeconds(5);
+
   private static final Duration POLL_INTERVAL = Duration.ofMillis(10);
 
   private final DaemonView daemon;
@@ -183,6 +186,12 @@ public final class StatusMaker {
       }
     }
     question.awaitReads(withLeases, /* withLeases= */ true);
+    if (!withLeases.isEmpty() && hasPassed(LONG_SCAN, askedAt)) {
+      // Hosts that were read long ago are not listed, and their leases would then seem free.
+      long now = daemon.clock().bootNanos();
+      read.values().forEach(scanner -> scanner.wantHostsAgain(now));
+      new Question(client, now, stores.values()).awaitReads(read.values(), /* withLeases= */ false);
+    }
     boolean readsGuests =
         detail == Detail.GUESTS
             && source.isPresent()

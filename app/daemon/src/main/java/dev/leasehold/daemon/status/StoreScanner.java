@@ -163,6 +163,13 @@ final class StoreScanner {
     start();
   }
 
+  /** Like {@link #wantHosts}, unless a read has just failed: that fault is to be reported. */
+  synchronized void wantHostsAgain(long since) {
+    if (fault.isEmpty() && !isStuck(PATIENCE)) {
+      wantHosts(since, limits);
+    }
+  }
+
   /** Has each lease read whose last read began before {@code since}. */
   synchronized void wantAllLeases(long since) {
     leasesWantedAt = Math.max(leasesWantedAt, since);

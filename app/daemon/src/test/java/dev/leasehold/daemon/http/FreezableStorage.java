@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.http;
 
+import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.Outcome;
 import dev.leasehold.storage.Publication;
@@ -16,6 +17,7 @@ import java.time.Duration;
 final class FreezableStorage {
   private final Storage storage;
   private volatile boolean frozen;
+  private volatile Duration perLease = Duration.ZERO;
 
   FreezableStorage(Storage storage) {
     this.storage = storage;
@@ -23,6 +25,11 @@ final class FreezableStorage {
 
   void freeze(boolean now) {
     frozen = now;
+  }
+
+  /** Makes it take this long to open the file of a lease. */
+  void slowDown(Duration time) {
+    perLease = time;
   }
 
   Storage port() {
@@ -69,6 +76,11 @@ final class FreezableStorage {
           return outcome;
         }
         throw new StorageException(StorageException.TIMED_OUT, "-", method.getName() + " hangs");
+      }
+      if (method.getName().startsWith("open")
+          && given[0] instanceof String path
+          && LeaseName.is(path.substring(path.lastIndexOf('/') + 1))) {
+        Thread.sleep(perLease);
       }
       try {
         return switch (method.invoke(bare, given)) {

@@ -19,6 +19,7 @@ import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -107,6 +108,43 @@ class StatusMakerTest {
         () -> askUntilRead(daemon, Detail.VERDICT).verdict().words().startsWith(down));
     assertThat(daemon.current().verdict().words()).startsWith(down);
     assertThat(askUntilRead(daemon, Detail.VERDICT).own().words()).doesNotContain("kvm2");
+  }
+
+  /** A lease counts as free if the host of its holder is not listed. */
+  @Test
+  void afterALongScanAHostThatHasNotJoinedStillListsTheHosts() throws Exception {
+    var _ = join(2).guest("web", "/srv/web");
+    TestHost here = new TestHost(dir, 1, EngineConfig.of(Name.of("kvm1")), true);
+    hosts.add(here);
+    here.cannotJoin("its host id is in use");
+    createLeaseFiles(110);
+    here.slowDown(Duration.ofMillis(100));
+
+    StoreReport store = askUntilRead(here.statusMaker(), Detail.ALL_LEASES).stores().getFirst();
+
+    assertThat(store.hosts()).extracting(SeenHost::name).containsExactly("kvm2");
+  }
+
+  @Test
+  void aLiveScreenDoesNotSayThatAllIsWellBeforeItHasReadTheLeasesOfALostHost() throws Exception {
+    TestHost other = join(2);
+    TestHost here = join(1);
+    var _ = other.guest("web", "/srv/web");
+    createLeaseFiles(100); // They are read first, and are more than one refresh reads.
+    other.freeze(true);
+    StatusMaker daemon = here.statusMaker();
+    Waiting.until(
+        "the loss of the guest",
+        PATIENCE,
+        () -> askUntilRead(daemon, Detail.VERDICT).verdict().words().startsWith("GUESTS DOWN"));
+
+    assertThat(ask(here.statusMaker(), Detail.LIVE).verdict().isOk()).isFalse();
+  }
+
+  private void createLeaseFiles(int count) throws IOException {
+    for (int i = 0; i < count; i++) {
+      Files.createFile(dir.resolve("%032x".formatted(i)));
+    }
   }
 
   private boolean hasNote(String disk) {

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.cluster.HostFacts;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.DaemonContext;
@@ -45,6 +46,7 @@ import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -66,6 +68,7 @@ final class TestHost implements AutoCloseable {
   private final FreezableStorage storage;
   private final LeaseManager manager;
   private final DaemonContext context;
+  private volatile Optional<Obstacle> obstacle = Optional.empty();
 
   /**
    * @param leases the lease directory
@@ -127,8 +130,24 @@ final class TestHost implements AutoCloseable {
             restart,
             null,
             events,
-            () -> new Report.Builder("").build(),
+            this::report,
             () -> {});
+  }
+
+  private Report report() {
+    Report.Builder report = new Report.Builder("");
+    obstacle.ifPresent(report::obstacle);
+    return report.build();
+  }
+
+  /** Makes this host report that it cannot join. */
+  void cannotJoin(String why) {
+    obstacle = Optional.of(new Obstacle(why, /* hangs= */ false));
+  }
+
+  /** Makes it take this long to open the file of a lease. */
+  void slowDown(Duration time) {
+    storage.slowDown(time);
   }
 
   /** Answers every call with the value of its name, else with nothing. */
