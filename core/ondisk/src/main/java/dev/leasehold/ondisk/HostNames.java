@@ -111,10 +111,22 @@ public final class HostNames {
     return last > 0 && isRandom(signed.substring(last + 1), RUN);
   }
 
+  /**
+   * Whether two owner names that are shown alike are likely to be of one host's daemon. That does
+   * not hold for a {@code leasehold run}, nor for the ten characters that sanlock's daemon keeps of
+   * a longer host name.
+   */
+  public static boolean identifiesHost(String signed) {
+    return !isRun(signed) && (!isCut(signed) || isOfOurs(signed));
+  }
+
   /** Whether a Leasehold daemon generated this owner name. False for a configured name. */
   public static boolean isOfOurs(Name signed) {
-    String text = signed.toString();
-    return isRandom(text.substring(0, Math.max(0, text.indexOf('.'))), OURS);
+    return isOfOurs(signed.toString());
+  }
+
+  private static boolean isOfOurs(String signed) {
+    return isRandom(signed.substring(0, Math.max(0, signed.indexOf('.'))), OURS);
   }
 
   /** Whether a person chose the name. A bare UUID, such as VDSM uses, does not count. */

@@ -584,7 +584,7 @@ public final class EventLog implements LeaseListener {
                         && name.equals(event.facts().get(HOST)))
             .filter(event -> !event.facts().containsKey(NEW_HOST_ID))
             .findAny();
-    if (former.isPresent() && !HostNames.isRun(host.ownerName().toString())) {
+    if (former.isPresent() && HostNames.identifiesHost(host.ownerName().toString())) {
       Map<String, Object> facts = Facts.host(host);
       facts.put(FORMER_HOST_ID, former.get().facts().getOrDefault("host_id", 0L));
       addOfHost(
@@ -649,22 +649,20 @@ public final class EventLog implements LeaseListener {
     }
   }
 
-  /** Records that a host id is unresponsive or dead, and says so if its host seems to be back. */
+  /** Records that a host id is unresponsive or dead, and names a live host of the same name. */
   private void tellGone(EventName name, Name lockspace, HostView host, String state) {
     Map<String, Object> facts = Facts.host(host);
     Optional<HostView> successor = successor(lockspace, host);
     successor.ifPresent(it -> facts.put(NEW_HOST_ID, it.hostId()));
-    String subject =
+    // The host of that name may be another machine, such as the original of a clone.
+    String namesake =
         successor
-            .map(
-                it ->
-                    "host %s is back as host id %d, but its former host id %d"
-                        .formatted(HostNames.shown(host.ownerName()), it.hostId(), host.hostId()))
-            .orElse(Facts.name(host));
+            .map(it -> " (a host of that name is alive, as host id " + it.hostId() + ")")
+            .orElse("");
     synchronized (this) {
       // The engine and the failover may find a host unresponsive at the same moment.
       if (name != EventName.HOST_SILENT || !isOpen(name, lockspace, host)) {
-        addOfHost(name, lockspace, facts, subject + " " + state);
+        addOfHost(name, lockspace, facts, Facts.name(host) + " " + state + namesake);
       }
     }
   }
@@ -711,7 +709,8 @@ public final class EventLog implements LeaseListener {
     return living(lockspace)
         .filter(
             other ->
-                other.hostId() != former.hostId() && !HostNames.isRun(other.ownerName().toString()))
+                other.hostId() != former.hostId()
+                    && HostNames.identifiesHost(other.ownerName().toString()))
         .filter(other -> HostNames.shown(other.ownerName()).equals(name))
         .findFirst();
   }

@@ -101,7 +101,7 @@ public record RecordedGuests(Optional<Report> report) {
               isDown,
               words + " for fencing",
               isBack
-                  ? SeenHost.fenced(Long.toString(host.hostId()), host.hostId())
+                  ? "if no other machine of that name runs: leasehold fenced " + host.hostId()
                   : host.fenced()));
     }
     HolderNames left = names(all, State.FAILED, State.UNKNOWN);

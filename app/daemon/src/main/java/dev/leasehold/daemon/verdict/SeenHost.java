@@ -361,6 +361,7 @@ public record SeenHost(
   public Optional<SeenHost> successor(List<SeenHost> hosts) {
     return hosts.stream()
         .filter(other -> other.liveness == Liveness.ALIVE && other.name().equals(name()))
+        .filter(other -> HostNames.isRun(other.signed) || other.identifiesHost())
         .findFirst();
   }
 
@@ -368,7 +369,8 @@ public record SeenHost(
    * Groups the records of a lockspace by host, for a list with one row for each host. A host that
    * is a virtual machine takes another host id after a power cut, and leaves its former record
    * behind. Records that are renewed always have rows of their own, so a clone whose original still
-   * runs is listed twice. So does each {@code leasehold run}, and each damaged record.
+   * runs is listed twice. So does each {@code leasehold run}, each damaged record, and each record
+   * whose name does not {@linkplain HostNames#identifiesHost identify its host}.
    *
    * @return for each record that has a row, by rising host id, the former records of that host
    *     whose leases are not free yet
@@ -376,14 +378,14 @@ public record SeenHost(
   public static SequencedMap<SeenHost, List<SeenHost>> byHost(List<SeenHost> hosts) {
     Map<String, SeenHost> newest = new HashMap<>();
     hosts.stream()
-        .filter(SeenHost::isOfDaemon)
+        .filter(SeenHost::identifiesHost)
         .forEach(host -> newest.merge(host.name(), host, BinaryOperator.minBy(NEWEST_FIRST)));
     SequencedMap<SeenHost, List<SeenHost>> rows =
         new TreeMap<>(Comparator.comparingLong(SeenHost::hostId));
     for (SeenHost host : hosts) {
       SeenHost last = newest.getOrDefault(host.name(), host);
       boolean isFormer =
-          host.isOfDaemon()
+          host.identifiesHost()
               && host.liveness != Liveness.ALIVE
               && (host.liveness != Liveness.UNKNOWN || last.liveness == Liveness.ALIVE);
       SeenHost row = isFormer ? last : host;
@@ -395,8 +397,8 @@ public record SeenHost(
     return rows;
   }
 
-  private boolean isOfDaemon() {
-    return !isDamaged() && !HostNames.isRun(signed);
+  private boolean identifiesHost() {
+    return !isDamaged() && HostNames.identifiesHost(signed);
   }
 
   /** Describes a former record from {@link #byHost}, for the row of its host. */

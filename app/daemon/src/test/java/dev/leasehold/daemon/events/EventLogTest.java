@@ -299,6 +299,20 @@ class EventLogTest {
     assertThat(lines()).isEmpty();
   }
 
+  /** sanlock's daemon keeps ten characters of its host's name. */
+  @Test
+  void aHostWhoseNameBeginsAlikeIsNotTheDeadHostComingBack() {
+    for (HostState state : List.of(HostState.DEAD, HostState.LIVE)) {
+      int id = state == HostState.DEAD ? 1 : 2;
+      Name signed = Name.ofOwner("3f1c2b00-9a8d-4c5e-8f00-%012x.kvm-prod-a0%d".formatted(id, id));
+      events.hostChanged(
+          LS,
+          new HostView(
+              id, id, 1, signed, 99, 10, 1, 2, 2, 0, state, false, false, 60, Respite.NONE));
+    }
+    assertThat(lines()).singleElement().asString().startsWith("WARNING event=host_dead");
+  }
+
   @Test
   void theSentenceOfAnEventNamesNoLockspaceOfAStore() {
     events.cannotJoin(

@@ -116,7 +116,7 @@ class RecordedGuestsTest {
     List<SeenHost> hosts = List.of(kvm1(Liveness.DEAD, 200), back);
     assertThat(SeenHost.gone(hosts, _ -> false, _ -> held, recorded(), NOW).getFirst().line())
         .startsWith("GUESTS DOWN: host kvm1 is back, but its former host id 1 is dead")
-        .endsWith("leasehold fenced 1");
+        .endsWith("if no other machine of that name runs: leasehold fenced 1");
   }
 
   @Test

@@ -56,6 +56,21 @@ class SeenHostTest {
         .containsExactly("1 []", "3 []");
   }
 
+  /** sanlock's daemon keeps ten characters of its host's name. */
+  @Test
+  void aDeadHostIsNotHiddenBehindAnotherWhoseNameBeginsAlike() {
+    SeenHost dead = ofSanlock(1, "kvm-prod-a01", Liveness.DEAD);
+    SeenHost alive = ofSanlock(2, "kvm-prod-a02", Liveness.ALIVE);
+    assertThat(rows(dead, alive)).containsExactly("1 []", "2 []");
+    assertThat(dead.successor(List.of(dead, alive))).isEmpty();
+  }
+
+  private static SeenHost ofSanlock(int id, String name, Liveness state) {
+    Name signed = Name.ofOwner("3f1c2b00-9a8d-4c5e-8f00-%012x.%s".formatted(id, name));
+    HostAge time = HostAge.of(Duration.ZERO, Known.SEEN, 10, 60, NOW);
+    return new SeenHost(id, signed.toString(), 1, 1000, 10, state, time, Optional.empty());
+  }
+
   @Test
   void aHostThatHasDiedTwiceIsListedOnce() {
     assertThat(rows(host(1, "kvm1", Liveness.DEAD, 900), host(3, "kvm1", Liveness.DEAD, 200)))
