@@ -53,8 +53,8 @@ class ReadmeRuns {
     kvm2.standInForSshTo(kvm1);
     followReadme(kvm2);
     assertThat(kvm2.ok("leasehold status")).contains("because kvm1 promises to wait");
-    PatternGuest web = start(kvm1, "web");
-    PatternGuest db = start(kvm2, "db");
+    PatternGuest web = PatternGuest.runningOn(kvm1, "web");
+    PatternGuest db = PatternGuest.runningOn(kvm2, "db");
     kvm1.until("leasehold status | grep 'because kvm2 promises to wait'");
 
     String processes = processes(kvm1) + processes(kvm2);
@@ -97,15 +97,6 @@ class ReadmeRuns {
         .as(said)
         .startsWith("protected")
         .doesNotContain(";");
-  }
-
-  private static PatternGuest start(DebianHost host, String name) throws Exception {
-    PatternGuest guest = new PatternGuest(name, "/mnt/share/" + name + ".qcow2");
-    host.ok("qemu-img create -f qcow2 " + guest.image() + " 40G");
-    guest.define(host, "");
-    host.ok("virsh start " + name);
-    guest.write(host);
-    return guest;
   }
 
   private static String processes(DebianHost host) throws Exception {

@@ -19,6 +19,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @NeedsRoot
 class ReleaseRuns {
   private static final String EARLIER = "leasehold.earlier";
+  private static final String CLUSTER_SETUP = "leasehold setup --accept shared /mnt/share/leases";
 
   /** A folder with the packages of the version before. */
   private static Path earlier() {
@@ -27,6 +28,16 @@ class ReleaseRuns {
         .as("-D%s=FOLDER names the packages of an earlier version", EARLIER)
         .isNotNull();
     return Path.of(folder);
+  }
+
+  /** Puts the packages of the version before into {@code /mnt/share/earlier} of a test's hosts. */
+  private static void shareEarlierPackages(Path test) throws Exception {
+    Tool.ok(
+        "sh",
+        "-c",
+        "mkdir \"$1\" && cp \"$0\"/*.deb \"$1\"",
+        earlier().toString(),
+        test + "/share/earlier");
   }
 
   @Test
@@ -59,12 +70,7 @@ class ReleaseRuns {
   @ValueSource(strings = {"bookworm", "trixie"})
   void aGuestRunsOnThroughUpgradeAndDowngrade(String release) throws Exception {
     Path test = DebianHost.directory("upgrade-" + release, FreshDebianTest.GUEST);
-    Tool.ok(
-        "sh",
-        "-c",
-        "mkdir \"$1\" && cp \"$0\"/*.deb \"$1\"",
-        earlier().toString(),
-        test + "/share/earlier");
+    shareEarlierPackages(test);
     String back = "apt-get install -qq -y --allow-downgrades /mnt/share/earlier/*.deb";
     try (DebianHost host = DebianHost.boot(test, "upgrade", release)) {
       host.ok(back + " && truncate -s 10M /srv/a.img");
@@ -72,6 +78,8 @@ class ReleaseRuns {
       host.ok(FreshDebianTest.SETUP + " && " + FreshDebianTest.START);
       FreshDebianTest.underTheGuest(host, FreshDebianTest.install(release));
       assertThat(host.ok("leasehold --version")).startsWith(Tool.VERSION);
+      // A playbook that runs after the upgrade finds nothing to change.
+      host.ok(FreshDebianTest.SETUP.replace("--yes", "--dry-run"));
       if (!release.equals("bookworm")) {
         // As an update of Java leaves it: without a cache that fits.
         host.ok("rm /usr/lib/leasehold/start-*.aot");
@@ -85,6 +93,66 @@ class ReleaseRuns {
       assertThat(host.ok("leasehold --version")).isEqualTo(version);
       assertThat(host.ok("ls /usr/lib/leasehold/*.aot").lines()).hasSize(1);
     }
+  }
+
+  /**
+   * Two hosts have the best protection that the version before could give. They are upgraded one
+   * after the other, and then one of them loses its power. All timeouts are the defaults.
+   */
+  @Test
+  void aClusterIsUpgradedHostByHostAndFailsOverAfterwards() throws Exception {
+    Path test = DebianHost.directory("upgrade-cluster", "");
+    shareEarlierPackages(test);
+    try (DebianHost kvm1 = DebianHost.boot(test, "kvm1", "trixie");
+        DebianHost kvm2 = DebianHost.boot(test, "kvm2", "trixie")) {
+      kvm1.connectTo(kvm2);
+      setUpEarlierVersion(kvm1, kvm2);
+      PatternGuest web = PatternGuest.runningOn(kvm1, "web");
+      PatternGuest db = PatternGuest.runningOn(kvm2, "db");
+      db.define(kvm1, "");
+      for (DebianHost host : List.of(kvm1, kvm2)) {
+        upgradeUnderGuests(host);
+        awaitPromises(kvm1, kvm2);
+        web.write(kvm1);
+        db.write(kvm2);
+        assertThat(db.refused(kvm1, "virsh start db")).contains("on host kvm2");
+      }
+      kvm1.cutPower();
+      kvm2.until("virsh domstate web | grep running");
+      for (PatternGuest guest : List.of(web, db)) {
+        guest.write(kvm2);
+        guest.destroyAndCheckImage(kvm2);
+      }
+    }
+  }
+
+  private static void setUpEarlierVersion(DebianHost kvm1, DebianHost kvm2) throws Exception {
+    for (DebianHost host : List.of(kvm1, kvm2)) {
+      host.startWatchdog();
+      host.ok("apt-get install -qq -y /mnt/share/earlier/*.deb");
+      host.until(CLUSTER_SETUP + " --yes --survive-outages");
+    }
+    kvm2.ok("echo '%s' | leasehold key import".formatted(kvm1.ok("leasehold key export").strip()));
+    kvm1.ok("leasehold ha on");
+    for (DebianHost host : List.of(kvm1, kvm2)) {
+      host.ok("systemctl restart leasehold");
+    }
+    awaitPromises(kvm1, kvm2);
+  }
+
+  private static void awaitPromises(DebianHost kvm1, DebianHost kvm2) throws Exception {
+    kvm1.until("leasehold status | grep 'because kvm2 promises to wait'");
+    kvm2.until("leasehold status | grep 'because kvm1 promises to wait'");
+  }
+
+  /** The upgrade must ask no question, and keep the guests and the configuration as they are. */
+  private static void upgradeUnderGuests(DebianHost host) throws Exception {
+    String unchanged = "pidof qemu-system-x86_64 && cat /etc/leasehold/leasehold.conf";
+    String before = host.ok(unchanged);
+    host.ok("apt-get install -qq -y /mnt/share/*.deb </dev/null");
+    host.until("leasehold status --json | grep '\"version\": *\"" + Version.TEXT + "\"'");
+    host.ok(CLUSTER_SETUP + " --dry-run");
+    assertThat(host.ok(unchanged)).isEqualTo(before);
   }
 
   private static void noRestartWhileTheLeasesAreMissing(DebianHost host) throws Exception {
