@@ -40,7 +40,6 @@ import dev.leasehold.sanlockcommand.ServiceOptions;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -168,16 +167,15 @@ final class DaemonCommand implements Command {
     List<Service.Maker> services = new ArrayList<>();
     List<FailoverService> restarts = new CopyOnWriteArrayList<>();
     // The status page and the commands share one maker, so that they show the same.
-    AtomicReference<StatusMaker> made = new AtomicReference<>();
+    AtomicReference<Optional<StatusMaker>> made = new AtomicReference<>(Optional.empty());
     Function<DaemonContext, StatusMaker> status =
         context -> {
           DaemonView daemon =
               new DaemonView(context, Path.of(leases.lockspacePath()), Version.TEXT);
-          made.compareAndSet(
-              null,
+          StatusMaker fresh =
               new StatusMaker(
-                  daemon, () -> restarts.stream().findFirst().map(GuestSource.class::cast)));
-          return Objects.requireNonNull(made.get());
+                  daemon, () -> restarts.stream().findFirst().map(GuestSource.class::cast));
+          return made.updateAndGet(first -> Optional.of(first.orElse(fresh))).orElseThrow();
         };
     if (leases.sanlockSocket().isPresent()) {
       services.add(context -> new SanlockService(context, Optional.of(status.apply(context))));

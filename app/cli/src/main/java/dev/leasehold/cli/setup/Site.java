@@ -147,7 +147,7 @@ record Site(
         .filter(host -> !host.name().equals(machine.name()))
         .sorted(
             Comparator.comparing((HostRecord host) -> !members.contains(host.member().hostId()))
-                .thenComparing(host -> host.member().hostId()))
+                .thenComparingLong(host -> host.member().hostId()))
         .toList();
   }
 
