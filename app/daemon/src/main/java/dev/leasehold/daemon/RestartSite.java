@@ -15,6 +15,7 @@ import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.port.Watchdog.WatchdogException;
 import dev.leasehold.lease.Timing;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Optional;
@@ -35,6 +36,9 @@ final class RestartSite implements SelfRestart.Site {
 
   /** A lease that is renewed in time is always valid for 6 more io timeouts. */
   private static final long IO_TIMEOUTS_FOR_A_RESTART = 5;
+
+  /** A thread that waits in the kernel for longer than this counts as hanging. */
+  private static final Duration USUAL_IO = Duration.ofSeconds(1);
 
   private final DaemonContext context;
   private final ConfigurationFiles files;
@@ -118,7 +122,14 @@ final class RestartSite implements SelfRestart.Site {
         .map(mistake -> "the configuration has a mistake: " + mistake)
         .or(this::unsettledLockspace)
         .or(() -> services.get().stream().flatMap(it -> it.restartObstacle().stream()).findFirst())
-        .or(this::runningCommand);
+        .or(this::runningCommand)
+        .or(this::hangingThread);
+  }
+
+  private Optional<String> hangingThread() {
+    return HangingThreads.exist(HangingThreads.OWN, () -> context.tasks().sleep(USUAL_IO))
+        ? Optional.of("a thread of the daemon waits for a storage that does not answer")
+        : Optional.empty();
   }
 
   private Optional<String> unsettledLockspace() {

@@ -92,13 +92,24 @@ final class GuestMachine {
         !process.isStarting()
             && !view.note().isCopy(process.pid())
             && view.record().filter(it -> it.run().end() != End.ON_PURPOSE).isEmpty();
-    Decision decision = isUnrecorded ? Decision.of(ACTIVE, PLAIN) : byRecord;
+    Decision decision = isUnrecorded ? Decision.of(ACTIVE, PLAIN) : orByProcess(byRecord, process);
     if (isLeftOver(process)) {
       return decision.doing(Action.KILL);
     }
     Decision next = lacksAutostart(process) ? decision.doing(Action.ENABLE_AUTOSTART) : decision;
     // A process that is starting has leases, but its start may still fail.
     return process.isStarting() ? next : orComparing(next, Action.RECORD_RUN);
+  }
+
+  /** While the records cannot be read, a host still knows the guests that hold leases on it. */
+  private Decision orByProcess(Decision byRecord, GuestView.LocalProcess process) {
+    boolean isKnown =
+        byRecord.reason() == CLUSTER_UNREADABLE
+            && process.hasLeases()
+            && view.record()
+                .filter(it -> view.isOfThisMachine(it) && it.run().pid() == process.pid())
+                .isPresent();
+    return isKnown ? Decision.of(process.isSuspended() ? PAUSED : RUNNING, PLAIN) : byRecord;
   }
 
   /** Replaces the action of a decision if the guest is to be compared with its record first. */

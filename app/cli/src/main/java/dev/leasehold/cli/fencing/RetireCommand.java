@@ -37,6 +37,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Collectors;
 
 /** {@code leasehold retire HOST}: removes a host from the cluster for good. */
 public final class RetireCommand implements Command {
@@ -133,8 +134,9 @@ public final class RetireCommand implements Command {
         if (held.isPresent()) {
           boolean hasProgressed = fenced.isEmpty() || countHeld(seats) < countHeld(fenced);
           requireFenceable(name, held.get(), hasProgressed);
-          FencedCommand.fence(
-              views, operandToFence(name, seats, primary), arguments.flag("yes"), terminal);
+          boolean isUnasked = arguments.flag("yes");
+          String operand = operandToFence(name, heldHostIds(seats, primary), isUnasked);
+          FencedCommand.fence(views, operand, isUnasked, terminal);
           return seats;
         }
         retirement.carryOut(store);
@@ -157,18 +159,37 @@ public final class RetireCommand implements Command {
     return seats.stream().filter(seat -> !seat.isGone()).count();
   }
 
+  /** The host ids that daemons of the host still have in the primary store. */
+  private static List<Long> heldHostIds(List<Seat> seats, View primary) {
+    return seats.stream()
+        .filter(seat -> seat.store().equals(primary.directory()) && !seat.isGone())
+        .filter(seat -> !HostNames.isRun(seat.host().signed()))
+        .map(seat -> seat.host().hostId())
+        .toList();
+  }
+
   /**
    * Names the host for {@link FencedCommand}. A virtual machine leaves a host id behind at each
    * power cut, and its name is then ambiguous, so those host ids are fenced one after the other.
+   *
+   * @throws Failure if there are several host ids and nobody confirms each of them, because one may
+   *     belong to another machine of that name, which still has power
    */
-  private static String operandToFence(String name, List<Seat> seats, View primary) {
-    List<Long> hostIds =
-        seats.stream()
-            .filter(seat -> seat.store().equals(primary.directory()) && !seat.isGone())
-            .filter(seat -> !HostNames.isRun(seat.host().signed()))
-            .map(seat -> seat.host().hostId())
-            .toList();
-    return hostIds.size() > 1 ? hostIds.getFirst().toString() : name;
+  static String operandToFence(String name, List<Long> hostIds, boolean isUnasked) throws Failure {
+    if (hostIds.size() <= 1) {
+      return name;
+    }
+    if (isUnasked) {
+      throw new Failure(
+          ExitCode.LEASE_BUSY,
+          ("the name %s has the host ids %s, which may be different machines, so nothing was"
+               + " changed%nRun this without --yes, to confirm for each host id that its power is"
+               + " off.")
+              .formatted(
+                  Printable.line(name),
+                  hostIds.stream().map(String::valueOf).collect(Collectors.joining(", "))));
+    }
+    return hostIds.getFirst().toString();
   }
 
   /**

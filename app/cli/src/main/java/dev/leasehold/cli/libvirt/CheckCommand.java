@@ -149,21 +149,20 @@ public final class CheckCommand implements Command {
       String words =
           "an outage of the storage of " + outage.store() + " " + OutageText.outlook(outage);
       found.add(new Finding(isFault ? Level.WARNING : Level.OK, Topic.OUTAGE, words, ""));
-      // A host that has never answered is no fault: it may run sanlock, or the port may be closed
-      // on purpose.
+      // In sanlock's format, a host that has never answered is no fault: it may run sanlock, or the
+      // port may be closed on purpose. In Leasehold's format, a failover to it can take minutes
+      // more.
       boolean hasStopped =
           report.stream()
               .flatMap(it -> it.problemsOf(ProblemKind.OUTAGE_NOT_SURVIVED).stream())
               .anyMatch(
                   it ->
                       it.get(Field.STORE).equals(outage.store()) && !it.get(Field.HOST).isEmpty());
+      Level level = hasStopped || outage.hasLeaseholdFormat() ? Level.WARNING : Level.OK;
       outage
           .note()
           .map(note -> "in " + outage.store() + ", " + note)
-          .ifPresent(
-              note ->
-                  found.add(
-                      new Finding(hasStopped ? Level.WARNING : Level.OK, Topic.OUTAGE, note, "")));
+          .ifPresent(note -> found.add(new Finding(level, Topic.OUTAGE, note, "")));
     }
     List<String> stores =
         outages.stream()

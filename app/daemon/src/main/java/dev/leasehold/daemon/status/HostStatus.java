@@ -136,10 +136,17 @@ public final class HostStatus {
     }
     leftOut += scan.leftOut();
 
-    List<LeaseLine> own = view.map(this::leasesHeldIn).orElse(List.of());
-    ownLeases.put(address, own);
     Map<String, LeaseLine> leases = new TreeMap<>();
     scan.leases().forEach(line -> leases.put(line.name(), line));
+    List<LeaseLine> own =
+        view.map(this::leasesHeldIn).orElse(List.of()).stream()
+            .map(
+                held ->
+                    Optional.ofNullable(leases.get(held.name()))
+                        .filter(read -> saysMore(read, held))
+                        .orElse(held))
+            .toList();
+    ownLeases.put(address, own);
     for (LeaseLine line : own) {
       // Only the storage knows the other holders of a shared lease.
       leases.merge(
@@ -172,6 +179,24 @@ public final class HostStatus {
         List.copyOf(leases.values()),
         List.of(),
         about.storageHangs() ? Optional.of(Fault.hanging(address.path())) : scan.fault());
+  }
+
+  /**
+   * Whether the file of a lease that this host holds exclusively names its disk, which the engine
+   * does not know. A run writes its own note, and the sanlock socket carries no path of a disk.
+   */
+  private static boolean saysMore(LeaseLine read, LeaseLine held) {
+    HolderLine own = held.holders().getFirst();
+    return held.disk().isEmpty()
+        && read.disk().isPresent()
+        && read.holders().stream()
+            .anyMatch(
+                it ->
+                    !it.shared()
+                        && it.note().isPresent()
+                        && it.hostId() == own.hostId()
+                        && it.generation() == own.generation()
+                        && it.acquired() == own.acquired());
   }
 
   /**

@@ -250,13 +250,15 @@ public final class StatusMaker {
                         ? Integer.MAX_VALUE
                         : DaemonView.MOST_NAMED / (stores.size() - 1),
                     MOST_RECORDS / stores.size(),
-                    () -> heldExclusivelyIn(store))));
+                    () -> knownInFullIn(store))));
     return read;
   }
 
-  private Set<String> heldExclusivelyIn(StoreAddress store) {
+  /** The leases that this host holds exclusively, and whose disks the engine knows. */
+  private Set<String> knownInFullIn(StoreAddress store) {
     return daemon.manager().leases().snapshot().leases().stream()
         .filter(lease -> lease.granted() && lease.mode() == HoldMode.EXCLUSIVE)
+        .filter(lease -> lease.diskPath().isPresent())
         .filter(lease -> lease.where().id().lockspace().sameName(Name.of(store.lockspace())))
         .map(lease -> lease.where().id().resource().toString())
         .collect(Collectors.toSet());

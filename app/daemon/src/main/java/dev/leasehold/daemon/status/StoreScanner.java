@@ -66,7 +66,7 @@ final class StoreScanner {
 
   // This object's monitor guards all other fields.
 
-  /** The leases that this host does not hold exclusively, the least recently read first. */
+  /** The leases that need a read, the least recently read first. */
   private final SequencedMap<String, Lease> leases = new LinkedHashMap<>();
 
   private Optional<Head> head = Optional.empty();
@@ -93,7 +93,7 @@ final class StoreScanner {
    *
    * @param hosts the most hosts that are kept
    * @param records the most leases, holders and notes that are kept, all counted together
-   * @param own gives the leases that this host holds exclusively, which need no read
+   * @param own gives the leases of this host that need no read
    */
   record Limits(int hosts, int records, Supplier<Set<String>> own) {}
 

@@ -45,6 +45,12 @@ class StatusPageTest {
     return "document.getElementById('" + id + "').innerText.split(/[^!-~]+/).join(' ')";
   }
 
+  /** Replaces the test's directory in the page's text, because the manual shows these pictures. */
+  private static final String AS_IN_THE_MANUAL =
+      "(w => { while (w.nextNode()) w.currentNode.data = w.currentNode.data.replaceAll('%s',"
+          + " '/mnt/share/leases'); return 'done'; })(document.createTreeWalker(document.body,"
+          + " NodeFilter.SHOW_TEXT))";
+
   @TempDir Path dir;
   private final List<TestHost> hosts = new ArrayList<>();
   private Path shots;
@@ -175,6 +181,7 @@ class StatusPageTest {
     browser.setViewport(width, 600, dark);
     int height = Integer.parseInt(browser.value("document.documentElement.scrollHeight"));
     browser.setViewport(width, Math.min(height, 1500), dark);
+    browser.value(AS_IN_THE_MANUAL.formatted(dir));
     browser.shoot(shots.resolve(name));
   }
 
