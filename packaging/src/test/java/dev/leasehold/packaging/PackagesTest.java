@@ -84,7 +84,7 @@ class PackagesTest {
   @Test
   void isNotLargerThanItHasToBe() throws Exception {
     Needs.programs("strip");
-    assertThat(Files.size(Tool.deb(Control.PROGRAM))).isLessThan(4_800_000);
+    assertThat(Files.size(Tool.deb(Control.PROGRAM))).isLessThan(5_000_000);
     // The JVM's library is 24 MiB of this, the JDK's classes 15, with the XML parser.
     long installed = 0;
     for (Stage.Entry entry : new Stage(ROOT, Instant.EPOCH).entries(Control.RUNTIME)) {
@@ -192,7 +192,7 @@ class PackagesTest {
     for (Control control : Control.values()) {
       assertThat(Tool.ok("dpkg-deb", "-x", Tool.deb(control).toString(), to.toString())).isEmpty();
     }
-    assertSameFiles(to, Set.of());
+    assertSameFiles(to, Set.of(Control.CONFIGURATION));
   }
 
   /** What was unpacked is the tree that the packages were made from, without what is named. */

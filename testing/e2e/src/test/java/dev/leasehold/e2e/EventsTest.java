@@ -65,7 +65,7 @@ class EventsTest {
       assertThat(notified.getFirst())
           .matches(
               "warning lease_at_risk: this host cannot renew its leases in "
-                  + box.lockspace()
+                  + box.leases()
                   + "; guest web1 is stopped at "
                   + CLOCK
                   + " unless it can by then");
