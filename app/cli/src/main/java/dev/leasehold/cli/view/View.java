@@ -117,14 +117,10 @@ public final class View implements AutoCloseable {
     StoreReport store = host.reported().get();
     List<LeaseLine> leases = new ArrayList<>(runsBeside(host.directory()));
     leases.addAll(store.leases());
-    View view =
-        new View(
-            host,
-            terminal,
-            leases,
-            List.of(),
-            LocalRuns.HERE.in(host.directory()),
-            new HostWatch(HostPorts.clock()));
+    // Runs are found by the directory's real path, which storage that hangs would never give.
+    List<RunRecord> runs =
+        store.fault().isPresent() ? List.of() : LocalRuns.HERE.in(host.directory());
+    View view = new View(host, terminal, leases, List.of(), runs, new HostWatch(HostPorts.clock()));
     view.take(store);
     return view;
   }

@@ -217,7 +217,7 @@ class OrdinaryDayTest {
           () ->
               assertThat(day.lab().start("b", "web").failed().output())
                   .containsAnyOf("is not there any more", "there is none now"));
-      awaitStatus(day, "a", "NOT PROTECTED: no guest can be started: " + LEASES);
+      awaitStatus(day, "a", "NOT PROTECTED: no guest can be started: the lockspace of " + LEASES);
       day.awaitWrites("a", "web");
     }
   }
