@@ -33,7 +33,7 @@ writes_on() { # GUEST
   done
 }
 processes() { on kvm1 'pgrep -f "name gues[t]="'; on kvm2 'pgrep -f "name gues[t]="'; }
-survivable() { both 'until leasehold status --no-wait | grep -c "is survived for" | grep '"${1:-1}"'; do sleep 3; done'; }
+survivable() { both 'until leasehold check | tr -s " \n" " " | grep -o "is survived for" | wc -l | grep -x '"${1:-1}"'; do sleep 3; done'; }
 
 prepare() {
   must kvm2 "echo '$(on kvm1 'leasehold key export')' | leasehold key import" && 

@@ -533,6 +533,7 @@ final class GuestController {
                 new GuestView.LocalProcess(
                     it.guest().pid(),
                     it.isStarting(),
+                    it.isRunning(),
                     it.isSuspended(),
                     !leases.isEmpty(),
                     runs.written(it.guest().pid())));

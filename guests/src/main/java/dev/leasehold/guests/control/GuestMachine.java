@@ -103,13 +103,18 @@ final class GuestMachine {
 
   /** While the records cannot be read, a host still knows the guests that hold leases on it. */
   private Decision orByProcess(Decision byRecord, GuestView.LocalProcess process) {
-    boolean isKnown =
-        byRecord.reason() == CLUSTER_UNREADABLE
-            && process.hasLeases()
-            && view.record()
-                .filter(it -> view.isOfThisMachine(it) && it.run().pid() == process.pid())
-                .isPresent();
-    return isKnown ? Decision.of(process.isSuspended() ? PAUSED : RUNNING, PLAIN) : byRecord;
+    Optional<GuestRecord> own =
+        view.record().filter(it -> it.isOf(view.host().settings().machine(), process.pid()));
+    if (byRecord.reason() != CLUSTER_UNREADABLE
+        || !process.hasLeases()
+        || process.isStarting()
+        || own.isEmpty()) {
+      return byRecord;
+    }
+    if (process.isRunning()) {
+      return Decision.of(RUNNING, PLAIN);
+    }
+    return own.get().run().halt().isPresent() ? onLiveHost(own.get()) : Decision.of(PAUSED, PLAIN);
   }
 
   /** Replaces the action of a decision if the guest is to be compared with its record first. */

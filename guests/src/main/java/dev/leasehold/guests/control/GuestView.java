@@ -78,6 +78,7 @@ public record GuestView(
    * A process of the guest on this host.
    *
    * @param isStarting whether libvirt is still setting it up, or loading its memory
+   * @param isRunning whether its CPUs run
    * @param isSuspended whether it is suspended, or being saved
    * @param hasLeases whether it holds an exclusive lease
    * @param written the last record that this daemon has written of it
@@ -85,6 +86,7 @@ public record GuestView(
   public record LocalProcess(
       int pid,
       boolean isStarting,
+      boolean isRunning,
       boolean isSuspended,
       boolean hasLeases,
       Optional<GuestRecord> written) {}

@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
@@ -132,7 +133,13 @@ public final class LocalRuns {
 
   /** Returns this user's runs in a lease directory, alive or not. */
   public List<RunRecord> in(LeaseDirectory directory) throws Failure {
-    return List.copyOf(own(realPath(directory)).values());
+    List<RunRecord> all = List.copyOf(ownIn(_ -> true).values());
+    // The real path is asked for only if it matters, because the storage may hang.
+    if (all.stream().allMatch(run -> run.leaseDirectory().equals(directory.path()))) {
+      return all;
+    }
+    String real = realPath(directory);
+    return all.stream().filter(run -> run.leaseDirectory().equals(real)).toList();
   }
 
   /**
@@ -141,13 +148,17 @@ public final class LocalRuns {
    * @param leaseDirectory the directory's {@link #realPath}
    */
   Map<Path, RunRecord> own(String leaseDirectory) throws Failure {
+    return ownIn(leaseDirectory::equals);
+  }
+
+  private Map<Path, RunRecord> ownIn(Predicate<String> isLeaseDirectory) throws Failure {
     Map<Path, RunRecord> own = new LinkedHashMap<>();
     int user = OwnDirectory.userId();
     for (RecordFiles.Entry entry :
         new RecordFiles(directories, SCAN_LIMIT).read(uid -> uid == user)) {
       entry
           .run()
-          .filter(run -> run.leaseDirectory().equals(leaseDirectory))
+          .filter(run -> isLeaseDirectory.test(run.leaseDirectory()))
           .ifPresent(run -> own.put(entry.file(), run));
     }
     return own;
