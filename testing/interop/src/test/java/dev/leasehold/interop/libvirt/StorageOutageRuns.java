@@ -130,7 +130,7 @@ class StorageOutageRuns {
     eventually(
         "a leaves web alone",
         LONG,
-        () -> lab.log("a").contains("somebody has had one of its disks since"));
+        () -> lab.log("a").contains("somebody has had one of them since"));
   }
 
   private static void bothHostsAreCutOff(LibvirtLab lab) {
