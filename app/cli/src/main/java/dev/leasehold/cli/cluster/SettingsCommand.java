@@ -169,7 +169,7 @@ public final class SettingsCommand implements Command {
     terminal.print(wait.laggards(here));
   }
 
-  /** Reads the records of the hosts with such a name that have not left. */
+  /** Reads the host records of the lockspace's members whose names pass {@code isNamed}. */
   private static Map<String, Optional<HostRecord>> members(
       LeaseStore primary, Predicate<String> isNamed) throws IOException {
     Map<String, Optional<HostRecord>> hosts = new TreeMap<>();

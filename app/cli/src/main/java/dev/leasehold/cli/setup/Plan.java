@@ -83,7 +83,7 @@ final class Plan {
     return steps.isEmpty() && stepsAfterJoin.isEmpty();
   }
 
-  /** The notes and the changes, one on each line. */
+  /** Returns the plan as the administrator reads it: one line for each note and each change. */
   String text() {
     StringBuilder text = new StringBuilder();
     notes.forEach(note -> text.append("Note: ").append(Printable.line(note)).append("\n"));

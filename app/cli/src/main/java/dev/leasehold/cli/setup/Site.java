@@ -229,7 +229,7 @@ record Site(
   void takeSettings() throws IOException {
     // If the store has no settings, this host keeps its copy, from which the daemon restores them.
     if (store.records().read(ClusterSettings.RECORD).isPresent()) {
-      // If a value is refused, the daemon refuses it too, and reports the cause.
+      // A setting that this host refuses is not reported here, because the daemon reports it.
       ClusterSettings.read(store.records())
           .acceptedOver(settingsCopy(), sealedHa())
           .settings()

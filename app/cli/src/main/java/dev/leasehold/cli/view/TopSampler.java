@@ -163,7 +163,7 @@ final class TopSampler {
     }
   }
 
-  /** The hosts, and their former host ids for as long as those may have leases. */
+  /** Returns the hosts to show. A former host id is among them while it may still have leases. */
   private static List<SeenHost> shownHosts(View view) {
     return view.rows(false).entrySet().stream()
         .flatMap(row -> Stream.concat(Stream.of(row.getKey()), row.getValue().stream()))

@@ -266,7 +266,7 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
 
   private void hosts(TopSnapshot snapshot, List<Line> lines) {
     int left = rows - lines.size() - 4;
-    // The table of guests says where each guest runs, so the leases then get only what is left.
+    // Rows are reserved for the leases only if no table of guests says where each guest runs.
     boolean keepsRoom = !snapshot.held().isEmpty() && snapshot.guests().isEmpty();
     int bar = columns < NARROW ? 0 : Math.clamp((columns - HOST_WIDTH) * 2L / 3, 8, 40);
     Table table = new Table("HOST", "STATE", "AGE", "DEADLINE", "NAME");

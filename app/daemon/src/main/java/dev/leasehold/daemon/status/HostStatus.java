@@ -318,7 +318,7 @@ public final class HostStatus {
   }
 
   private List<LossReport> missing(Predicate<String> isLeftOut) {
-    // While this host's leases are lost, it cannot read those of other hosts.
+    // A host that has lost its leases cannot read other hosts' leases, so it awaits no full scan.
     boolean isKnown = isComplete() || HostStanding.openLoss(losses).isPresent();
     return HostStanding.missing(
         losses,

@@ -94,7 +94,7 @@ public record StoreLeases(List<SeenHost> hosts, List<LeaseLine> leases) {
         if (hostOf(holder)
             .filter(it -> it.isDownWith(holder.shared(), holder.label(), hasMoved))
             .isPresent()) {
-          // Hosts that run sanlock do not say who has a lease.
+          // A host that runs sanlock writes no holder note, so its holder's pid is unknown.
           int pid = holder.note().map(HolderNote::pid).orElse(0L).intValue();
           guests
               .computeIfAbsent(holder.hostId(), _ -> new HolderNames())

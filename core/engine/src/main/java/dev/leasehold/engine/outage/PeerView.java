@@ -24,7 +24,7 @@ public record PeerView(long hostId, Reach reach, boolean isSplit) {
     return reach == Reach.ANSWERS;
   }
 
-  /** Whether the host is alive, and does not answer. */
+  /** Whether the host renews its lease on the storage, but does not answer over the network. */
   public boolean isUnreachable() {
     return reach == Reach.NEVER_ANSWERED || reach == Reach.STOPPED_ANSWERING;
   }
