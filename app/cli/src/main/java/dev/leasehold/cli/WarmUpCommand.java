@@ -2,6 +2,9 @@
 package dev.leasehold.cli;
 
 import dev.leasehold.cli.view.SampleReport;
+import dev.leasehold.cluster.config.ConfException;
+import dev.leasehold.cluster.config.ConfFile;
+import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -56,6 +59,13 @@ final class WarmUpCommand implements Command {
       sanlock client shutdown -f 1 -w 1
       """;
 
+  /** Like the file that "setup" writes. Each command of root parses that file. */
+  private static final String CONFIGURATION =
+      """
+      disk_lease_dir = "/mnt/share/leases"
+      host_id = 1
+      """;
+
   private static final int TRIES = 200;
 
   @Override
@@ -84,9 +94,19 @@ final class WarmUpCommand implements Command {
       runReadOnly(quiet, "why", disk);
     }
     SampleReport.draw(quiet);
+    parseConfiguration();
     var _ = SystemProgram.REAL.run("true"); // On a host with libvirt, "status" runs systemctl.
     daemon.join();
     return ExitCode.OK.number();
+  }
+
+  private static void parseConfiguration() throws Failure {
+    try {
+      ConfFile file = ConfFile.parse("sample", CONFIGURATION.getBytes(StandardCharsets.UTF_8));
+      var _ = ConfigFiles.of(file, ConfFile.empty("empty")).config();
+    } catch (ConfException e) {
+      throw new Failure(ExitCode.INTERNAL, "warm-up: " + e.words(), e);
+    }
   }
 
   private static CompletableFuture<Void> start(Runnable work) {

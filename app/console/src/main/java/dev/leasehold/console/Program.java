@@ -4,6 +4,7 @@ package dev.leasehold.console;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.Help;
 import dev.leasehold.console.args.Parser;
+import dev.leasehold.linux.Readiness;
 import dev.leasehold.storage.Reason;
 import java.util.List;
 
@@ -27,6 +28,7 @@ public final class Program {
     try {
       code = exitCode(terminal, body);
       terminal.flush();
+      Readiness.endBeforeHalt();
     } finally {
       // Use halt and not exit, because a signal may have started the JVM's shutdown already, and
       // then exit would hang.

@@ -10,7 +10,7 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Tells when one descriptor can be read or written. One thread waits for all descriptors of this
- * program with epoll(7); it starts at the first use and never ends. Thread-safe.
+ * program with epoll(7); it starts at the first use, and runs until the program ends. Thread-safe.
  */
 public final class Readiness implements AutoCloseable {
 
@@ -23,11 +23,16 @@ public final class Readiness implements AutoCloseable {
   private static final int EVENTS = 128;
   private static final AtomicLong LAST_KEY = new AtomicLong();
 
+  /** The key of the event that ends the epoll thread. No waiter has this key. */
+  private static final long END = 0;
+
   /**
    * The waiters by key, not by descriptor, whose number may belong to another file when an event
    * arrives.
    */
   private static final Map<Long, Readiness> AWAITED = new ConcurrentHashMap<>();
+
+  private static volatile boolean hasThread;
 
   private final long key = LAST_KEY.incrementAndGet();
   private final Descriptor descriptor;
@@ -70,6 +75,17 @@ public final class Readiness implements AutoCloseable {
     }
   }
 
+  /**
+   * Ends the epoll thread, after which no waiter is woken any more. Call this only just before the
+   * JVM is halted: the JVM delays its end by 0.3 s while a thread is inside a native call
+   * (docs/spec/jvm-notes.md, 3a). If this fails, that delay is the only harm.
+   */
+  public static void endBeforeHalt() {
+    if (hasThread) {
+      int _ = PollCalls.epollArm(Loop.EPOLL, true, PollCalls.readableDescriptor(), READABLE, END);
+    }
+  }
+
   private static int checked(int result) {
     if (result < 0) {
       throw new IllegalStateException("cannot wait for descriptors: " + Errno.describe(-result));
@@ -83,6 +99,7 @@ public final class Readiness implements AutoCloseable {
 
     static {
       Thread.ofPlatform().daemon().name("leasehold-readiness").start(Loop::run);
+      hasThread = true;
     }
 
     private static void run() {
@@ -93,6 +110,9 @@ public final class Readiness implements AutoCloseable {
           checked(count);
         }
         for (int i = 0; i < count; i++) {
+          if (keys[i] == END) {
+            return;
+          }
           Readiness awaited = AWAITED.remove(keys[i]);
           if (awaited != null) {
             awaited.ready.run();

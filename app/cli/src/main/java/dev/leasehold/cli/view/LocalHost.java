@@ -40,6 +40,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.BiPredicate;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
@@ -47,6 +48,7 @@ import java.util.stream.Stream;
  * journal, even if the daemon does not run.
  *
  * @param directory the lease directory that the command is about
+ * @param journal gives the holders in the daemon's journal, and the same holders each time
  * @param storage how the directory's storage answers the daemon; a process that reads hanging
  *     storage hangs too
  * @param losses the losses of leases in this boot of the host, in any lockspace, oldest first
@@ -56,7 +58,7 @@ import java.util.stream.Stream;
 public record LocalHost(
     LeaseDirectory directory,
     DaemonAnswer daemon,
-    Optional<NotedHolders> noted,
+    Supplier<Optional<NotedHolders>> journal,
     Answering storage,
     List<LossReport> losses,
     Optional<FullReport> status) {
@@ -73,12 +75,7 @@ public record LocalHost(
             : StatusSocket.ask(socket, directory.path(), detail, DaemonInquiry.LIMIT);
     return status.isEmpty()
         ? ask(directory)
-        : of(
-            directory,
-            socket,
-            status.get(),
-            NotedHolders.read(socket, HostPorts.processes()),
-            LossBook.read(socket));
+        : of(directory, socket, status.get(), new JournalOnDemand(socket), LossBook.read(socket));
   }
 
   /**
@@ -87,10 +84,11 @@ public record LocalHost(
    */
   public static LocalHost ask(LeaseDirectory directory) {
     DaemonAnswer daemon = DaemonInquiry.ask(directory, System.getenv());
+    Optional<NotedHolders> noted = NotedHolders.read(daemon.socket(), HostPorts.processes());
     return new LocalHost(
         directory,
         daemon,
-        NotedHolders.read(daemon.socket(), HostPorts.processes()),
+        () -> noted,
         daemon.said().filter(DaemonReport::storageHangs).isPresent()
             ? Answering.NEVER
             : directory.isDefault() ? Answering.SOON : DaemonInquiry.storage(directory, daemon),
@@ -98,18 +96,38 @@ public record LocalHost(
         Optional.empty());
   }
 
+  /** Reads the journal at its first use, because the daemon's report answers most questions. */
+  private static final class JournalOnDemand implements Supplier<Optional<NotedHolders>> {
+    private final Path socket;
+    private boolean isRead;
+    private Optional<NotedHolders> noted = Optional.empty();
+
+    JournalOnDemand(Path socket) {
+      this.socket = socket;
+    }
+
+    @Override
+    public synchronized Optional<NotedHolders> get() {
+      if (!isRead) {
+        noted = NotedHolders.read(socket, HostPorts.processes());
+        isRead = true;
+      }
+      return noted;
+    }
+  }
+
   /** Returns what a report, which must have the directory among its stores, says of this host. */
   static LocalHost of(
       LeaseDirectory directory,
       Path socket,
       FullReport status,
-      Optional<NotedHolders> noted,
+      Supplier<Optional<NotedHolders>> journal,
       List<LossReport> losses) {
     StoreReport store = status.store(directory.path()).orElseThrow();
     return new LocalHost(
         directory.at(store.address()),
         new DaemonAnswer.Told(socket, status.facts().about(store.address().lockspacePath())),
-        noted,
+        journal,
         store.hangs() ? Answering.NEVER : Answering.SOON,
         losses,
         Optional.of(status));
@@ -119,7 +137,7 @@ public record LocalHost(
   LocalHost in(LeaseDirectory store) {
     return status
         .filter(it -> it.store(store.path()).isPresent())
-        .map(it -> of(store, daemon.socket(), it, noted, losses))
+        .map(it -> of(store, daemon.socket(), it, journal, losses))
         .orElseGet(() -> ask(store));
   }
 
@@ -169,6 +187,11 @@ public record LocalHost(
         || (storage == Answering.LATE && DaemonInquiry.answersInTheEnd(directory, daemon));
   }
 
+  /** The holders in the daemon's journal; empty if there is no journal of this boot. */
+  private Optional<NotedHolders> noted() {
+    return journal.get();
+  }
+
   /** The path of the directory's lockspace, as the daemon names it. */
   private String lockspacePath() {
     return daemon.here().map(DaemonSpace::path).orElse(directory.lockspacePath());
@@ -186,7 +209,7 @@ public record LocalHost(
 
   /** The live holders with leases in the lockspace at {@code path}. */
   private HolderNames holders(String path) {
-    if (noted.isPresent()) {
+    if (noted().isPresent()) {
       return HolderNames.of(living(path));
     }
     Optional<DaemonReport> facts = daemon.joined().filter(_ -> path.equals(lockspacePath()));
@@ -194,7 +217,7 @@ public record LocalHost(
   }
 
   private List<HolderSnapshot> living(String path) {
-    return noted.map(known -> known.living(path, HostPorts.processes())).orElse(List.of());
+    return noted().map(known -> known.living(path, HostPorts.processes())).orElse(List.of());
   }
 
   private Stream<HolderSnapshot> living() {
@@ -203,7 +226,7 @@ public record LocalHost(
 
   /** The paths of the lockspaces in the daemon's journal. */
   private Stream<String> notedPaths() {
-    return noted.stream().flatMap(known -> known.lockspacePaths().stream());
+    return noted().stream().flatMap(known -> known.lockspacePaths().stream());
   }
 
   /** Returns all live holders with leases of this host's daemon, in any lockspace. */
@@ -235,12 +258,12 @@ public record LocalHost(
   /** Whether this host's daemon holds all leases of a guest. */
   public boolean hasLeases(RunningGuest guest) {
     return living().anyMatch(holder -> holder.process().pid() == guest.pid())
-        && noted.filter(known -> guest.hasLeases(known.left().resources().leases())).isPresent();
+        && noted().filter(known -> guest.hasLeases(known.left().resources().leases())).isPresent();
   }
 
   /** A lease of this host, according to the daemon's journal. */
   Optional<LeaseSnapshot> lease(String name) {
-    return noted.stream()
+    return noted().stream()
         .flatMap(known -> known.leases(lockspacePath()).stream())
         .filter(one -> one.where().id().resource().toString().equals(name))
         .findFirst();
@@ -248,7 +271,7 @@ public record LocalHost(
 
   /** The label of a process that has leases of the daemon. */
   Optional<HolderLabel> label(int pid) {
-    return noted.stream()
+    return noted().stream()
         .flatMap(known -> known.left().resources().holders().stream())
         .filter(holder -> holder.process().pid() == pid && !holder.label().name().isEmpty())
         .map(HolderSnapshot::label)
@@ -270,7 +293,7 @@ public record LocalHost(
    */
   boolean hasWritten(Member member) {
     return isDaemons(member)
-        || noted.stream()
+        || noted().stream()
             .flatMap(known -> known.left().lockspaces().stream())
             .filter(space -> space.spec().path().equals(lockspacePath()))
             .anyMatch(space -> space.renewed().member().equals(member));
@@ -306,7 +329,7 @@ public record LocalHost(
   private StopOutcomes outcomes() {
     return new StopOutcomes(
         LocalHost::lives,
-        id -> noted.isEmpty() || living().anyMatch(one -> one.process().equals(id)));
+        id -> noted().isEmpty() || living().anyMatch(one -> one.process().equals(id)));
   }
 
   /**
@@ -382,11 +405,11 @@ public record LocalHost(
 
   /** Returns the holders whose leases nobody renews, for the lockspace that expires first. */
   public Optional<Abandoned> abandoned() {
-    if (daemon.said().isPresent() || noted.isEmpty()) {
+    if (daemon.said().isPresent() || noted().isEmpty()) {
       return Optional.empty();
     }
     return notedPaths()
-        .flatMap(path -> abandoned(path, noted.get()).stream())
+        .flatMap(path -> abandoned(path, noted().get()).stream())
         .min(Comparator.comparing(Abandoned::lost));
   }
 

@@ -66,7 +66,7 @@ public final class SampleReport {
   /** Returns the host that has made a sample report. */
   private static LocalHost hostOf(FullReport report) {
     LeaseDirectory directory = new LeaseDirectory(STORE.path(), LeaseDirectory.Origin.DAEMON);
-    return LocalHost.of(directory, Path.of("sanlock.sock"), report, Optional.empty(), List.of());
+    return LocalHost.of(directory, Path.of("sanlock.sock"), report, Optional::empty, List.of());
   }
 
   /** Returns the report of host 1 in a healthy cluster, whose guests have one disk each. */
@@ -74,6 +74,16 @@ public final class SampleReport {
     Instant now = HostPorts.clock().wallTime();
     Report.Builder report = new Report.Builder("kvm1");
     report.addStore(STORE);
+    report.addOutage(
+        new Report.Outage(
+            STORE.path(),
+            /* hasLeaseholdFormat= */ true,
+            Optional.empty(),
+            Duration.ofMinutes(15),
+            Duration.ofSeconds(140),
+            List.of(new Report.Outage.Witness("kvm2", /* promises= */ true)),
+            Optional.empty(),
+            Optional.empty()));
     List<SeenHost> hosts = new ArrayList<>();
     for (int id = 1; id <= hostCount; id++) {
       report.addHost(new Report.Host(id, 1, "kvm" + id, "sample", true, 60, 1024));

@@ -3,9 +3,9 @@ package dev.leasehold.cli.view;
 
 import dev.leasehold.console.Printable;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
-import java.util.stream.Stream;
 
 /** Columns of text, each as wide as its widest cell; the last is not padded. */
 public final class Table {
@@ -18,7 +18,9 @@ public final class Table {
 
   /** Adds a row. */
   public void row(String... cells) {
-    rows.add(Stream.of(cells).map(Printable::line).toList());
+    List<String> row = Arrays.asList(cells.clone());
+    row.replaceAll(Printable::line);
+    rows.add(row);
   }
 
   /** Returns the table with one line for each row; empty if it has only the header. */

@@ -59,7 +59,7 @@ class StatusTextTest {
     DaemonAnswer daemon = new DaemonAnswer.Told(leases.resolve("sanlock.sock"), facts);
     LocalHost host =
         new LocalHost(
-            directory, daemon, Optional.empty(), Answering.SOON, List.of(), Optional.empty());
+            directory, daemon, Optional::empty, Answering.SOON, List.of(), Optional.empty());
     PrintStream nowhere =
         new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8);
     try (View view = View.open(host, new Terminal(nowhere, nowhere, true))) {

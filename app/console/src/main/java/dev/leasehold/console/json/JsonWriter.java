@@ -77,7 +77,13 @@ public final class JsonWriter {
   /** Writes a string literal. A lone surrogate is replaced by U+FFFD. */
   private void string(String value) {
     text.append('"');
-    for (int i = 0; i < value.length(); i = value.offsetByCodePoints(i, 1)) {
+    // Most strings need no escapes, and the report of a large cluster has tens of thousands.
+    int plain = 0;
+    while (plain < value.length() && isPlain(value.charAt(plain))) {
+      plain++;
+    }
+    text.append(value.substring(0, plain));
+    for (int i = plain; i < value.length(); i = value.offsetByCodePoints(i, 1)) {
       int c = value.codePointAt(i);
       switch (c) {
         case '"', '\\' -> text.append('\\').append((char) c);
@@ -96,5 +102,9 @@ public final class JsonWriter {
       }
     }
     text.append('"');
+  }
+
+  private static boolean isPlain(char c) {
+    return c >= ' ' && c <= '~' && c != '"' && c != '\\' && c != '<';
   }
 }

@@ -45,6 +45,11 @@ public final class PollCalls {
     return callInt("epoll_create1", OpenFlags.CLOSE_ON_EXEC);
   }
 
+  /** eventfd(2). Returns a descriptor that is readable from the start, and closed on exec. */
+  public static int readableDescriptor() {
+    return callInt("eventfd", 1, OpenFlags.CLOSE_ON_EXEC);
+  }
+
   /**
    * epoll_ctl(2): report {@code key} once when {@code mask} holds, which may be so already, or when
    * the descriptor is broken.
