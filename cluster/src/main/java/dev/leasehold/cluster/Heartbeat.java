@@ -24,8 +24,9 @@ import java.util.Optional;
 public record Heartbeat(Mark mark, Duration age, boolean wasSeen, Timing timing, Duration respite) {
 
   /**
-   * With fast failover, a host is unresponsive this long before it loses its leases. That is more
-   * than the pause between two reads of the lockspace, so that one of them finds it in time.
+   * With fast failover, a host counts as unresponsive this long before it loses its leases. This is
+   * longer than the pause between two reads of the lockspace, so a read finds the host unresponsive
+   * before that loss.
    */
   private static final Duration FAST_WARNING = Duration.ofSeconds(8);
 
@@ -73,8 +74,10 @@ public record Heartbeat(Mark mark, Duration age, boolean wasSeen, Timing timing,
    * @param now the boot-time clock in nanoseconds
    */
   public static Heartbeat of(HostView host, int ownIoTimeout, long now) {
-    // The engine rounds its times down to whole seconds.
-    Duration last = Duration.ofSeconds(Math.max(host.lastLive(), host.firstCheck()) + 1);
+    // After a restart, the engine counts from the renewal that the previous daemon saw, which lies
+    // before the engine's first read. The engine rounds its times down to whole seconds.
+    long changed = host.lastLive() == 0 ? host.firstCheck() : host.lastLive();
+    Duration last = Duration.ofSeconds(changed + 1);
     Timing timing =
         new Timing(host.ioTimeout() == 0 ? ownIoTimeout : host.ioTimeout(), host.fireTimeout());
     Duration age = Duration.ofNanos(now).minus(last);
@@ -88,7 +91,7 @@ public record Heartbeat(Mark mark, Duration age, boolean wasSeen, Timing timing,
             host.declaredDead(),
             host.neverExpires() || host.respite().isSplit()),
         age.isNegative() ? Duration.ZERO : age,
-        host.state() == HostState.LIVE || host.lastLive() > host.firstCheck(),
+        host.state() == HostState.LIVE || changed != host.firstCheck(),
         timing,
         respite);
   }
@@ -137,8 +140,9 @@ public record Heartbeat(Mark mark, Duration age, boolean wasSeen, Timing timing,
 
   /**
    * The time without a renewal beyond which the host is {@link Liveness#UNRESPONSIVE}. With fast
-   * failover it follows the end of the host's leases. Each promise moves that end, so a stall of
-   * the storage does not make a host unresponsive any sooner while it is heard on the network.
+   * failover this time ends shortly before the host's leases do. Each promise prolongs those
+   * leases, so a host that still asks for promises does not become unresponsive any sooner than
+   * usual.
    */
   public Duration unresponsiveAfter() {
     Duration usual = Timing.longestPause(timing.ioTimeout());

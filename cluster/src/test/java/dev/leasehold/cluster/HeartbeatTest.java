@@ -82,6 +82,33 @@ class HeartbeatTest {
     assertThat(Heartbeat.isFoundUnresponsive(seen(100, 180), 10)).isFalse();
   }
 
+  /** The previous daemon saw the last renewal at second 99, and this one first read at 200. */
+  @Test
+  void aRestartOfTheDaemonDoesNotMakeADeadHostSeemAlive() {
+    HostView host =
+        new HostView(
+            2,
+            2,
+            1,
+            Name.of("kvm2"),
+            9,
+            10,
+            200,
+            200,
+            99,
+            0,
+            HostState.FAIL,
+            false,
+            false,
+            60,
+            Respite.NONE);
+
+    assertThat(Heartbeat.isFoundUnresponsive(host, 10)).isTrue();
+    assertThat(Heartbeat.atLastRead(host, 10).age()).hasSeconds(100);
+    assertThat(at(240, host)).isEqualTo(Liveness.UNRESPONSIVE);
+    assertThat(at(241, host)).isEqualTo(Liveness.DEAD);
+  }
+
   @Test
   void aHostIsJudgedByItsOwnTimesAndNotByOurs() {
     HostView slow =

@@ -123,8 +123,7 @@ public record SeenHost(
    * @param bootNanos the present time by the boot-time clock
    * @param wallTime the same moment by the wall clock
    */
-  public static SeenHost of(HostView view, int ownIoTimeout, long bootNanos, Instant wallTime) {
-    HostView host = withEarlierSighting(view);
+  public static SeenHost of(HostView host, int ownIoTimeout, long bootNanos, Instant wallTime) {
     HostAge now = HostAge.of(Heartbeat.of(host, ownIoTimeout, bootNanos), wallTime);
     Liveness atLastRead =
         Heartbeat.isFoundUnresponsive(host, ownIoTimeout)
@@ -147,32 +146,6 @@ public record SeenHost(
         liveness,
         host.state() == HostState.DEAD ? now : now.undecided(),
         Optional.empty());
-  }
-
-  /**
-   * After a restart, the engine counts from the renewal that the previous daemon has seen last.
-   * This moves the first read before that renewal, so that the times that are shown stay the same.
-   */
-  private static HostView withEarlierSighting(HostView host) {
-    if (host.lastLive() == 0 || host.lastLive() >= host.firstCheck()) {
-      return host;
-    }
-    return new HostView(
-        host.hostId(),
-        host.ownerId(),
-        host.generation(),
-        host.ownerName(),
-        host.timestamp(),
-        host.ioTimeout(),
-        /* firstCheck= */ host.lastLive() - 1,
-        host.lastCheck(),
-        host.lastLive(),
-        host.lastRequest(),
-        host.state(),
-        host.declaredDead(),
-        host.neverExpires(),
-        host.fireTimeout(),
-        host.respite());
   }
 
   /**
