@@ -252,7 +252,7 @@ public record ClusterCheck(
     return found;
   }
 
-  /** Names the hosts that have published such a setup. */
+  /** Names the hosts whose published setup passes a test. */
   private static String names(List<HostRecord> hosts, Predicate<HostSetup> which) {
     return hosts.stream()
         .filter(host -> host.facts().setup().filter(which).isPresent())
@@ -278,8 +278,7 @@ public record ClusterCheck(
 
   private static Optional<HostRecord> published(LeaseStore store, LeaderRecord member) {
     try {
-      return HostRecord.read(store.records(), member.ownerId())
-          .filter(record -> record.member().generation() == member.ownerGeneration());
+      return HostRecord.readFor(store.records(), member);
     } catch (IOException e) {
       return Optional.empty(); // The daemon reports records that cannot be read.
     }

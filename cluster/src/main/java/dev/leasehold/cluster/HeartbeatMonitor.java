@@ -100,6 +100,7 @@ final class HeartbeatMonitor {
           HostRecord.fireTimeoutOf(
               HostRecord.readOfAnyMember(store.records(), record.ownerId()),
               record.ownerGeneration(),
+              record.resourceName(),
               own.watchdogFire());
       Timing its = new Timing(timing.ioTimeout(), Math.max(own.watchdogFire(), published));
       return new Heartbeat(mark, age, last.wasSeen(), its, respite);

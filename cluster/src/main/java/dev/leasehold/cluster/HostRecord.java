@@ -9,6 +9,9 @@ import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.Name;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -18,9 +21,10 @@ import java.util.Optional;
 
 /**
  * What a member publishes about itself in each store that it has joined. The record outlives the
- * membership, so its {@code member} says whether it belongs to the present delta lease.
+ * membership and even the lockspace, so {@link #isOf} says whether it belongs to a delta lease.
  *
  * @param member the host id and the generation with which the host has joined this store
+ * @param owner the owner name in the member's delta lease; empty in a record of version 0.2.0
  * @param name the display name of the host
  * @param fireTimeout the watchdog fire timeout in seconds: the current one, or the one that the
  *     next daemon will use if that is longer. Other hosts use it to decide when this host is dead
@@ -31,6 +35,7 @@ import java.util.Optional;
  */
 public record HostRecord(
     Member member,
+    Optional<String> owner,
     String name,
     HostFacts facts,
     int fireTimeout,
@@ -45,8 +50,9 @@ public record HostRecord(
   public static final int UNPUBLISHED_FIRE_TIMEOUT = Timing.DEFAULT.watchdogFire();
 
   /**
-   * The key of a run's generation. Its {@code generation} is 0, which no member has. So version
-   * 0.2.0 waits by the run's fire timeout, but does not take the run for a host that lacks HA.
+   * The key of a run's generation. Under the usual key, a run publishes the generation 0, which no
+   * member has. So version 0.2.0 obeys the run's fire timeout, but does not take the run for a host
+   * that lacks HA.
    */
   private static final String RUN_GENERATION = "run_generation";
 
@@ -71,10 +77,10 @@ public record HostRecord(
     dead = dead.stream().limit(ExpiredRenewal.MOST_PUBLISHED).toList();
   }
 
-  /** The record of a daemon that names no dead host. */
+  /** The record of a daemon that names neither its owner name nor a dead host. */
   public HostRecord(
       Member member, String name, HostFacts facts, int fireTimeout, ClusterSettings settings) {
-    this(member, name, facts, fireTimeout, settings, List.of(), false);
+    this(member, Optional.empty(), name, facts, fireTimeout, settings, List.of(), false);
   }
 
   /**
@@ -86,6 +92,17 @@ public record HostRecord(
    */
   public static Optional<HostRecord> read(Records records, long hostId) throws IOException {
     return readOfAnyMember(records, hostId).filter(record -> !record.isRun());
+  }
+
+  /**
+   * Reads the record of the daemon that has this delta lease; empty if it has published none.
+   *
+   * @throws IOException if the storage fails
+   */
+  public static Optional<HostRecord> readFor(Records records, LeaderRecord lease)
+      throws IOException {
+    return read(records, lease.ownerId())
+        .filter(record -> record.isOf(lease.ownerGeneration(), lease.resourceName()));
   }
 
   /** Like {@link #read}, but also returns the record of a run. */
@@ -124,6 +141,7 @@ public record HostRecord(
     return new HostRecord(
         new Member(
             hostId, fields.get(isRun ? RUN_GENERATION : "generation", Long::parseUnsignedLong)),
+        fields.find("owner"),
         fields.text("name"),
         new HostFacts(
             fields.text("version"),
@@ -153,6 +171,7 @@ public record HostRecord(
             .putAll("key", facts.keys())
             .put("fire_timeout", fireTimeout)
             .putAll("dead", dead.stream().map(ExpiredRenewal::text).toList());
+    owner.ifPresent(it -> fields.put("owner", it));
     if (isRun) {
       fields.put(RUN_GENERATION, generation);
     }
@@ -179,16 +198,35 @@ public record HostRecord(
   }
 
   /**
-   * The fire timeout to assume of a member, in seconds.
+   * Whether this record belongs to the delta lease of its host id, as far as the record tells.
+   * Generations begin again in a lockspace that is created anew, so the owner name must be the
+   * same, too. Fencing replaces that name.
+   */
+  boolean isOf(long generation, Name ownerName) {
+    return member.generation() == generation
+        && (owner.isEmpty() || hasOwner(ownerName) || HostNames.fencer(ownerName).isPresent());
+  }
+
+  private boolean hasOwner(Name ownerName) {
+    return owner.equals(Optional.of(ownerName.toString()));
+  }
+
+  /**
+   * The fire timeout to assume of a member, in seconds. A record shortens that time only if it has
+   * the member's generation and owner name, so a record of version 0.2.0 never does.
    *
-   * @param record the record of its host id, which a former member may have left
-   * @param generation the generation of its delta lease
+   * @param record the record of the member's host id, which a former member may have left
+   * @param generation the generation in the member's delta lease
+   * @param ownerName the name in the member's delta lease
    * @param unpublished what to assume if the member has published none, if that is longer than
    *     {@link #UNPUBLISHED_FIRE_TIMEOUT}
    */
-  static int fireTimeoutOf(Optional<HostRecord> record, long generation, int unpublished) {
+  static int fireTimeoutOf(
+      Optional<HostRecord> record, long generation, Name ownerName, int unpublished) {
     int stored = record.map(HostRecord::fireTimeout).orElse(0);
-    return record.filter(it -> it.member().generation() == generation).isPresent()
+    return record
+            .filter(it -> it.member().generation() == generation && it.hasOwner(ownerName))
+            .isPresent()
         ? stored
         : Math.max(stored, Math.max(unpublished, UNPUBLISHED_FIRE_TIMEOUT));
   }
@@ -206,6 +244,7 @@ public record HostRecord(
   HostRecord withoutRoom() {
     return new HostRecord(
         member,
+        owner,
         name,
         new HostFacts(
             facts.version(),

@@ -15,6 +15,7 @@ import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.HostPublications;
 import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
@@ -77,14 +78,14 @@ final class HostRegistry implements HostPublications {
    * missing.
    *
    * @param begun when the reads began, by the boot-time clock
-   * @param members the generation of each host id that was in use; a record outlives its host
+   * @param members the delta lease of each host id that was in use; a record outlives its host
    * @param dead the present records of members that some host has found dead
    * @param longest the longest fire timeout in the records, in seconds
    */
   private record Reading(
       long begun,
       Map<Long, Optional<HostRecord>> records,
-      Map<Long, Long> members,
+      Map<Long, HostView> members,
       Set<ExpiredRenewal> dead,
       int longest) {}
 
@@ -122,7 +123,7 @@ final class HostRegistry implements HostPublications {
         false);
   }
 
-  /** Creates the registry of a member that is no daemon, and so has only its times to publish. */
+  /** Creates the registry of a member that is no daemon, and publishes only its fire timeout. */
   HostRegistry(
       LeaseManager manager,
       HostSystem host,
@@ -161,8 +162,13 @@ final class HostRegistry implements HostPublications {
     int unpublished =
         Math.max(manager.config().get(Setting.UNPUBLISHED_FIRE_TIMEOUT), reading.longest());
     // No member has the generation 0, so the record of a host id that was not seen does not count.
-    long generation = reading.members().getOrDefault(hostId, 0L);
-    int ofMember = HostRecord.fireTimeoutOf(record, generation, unpublished);
+    Optional<HostView> member = Optional.ofNullable(reading.members().get(hostId));
+    int ofMember =
+        HostRecord.fireTimeoutOf(
+            record,
+            member.map(HostView::generation).orElse(0L),
+            member.map(HostView::ownerName).orElse(Name.EMPTY),
+            unpublished);
     return Math.max(ofMember, clusterFireTimeout.get().orElse(0));
   }
 
@@ -185,18 +191,35 @@ final class HostRegistry implements HostPublications {
     Reading reading = last;
     return reading.records().values().stream()
         .flatMap(Optional::stream)
-        .filter(
-            record -> !record.isRun() && reading.members().containsKey(record.member().hostId()))
+        .filter(record -> !record.isRun() && isListed(record, reading))
         .toList();
+  }
+
+  /**
+   * Whether the host id of a record is in use, unless the record is left from an earlier lockspace
+   * and has the present generation. Callers tell former members only by their generations.
+   */
+  private static boolean isListed(HostRecord record, Reading reading) {
+    HostView host = reading.members().get(record.member().hostId());
+    return host != null
+        && (host.generation() != record.member().generation()
+            || record.isOf(host.generation(), host.ownerName()));
   }
 
   /** Whether each member that may be alive, be it a daemon or a run, has a record of its own. */
   boolean doAllMembersPublish() {
-    List<Member> recorded =
-        last.records().values().stream().flatMap(Optional::stream).map(HostRecord::member).toList();
+    Reading reading = last;
     return manager.lockspaces().hostsIfKnown(lockspace()).stream()
         .filter(host -> host.state() != HostState.FREE && host.state() != HostState.DEAD)
-        .allMatch(host -> recorded.contains(new Member(host.hostId(), host.generation())));
+        .allMatch(
+            host ->
+                reading
+                    .records()
+                    .getOrDefault(host.hostId(), Optional.empty())
+                    .filter(it -> it.isOf(host.generation(), host.ownerName()))
+                    // A record without an owner name may be older than a host with sanlock.
+                    .filter(it -> it.owner().isPresent() || HostNames.isOfOurs(host.ownerName()))
+                    .isPresent());
   }
 
   /** Why the host records could not be read or written the last time; empty if they could. */
@@ -229,11 +252,11 @@ final class HostRegistry implements HostPublications {
    * @throws LeaseFailure if the storage hangs
    */
   private Optional<String> read() throws LeaseFailure {
-    Map<Long, Long> members = new TreeMap<>();
+    Map<Long, HostView> members = new TreeMap<>();
     Set<ExpiredRenewal> present = new HashSet<>();
     for (HostView host : seenHosts()) {
       if (host.state() != HostState.FREE) {
-        members.put(host.hostId(), host.generation());
+        members.put(host.hostId(), host);
         present.add(ExpiredRenewal.of(host));
       }
     }
@@ -298,6 +321,7 @@ final class HostRegistry implements HostPublications {
     if (store.address().identity().isPresent()) {
       return new HostRecord(
           record.member(),
+          record.owner(),
           "",
           NO_FACTS,
           record.fireTimeout(),
@@ -308,6 +332,7 @@ final class HostRegistry implements HostPublications {
     HostFacts told = record.facts();
     return new HostRecord(
         record.member(),
+        record.owner(),
         shown(record.name()),
         new HostFacts(
             shown(told.version()),
@@ -361,8 +386,12 @@ final class HostRegistry implements HostPublications {
         publish(member);
       }
     } catch (LeaseFailure e) {
-      // Other hosts judge this host by the record that is stored, whoever has left it.
-      int assumed = HostRecord.fireTimeoutOf(own.map(Published::record), member.generation(), 0);
+      // Version 0.2.0 believes a stored record of this generation, whoever has left that record.
+      Optional<HostRecord> stored = own.map(Published::record);
+      int assumed = stored.map(HostRecord::fireTimeout).orElse(0);
+      if (stored.filter(it -> it.member().equals(memberOf(member))).isEmpty()) {
+        assumed = Math.max(assumed, HostRecord.UNPUBLISHED_FIRE_TIMEOUT);
+      }
       if (ownFireTimeout() > assumed || e.kind() == LeaseFailure.Kind.HANGS) {
         throw e;
       }
@@ -372,7 +401,8 @@ final class HostRegistry implements HostPublications {
   /** Whether this member's published record has a fire timeout of at least this many seconds. */
   boolean hasPublished(LockspaceView member, int fireTimeout) {
     return own.map(Published::record)
-        .filter(record -> record.member().equals(memberOf(member)))
+        .filter(record -> record.member().hostId() == member.spec().hostId())
+        .filter(record -> record.isOf(member.generation(), manager.config().hostName()))
         .filter(record -> record.fireTimeout() >= fireTimeout)
         .isPresent();
   }
@@ -385,7 +415,7 @@ final class HostRegistry implements HostPublications {
     return new Member(member.spec().hostId(), member.generation());
   }
 
-  /** Returns when the store has this host's present record, and no older one is on its way. */
+  /** Writes this host's record if it has changed, and waits until no older write is in flight. */
   void publish(LockspaceView member) throws LeaseFailure {
     writes.run("the record of this host in " + store.path(), () -> publishNow(member));
   }
@@ -426,6 +456,7 @@ final class HostRegistry implements HostPublications {
     HostRecord wanted =
         new HostRecord(
             memberOf(member),
+            Optional.of(manager.config().hostName().toString()),
             // Version 0.2.0 lists the record of a run, which must not have the name of its host.
             isRun ? manager.config().hostName().toString() : manager.config().shownHostName(),
             facts.get(),

@@ -98,9 +98,7 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
           member.hasLeaseholdFormat()
               || HostNames.isRun(member.resourceName().toString())
               || HostNames.isOfOurs(member.resourceName())
-              || HostRecord.read(store.records(), member.ownerId())
-                  .filter(record -> record.member().generation() == member.ownerGeneration())
-                  .isPresent();
+              || HostRecord.readFor(store.records(), member).isPresent();
       if (!isLeasehold) {
         others.add(member);
       }

@@ -162,7 +162,14 @@ class RunPublisherTest {
 
   private void publishDaemon(Member member, int fireTimeout, ExpiredRenewal... dead)
       throws Exception {
-    new HostRecord(member, "kvm", FACTS, fireTimeout, ClusterSettings.NONE, List.of(dead), false)
+    publishAs(Optional.of(RUN.toString()), member, fireTimeout, dead);
+  }
+
+  private void publishAs(
+      Optional<String> owner, Member member, int fireTimeout, ExpiredRenewal... dead)
+      throws Exception {
+    new HostRecord(
+            member, owner, "kvm", FACTS, fireTimeout, ClusterSettings.NONE, List.of(dead), false)
         .write(records);
   }
 
@@ -181,6 +188,33 @@ class RunPublisherTest {
     assertThat(daemon().fireTimeoutOf(2)).as("the record of a former owner").isEqualTo(60);
     publishDaemon(new Member(1, GENERATION), 120);
     assertThat(daemon().fireTimeoutOf(2)).as("it may have the files of host 1").isEqualTo(120);
+  }
+
+  /** Generations begin again in a new lockspace, and a host with sanlock replaces no record. */
+  @Test
+  void aMemberDoesNotInheritTheRecordOfAnEarlierLockspace() throws Exception {
+    publishDaemon(new Member(1, GENERATION), 10);
+    publishAs(Optional.of("0123456789abcdef.kvm2"), new Member(2, GENERATION), 15);
+
+    HostRegistry daemon = daemon();
+    assertThat(daemon.fireTimeoutOf(1)).isEqualTo(10);
+    assertThat(daemon.fireTimeoutOf(2)).isEqualTo(60);
+    assertThat(daemon.doAllMembersPublish()).isFalse();
+    assertThat(daemon.hosts()).extracting(it -> it.member().hostId()).containsExactly(1L);
+    assertThat(HostRecord.readFor(records, LeaderRecord.ofHost(1, GENERATION, RUN))).isPresent();
+    assertThat(HostRecord.readFor(records, LeaderRecord.ofHost(2, GENERATION, RUN))).isEmpty();
+  }
+
+  @Test
+  void aRecordOfVersion020LengthensTheWaitButNeverShortensIt() throws Exception {
+    publishDaemon(new Member(1, GENERATION), 10);
+    publishAs(Optional.empty(), new Member(2, GENERATION), 15);
+    assertThat(daemon().fireTimeoutOf(2)).isEqualTo(60);
+    assertThat(daemon().doAllMembersPublish()).isFalse();
+    assertThat(daemon().hosts()).hasSize(2);
+
+    publishAs(Optional.empty(), new Member(2, GENERATION), 90);
+    assertThat(daemon().fireTimeoutOf(2)).isEqualTo(90);
   }
 
   /** A join waits for the owner of a host id, whose generation it may not have seen yet. */
@@ -241,13 +275,12 @@ class RunPublisherTest {
         .hasMessageContaining("cannot be written");
   }
 
-  /** Generations begin anew in a lockspace that was recreated, while the old records remain. */
+  /** Version 0.2.0 would believe the record that is left from an earlier lockspace. */
   @Test
   void aRunIsRefusedIfItCannotReplaceAShorterTimeoutOfItsOwnGeneration() throws Exception {
-    publishDaemon(new Member(2, GENERATION), 15);
+    publishAs(Optional.of("0123456789abcdef.kvm2"), new Member(2, GENERATION), 15);
     host = withReadOnlyRecords(HostSystem.class, host);
 
-    assertThat(daemon().fireTimeoutOf(2)).isEqualTo(15);
     assertThatThrownBy(() -> publishRun(60))
         .isInstanceOf(LeaseFailure.class)
         .hasMessageContaining("cannot be written");

@@ -504,7 +504,15 @@ class StoreMembershipTest {
     Records records = LeaseStore.at(host(), config.primary()).records();
     List<ExpiredRenewal> dead = List.of(new ExpiredRenewal(1, 1, 900));
     HostFacts facts = new HostFacts("test", false, 0);
-    new HostRecord(new Member(3, 7), "kvm3", facts, 60, ClusterSettings.NONE, dead, false)
+    new HostRecord(
+            new Member(3, 7),
+            Optional.empty(),
+            "kvm3",
+            facts,
+            60,
+            ClusterSettings.NONE,
+            dead,
+            false)
         .write(records);
     List<HostView> hosts = List.of(seen(1, HostState.UNKNOWN), seen(3, HostState.LIVE));
     Lockspaces lockspaces =
