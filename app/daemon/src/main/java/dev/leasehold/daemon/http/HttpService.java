@@ -48,7 +48,11 @@ public final class HttpService implements Service {
     this.daemon = status.daemon();
     this.metrics = new Metrics(daemon);
     this.state =
-        new Recent(() -> bytes(new StatusPage(daemon, status.current(), records.get()).text()));
+        new Recent(
+            () ->
+                bytes(
+                    new StatusPage(daemon, status.current(), records.get(), status.guests())
+                        .text()));
     this.numbers = new Recent(metrics::text);
   }
 

@@ -18,6 +18,7 @@ import dev.leasehold.console.report.ReportJson;
 import dev.leasehold.console.report.StoreText;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.status.DaemonView;
+import dev.leasehold.daemon.status.GuestSource;
 import dev.leasehold.daemon.status.HostStatus;
 import dev.leasehold.daemon.status.StoreReport;
 import dev.leasehold.daemon.verdict.DaemonStanding;
@@ -39,6 +40,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -52,6 +54,7 @@ final class StatusPage {
 
   private final DaemonView daemon;
   private final List<HostRecord> records;
+  private final Optional<GuestSource> guests;
   private final HostStatus status;
   private final EngineSnapshot state;
   private final Report report;
@@ -64,8 +67,13 @@ final class StatusPage {
   /**
    * @param records the host records of the primary store
    */
-  StatusPage(DaemonView daemon, HostStatus status, List<HostRecord> records) {
+  StatusPage(
+      DaemonView daemon,
+      HostStatus status,
+      List<HostRecord> records,
+      Optional<GuestSource> guests) {
     this.daemon = daemon;
+    this.guests = guests;
     this.records = records;
     this.status = status;
     this.state = status.state();
@@ -82,6 +90,10 @@ final class StatusPage {
 
   String text() {
     List<Json> others = leasesOfOthers();
+    List<String> notCurrent = notCurrent();
+    // Leases are read only on demand, so only the guests' records name the disks in an outage.
+    Map<UUID, List<String>> disks =
+        guests.filter(_ -> !notCurrent.isEmpty()).map(GuestSource::recordedDisks).orElse(Map.of());
     return JsonWriter.line(
         new Json()
             .put("host", daemon.manager().config().shownHostName())
@@ -95,7 +107,8 @@ final class StatusPage {
             .put("hosts_left_out", hostsLeftOut)
             .put("offline_hosts", report.offline(), this::offlineHost)
             .put("drained_hosts", drainedHosts())
-            .put("guests", report.guests(), this::guest)
+            .put("not_current", notCurrent)
+            .put("guests", report.guests(), guest -> guest(guest, disks))
             .put("leases", leases())
             .put("leases_of_others", others.stream().limit(MOST_HOLDERS).toList())
             .put(
@@ -118,8 +131,25 @@ final class StatusPage {
         .toList();
   }
 
-  private Json guest(Report.Guest guest) {
+  /** Says of each store that cannot be read how old the facts on the guests of other hosts are. */
+  private List<String> notCurrent() {
+    Optional<Instant> recordsReadAt =
+        guests
+            .flatMap(GuestSource::guestsReadAt)
+            .map(at -> now.minusNanos(daemon.clock().bootNanos() - at));
+    List<String> lines = new ArrayList<>();
+    for (StoreReport store : status.stores()) {
+      boolean hasRecords = Path.of(store.address().lockspacePath()).equals(daemon.lockspace());
+      store
+          .staleness(recordsReadAt.filter(_ -> hasRecords).or(store::readAt), now)
+          .ifPresent(lines::add);
+    }
+    return lines;
+  }
+
+  private Json guest(Report.Guest guest, Map<UUID, List<String>> recordedDisks) {
     return ReportJson.encodeGuest(guest)
+        .put("recorded_disks", guest.uuid().map(recordedDisks::get).orElse(List.of()))
         .put("state_words", GuestText.state(guest, now))
         .put("disks_words", GuestText.disks(guest))
         .put("ha_words", GuestText.ha(guest));

@@ -23,9 +23,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Makes the daemon's {@link HostStatus} for the status page and for commands, and has the stores
- * read for it. Only the stores of the cluster are read: a client of the sanlock socket may join
- * other lockspaces, but root does not list a directory that a client names. Thread-safe.
+ * Makes the daemon's {@link HostStatus} for the status page and for commands, and starts the scans
+ * of the stores that this needs. Only the stores of the cluster are read: a client of the sanlock
+ * socket may join other lockspaces, but root does not list a directory that a client names.
+ * Thread-safe.
  */
 public final class StatusMaker {
   /** How many leases are read for each refresh of a live screen. */
@@ -40,10 +41,10 @@ public final class StatusMaker {
   /** The most leases, holders and notes that are kept, of all stores together. */
   private static final int MOST_RECORDS = 20_000;
 
-  /** How often a command that waits is told that the daemon is at work. */
+  /** How often a waiting command gets a keep-alive byte. */
   private static final Duration KEEP_ALIVE = Duration.ofMillis(500);
 
-  /** The longest that a command waits for leases which the storage delivers one by one. */
+  /** The longest time that a command waits for a scan while the storage keeps answering. */
   private static final Duration LONGEST_WAIT = Duration.ofMinutes(5);
 
   /** After a scan of the leases that has taken this long, the hosts are read again. */
@@ -81,12 +82,17 @@ public final class StatusMaker {
     this.primary = StoreAddress.primary(String.valueOf(daemon.lockspace().getParent()));
   }
 
-  /** Returns the daemon whose status this is. */
+  /** Returns the daemon that this maker reports on. */
   public DaemonView daemon() {
     return daemon;
   }
 
-  /** Returns what is known now, for the status page, and has more read for its next refresh. */
+  /** Returns the service that keeps the states of guests; empty until it runs. */
+  public Optional<GuestSource> guests() {
+    return guests.get();
+  }
+
+  /** Returns the present status for the page, and starts the reads for the page's next refresh. */
   public HostStatus current() {
     Report report = daemon.context().report().get();
     Map<StoreAddress, StoreScanner> stores = scannersOf(report);
@@ -144,8 +150,8 @@ public final class StatusMaker {
   }
 
   /**
-   * Answers a command with what is read after its question. This waits while the storage answers.
-   * Of storage that does not answer, the result has what was known before.
+   * Answers a command from reads that begin after its request, and waits for them while the storage
+   * answers. For a store whose storage does not answer, the result has the last known state.
    *
    * @param store the path of the store that the command is about
    * @return empty if the daemon does not use that store
@@ -208,7 +214,7 @@ public final class StatusMaker {
     return Optional.of(status.answer(detail, isListed, source));
   }
 
-  /** Says of which stores a command lists the leases of all hosts. */
+  /** Selects the stores for which a command lists the leases of all hosts. */
   private static Predicate<StoreReport> listing(Detail detail, Report report) {
     return switch (detail) {
       case HOSTS, GUESTS, VERDICT -> _ -> false;
@@ -235,7 +241,9 @@ public final class StatusMaker {
     return current;
   }
 
-  /** Has the hosts of each store read that is not known to hang, and returns those stores. */
+  /**
+   * Starts a read of the hosts in each store that is not known to hang, and returns those stores.
+   */
   private Map<StoreAddress, StoreScanner> readHosts(
       Map<StoreAddress, StoreScanner> stores, Report report, long since) {
     DaemonReport facts = daemon.facts(daemon.manager().state(), report);
@@ -293,7 +301,7 @@ public final class StatusMaker {
       continueWaiting();
     }
 
-    /** Waits briefly until the states of the guests rest on records read after the question. */
+    /** Waits briefly until the guests' states are derived from records read after the request. */
     void awaitGuests(GuestSource source) throws IOException {
       long began = daemon.clock().bootNanos();
       while (source.guestsReadAt().filter(at -> at < askedAt).isPresent()

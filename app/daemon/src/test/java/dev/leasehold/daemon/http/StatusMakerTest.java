@@ -10,6 +10,7 @@ import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.daemon.status.Detail;
 import dev.leasehold.daemon.status.FullReport;
+import dev.leasehold.daemon.status.GuestSource;
 import dev.leasehold.daemon.status.StatusJson;
 import dev.leasehold.daemon.status.StatusMaker;
 import dev.leasehold.daemon.status.StoreReport;
@@ -26,6 +27,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
@@ -171,5 +173,11 @@ class StatusMakerTest {
         .isBefore(frozen.plusSeconds(2)); // It has whole seconds.
     assertThat(store.hosts()).extracting(SeenHost::name).containsExactly("kvm1");
     assertThat(answer.verdict().isOk()).isFalse();
+
+    // A page that is opened only now has read no lease of another host.
+    Optional<GuestSource> records = Optional.of(here.readsRecordOf("web", "/srv/web"));
+    assertThat(new StatusPage(daemon.daemon(), daemon.current(), List.of(), records).text())
+        .containsPattern("does not answer; last read at [^\"]*, 1[0-9]{3} s ago")
+        .containsPattern("\"recorded_disks\": ?\\[\"/srv/web\"\\]");
   }
 }

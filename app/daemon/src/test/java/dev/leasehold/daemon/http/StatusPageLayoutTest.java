@@ -27,6 +27,9 @@ class StatusPageLayoutTest {
           + " is not what the guest had; mount the right storage there, or start the guest by hand"
           + " if this one is meant";
 
+  private static final String STALE =
+      "the storage of /srv/leases does not answer; last read at 12:03:00, 65 s ago";
+
   /** The names that take more than one line. */
   private static final String BROKEN =
       "[...document.querySelectorAll('main *')].flatMap(e => [...e.childNodes]).filter(n =>"
@@ -68,7 +71,8 @@ class StatusPageLayoutTest {
           .isEqualTo("ginkgo,alive,ginkgo,alive,kvm1,alive,rack-12-kvm-03.example.org,alive");
       assertThat(browser.value("document.body.innerText"))
           .contains("its former host id 5 is unresponsive; its disks are free at 12:20:00")
-          .doesNotContain("not joined", SPACE);
+          .contains("Not current: " + STALE, "/recorded/1.qcow2")
+          .doesNotContain("not joined", SPACE, "/recorded/2.qcow2");
     }
   }
 
@@ -78,6 +82,9 @@ class StatusPageLayoutTest {
     List<Json> leases = new ArrayList<>();
     for (int i = 0; i < 200; i++) {
       guests.add(guest(i));
+      if (i == 1) {
+        continue; // Its lease was not read before the outage.
+      }
       leases.add(
           new Json()
               .put("lockspace", SPACE)
@@ -130,6 +137,7 @@ class StatusPageLayoutTest {
         .put("lockspaces", List.of(lockspace))
         .put("offline_hosts", List.of())
         .put("drained_hosts", List.of())
+        .put("not_current", List.of(STALE))
         .put("guests", guests)
         .put("leases", List.of())
         .put("leases_of_others", leases)
@@ -144,6 +152,7 @@ class StatusPageLayoutTest {
         .put("name", "web-shop-" + number)
         .put("host", HOSTS.get(number % 3))
         .put("protected", true)
+        .put("recorded_disks", List.of("/recorded/" + number + ".qcow2"))
         .put("state", isDown ? "failed" : "running")
         .put("state_words", isDown ? "failed" : "running")
         .put("ha", isBlocked ? "blocked" : "on")

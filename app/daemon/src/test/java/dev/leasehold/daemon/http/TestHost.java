@@ -17,6 +17,7 @@ import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.journal.ResetKind;
 import dev.leasehold.daemon.journal.Restart;
 import dev.leasehold.daemon.status.DaemonView;
+import dev.leasehold.daemon.status.GuestSource;
 import dev.leasehold.daemon.status.StatusMaker;
 import dev.leasehold.engine.Engine;
 import dev.leasehold.engine.EngineConfig;
@@ -53,6 +54,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 
@@ -68,6 +70,7 @@ final class TestHost implements AutoCloseable {
   private final FreezableStorage storage;
   private final LeaseManager manager;
   private final DaemonContext context;
+  private final List<Report.Guest> recorded = new CopyOnWriteArrayList<>();
   private volatile Optional<Obstacle> obstacle = Optional.empty();
 
   /**
@@ -137,7 +140,30 @@ final class TestHost implements AutoCloseable {
   private Report report() {
     Report.Builder report = new Report.Builder("");
     obstacle.ifPresent(report::obstacle);
+    recorded.forEach(report::addGuest);
     return report.build();
+  }
+
+  /** Makes this host report a guest of another host, and returns the source of its record. */
+  GuestSource readsRecordOf(String name, String disk) {
+    UUID uuid = UUID.randomUUID();
+    recorded.add(
+        new Report.Guest(
+            name,
+            Optional.of(uuid),
+            Report.Guest.State.UNKNOWN,
+            "kvm2",
+            true,
+            Report.Guest.Ha.ON,
+            Optional.empty(),
+            ""));
+    return answering(
+        GuestSource.class,
+        Map.of(
+            "recordedDisks",
+            Map.of(uuid, List.of(disk)),
+            "guestsReadAt",
+            Optional.of(context.clock().bootNanos() - Duration.ofSeconds(1000).toNanos())));
   }
 
   /** Makes this host report that it cannot join. */
