@@ -89,8 +89,9 @@ final class LeaseWatch {
   }
 
   /**
-   * Like {@link #poll}, with the leases that the daemon has read. While it cannot read the store,
-   * those are this host's leases alone, and the others stay as they were.
+   * Like {@link #poll}, with the leases that the daemon has read. While the daemon cannot read the
+   * store, it reports only this host's leases, and the leases of other hosts keep their last known
+   * state.
    *
    * @param isOwn whether a member of the store is this host, now or before a loss of its leases
    */

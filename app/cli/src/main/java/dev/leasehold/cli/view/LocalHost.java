@@ -64,8 +64,8 @@ public record LocalHost(
     Optional<FullReport> status) {
 
   /**
-   * Asks the daemon for its report in full, with one question, and reads the daemon's files. Where
-   * no such report is given, this is like {@link #ask(LeaseDirectory)}.
+   * Asks the daemon for its full report, and reads the daemon's files. If the daemon gives no such
+   * report, this method falls back to {@link #ask(LeaseDirectory)}.
    */
   public static LocalHost ask(LeaseDirectory directory, Detail detail) {
     Path socket = DaemonSocket.of(System.getenv());
@@ -116,7 +116,7 @@ public record LocalHost(
     }
   }
 
-  /** Returns what a report, which must have the directory among its stores, says of this host. */
+  /** Describes this host from a full report, which must have the directory among its stores. */
   static LocalHost of(
       LeaseDirectory directory,
       Path socket,
@@ -146,7 +146,10 @@ public record LocalHost(
     return status.flatMap(it -> it.store(directory.path()));
   }
 
-  /** Says that the daemon cannot read the directory, and how old its facts are; empty if it can. */
+  /**
+   * Says why the daemon cannot read the directory, and how old the last known state is; empty if
+   * the daemon can read it.
+   */
   public Optional<String> staleness() {
     return reported()
         .flatMap(store -> store.staleness(store.readAt(), HostPorts.clock().wallTime()));
@@ -154,8 +157,8 @@ public record LocalHost(
 
   /**
    * Says that the storage of the configured primary store does not answer the daemon, and since
-   * when; empty if it answers, or if no daemon knows. A command that would hang on that storage
-   * asks this first.
+   * when; empty if the storage answers, or if no daemon knows. A command that would hang on that
+   * storage calls this method first.
    */
   public static Optional<String> outage(LeaseholdConfig config) {
     LocalHost host =

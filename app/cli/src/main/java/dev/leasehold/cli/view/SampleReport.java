@@ -37,8 +37,9 @@ import java.util.Set;
 import java.util.UUID;
 
 /**
- * The report of a cluster that does not exist. The warm-up draws it, because its own daemon has no
- * store and no guests, and the start-up cache gets only the code that has run.
+ * The report of a cluster that does not exist. The warm-up prints this report, so that the printing
+ * code gets into the JVM's start-up cache. The daemon of the warm-up has no store and no guests to
+ * report.
  */
 public final class SampleReport {
   private static final StoreAddress STORE = StoreAddress.primary("/mnt/share/leases");
@@ -63,7 +64,7 @@ public final class SampleReport {
     }
   }
 
-  /** Returns the host that has made a sample report. */
+  /** Describes the local host from a sample report. */
   private static LocalHost hostOf(FullReport report) {
     LeaseDirectory directory = new LeaseDirectory(STORE.path(), LeaseDirectory.Origin.DAEMON);
     return LocalHost.of(directory, Path.of("sanlock.sock"), report, Optional::empty, List.of());

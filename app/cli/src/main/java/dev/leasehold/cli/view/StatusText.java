@@ -65,7 +65,9 @@ public final class StatusText {
     return text.toString();
   }
 
-  /** The line above a table whose facts are old, with the reason and their age; else empty. */
+  /**
+   * Returns the line that gives the reason and the age of a stale table; empty for a current table.
+   */
   public static String notCurrent(Optional<String> staleness) {
     return staleness.map(words -> NOT_CURRENT + ": " + words + "\n").orElse("");
   }
@@ -183,7 +185,7 @@ public final class StatusText {
     }
   }
 
-  /** Names a lockspace for people. That of a lease store is called by the path of the store. */
+  /** Names a lockspace for people. The lockspace of a lease store is named by the store's path. */
   private static String nameOf(DaemonSpace space) {
     return Printable.line(
         StoreAddress.isStore(space.name())

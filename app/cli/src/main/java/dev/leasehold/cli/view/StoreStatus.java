@@ -16,8 +16,8 @@ import java.util.Optional;
  */
 public record StoreStatus(LeaseDirectory store, Optional<View> view, Optional<String> fault) {
   /**
-   * Returns all additional stores, from the daemon's report if {@code first} has it. The caller
-   * must close them.
+   * Returns all additional stores, from the daemon's report if {@code first} has such a report. The
+   * caller must close the stores.
    *
    * @param wait whether hosts are watched until it is known which are alive
    */

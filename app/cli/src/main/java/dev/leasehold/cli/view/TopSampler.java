@@ -29,7 +29,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Polls this host's daemon, or the lease directory where no daemon reports on it. Not thread-safe.
+ * Polls this host's daemon, or reads the lease directory if no daemon reports on that directory.
+ * Not thread-safe.
  */
 final class TopSampler {
   private static final int FILES_PER_POLL = 64;
@@ -51,7 +52,8 @@ final class TopSampler {
   }
 
   /**
-   * Polls for the first time. Storage that does not answer is part of the result.
+   * Polls for the first time. Storage that does not answer is reported in the snapshot, and throws
+   * nothing.
    *
    * @throws Failure if the directory or its lockspace is missing or damaged
    */
@@ -108,7 +110,7 @@ final class TopSampler {
     }
   }
 
-  /** Polls again. Every failure becomes part of the result. */
+  /** Polls again. Every failure is reported in the snapshot. */
   TopSnapshot pollAgain() {
     try {
       return poll();

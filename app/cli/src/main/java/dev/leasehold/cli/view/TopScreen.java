@@ -126,7 +126,7 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
         + (columns < dots.length() ? "" : dots);
   }
 
-  /** Adds why the facts are old. Their age gets a line of its own rather than be cut off. */
+  /** Adds why the screen is stale. The age moves to a second line if it would be cut off. */
   private void notCurrent(String fault, List<Line> lines) {
     String text = StatusText.notCurrent(Optional.of(fault)).strip();
     int age = text.lastIndexOf("; ");
@@ -141,7 +141,7 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
     return verdict.isOk() ? Style.GOOD : verdict.isAlarming() ? Style.BAD : Style.WARNING;
   }
 
-  /** Adds the guests, on a third of the screen at most. Those in trouble come first. */
+  /** Adds the guests, on a third of the screen at most. Guests with a problem come first. */
   private void guests(TopSnapshot snapshot, List<Line> lines) {
     if (snapshot.guests().isEmpty()) {
       return;

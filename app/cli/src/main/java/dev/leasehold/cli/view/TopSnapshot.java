@@ -139,7 +139,7 @@ record TopSnapshot(
     }
   }
 
-  /** The poll of a directory of which nothing is known. */
+  /** Returns the snapshot of a directory that has never been read. */
   static TopSnapshot empty(Instant at, String directory) {
     return new TopSnapshot(
         at,

@@ -117,7 +117,7 @@ public final class View implements AutoCloseable {
     StoreReport store = host.reported().get();
     List<LeaseLine> leases = new ArrayList<>(runsBeside(host.directory()));
     leases.addAll(store.leases());
-    // Runs are found by the directory's real path, which storage that hangs would never give.
+    // Runs are found by the directory's real path, and resolving that path would hang.
     List<RunRecord> runs =
         store.fault().isPresent() ? List.of() : LocalRuns.HERE.in(host.directory());
     View view = new View(host, terminal, leases, List.of(), runs, new HostWatch(HostPorts.clock()));
@@ -140,7 +140,10 @@ public final class View implements AutoCloseable {
             .collect(Collectors.toSet());
   }
 
-  /** A view of what the sanlock protocol tells, for when the lease directory cannot be read. */
+  /**
+   * Builds a view from the daemon's answers at the sanlock socket, for a lease directory that
+   * cannot be read.
+   */
   static View ofDaemon(LocalHost host, Terminal terminal) throws Failure {
     HostWatch nobody = new HostWatch(HostPorts.clock());
     View view = new View(host, terminal, LeasesHere.ofDaemon(host), List.of(), List.of(), nobody);
@@ -271,7 +274,10 @@ public final class View implements AutoCloseable {
     return host.daemon();
   }
 
-  /** The reader of the lockspace; empty if there is none, or if the hosts are the daemon's. */
+  /**
+   * The reader of the lockspace; empty if there is no lockspace, or if the hosts come from the
+   * daemon's report.
+   */
   public Optional<LockspaceAreaReader> lockspace() {
     return lockspace;
   }
@@ -313,7 +319,7 @@ public final class View implements AutoCloseable {
 
   /**
    * One record for each host that has not left, with the former records of that host that may still
-   * have leases ({@link SeenHost#byHost}). With {@code all}, each record stands for itself.
+   * have leases ({@link SeenHost#byHost}). With {@code all}, each record gets a row of its own.
    */
   SequencedMap<SeenHost, List<SeenHost>> rows(boolean all) {
     SequencedMap<SeenHost, List<SeenHost>> rows = new LinkedHashMap<>();

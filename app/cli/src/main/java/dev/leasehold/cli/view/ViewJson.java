@@ -49,7 +49,9 @@ final class ViewJson {
         .put("read_at", readAt(host));
   }
 
-  /** When the daemon last read the hosts that are shown; empty if they are not the daemon's. */
+  /**
+   * When the daemon last read the hosts that are shown; empty if the command has read them itself.
+   */
   static Optional<Instant> readAt(LocalHost host) {
     return host.reported()
         .flatMap(StoreReport::readAt)

@@ -14,9 +14,9 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
- * Lets a command that has changed the cluster's records return only when this host's daemon reports
- * the change, so that the next {@code status} does not contradict it. The change is made in any
- * case, so a daemon that is absent, hangs or cannot read the storage is not waited for.
+ * Makes a command wait until this host's daemon reports the change that the command has written to
+ * the cluster's records, so that the next {@code status} shows that change. The change is already
+ * stored, so a daemon that is absent, hangs or cannot read the storage is not waited for.
  */
 public final class VisibleEffect {
   private static final Duration ANSWER = Duration.ofSeconds(3);

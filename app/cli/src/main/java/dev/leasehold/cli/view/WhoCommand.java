@@ -112,7 +112,7 @@ public final class WhoCommand implements Command {
 
   /**
    * Answers without the storage. The daemon still knows its own leases, and on which host each
-   * guest was last. That is never enough to call a disk free.
+   * guest was last. That knowledge is never enough to call a disk free.
    */
   private static Answer inOutage(Subject subject, LocalHost host, boolean json, Terminal terminal)
       throws Failure {

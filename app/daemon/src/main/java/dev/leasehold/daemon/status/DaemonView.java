@@ -48,7 +48,8 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
   }
 
   /**
-   * The hosts of a lockspace. A host is unresponsive from the moment at which its event says so.
+   * The hosts of a lockspace. A host is listed as unresponsive as soon as the event for that is
+   * recorded.
    */
   public List<SeenHost> hosts(LockspaceView view) {
     return SeenHost.all(manager(), view, clock()).stream()
@@ -90,7 +91,7 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
   }
 
   /**
-   * The daemon's lockspaces and its watchdog, with the primary store as the queried one. No I/O.
+   * Returns the daemon's lockspaces and its watchdog, as for a query of the primary store. No I/O.
    */
   DaemonReport facts(EngineSnapshot state, Report own) {
     List<DaemonSpace> spaces =
@@ -146,7 +147,7 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
             .findFirst());
   }
 
-  /** Who has leases in the lockspace of a path. */
+  /** Names the holders that have leases in the lockspace at a path. */
   private static HolderNames holders(EngineSnapshot state, String path) {
     for (LockspaceView view : state.lockspaces()) {
       if (view.spec().path().equals(path)) {

@@ -2,13 +2,13 @@
 package dev.leasehold.daemon.status;
 
 /**
- * What a command is going to show, and so what the daemon reads before it answers. The daemon reads
- * the hosts of each store for every question.
+ * Says what a command is going to show, which decides what the daemon reads before it answers. The
+ * daemon reads the hosts of each store for every request.
  */
 public enum Detail {
   /** Only the hosts. The verdict may lack guests that are down on other hosts. */
   HOSTS,
-  /** The records of the guests, too. */
+  /** The hosts, and the records of the guests. */
   GUESTS,
   /** The few leases that were read least recently, for a screen that is refreshed again soon. */
   LIVE,

@@ -13,7 +13,7 @@ import java.util.Optional;
  * it knows of each store.
  *
  * @param facts the daemon's lockspaces, its watchdog and its report
- * @param own the verdict on this host alone
+ * @param own the verdict on this host, without regard to the guests of other hosts
  * @param verdict the first line of {@code status} and of the status page. It adds to {@code own}
  *     the guests that are down, and the stores that cannot be read
  * @param stores the primary store first

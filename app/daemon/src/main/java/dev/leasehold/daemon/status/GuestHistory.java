@@ -17,7 +17,7 @@ import java.util.stream.Stream;
  *
  * @param since when the guest was started on the host that has it or had it last
  * @param restarts when high availability has restarted the guest lately
- * @param pausedUntil the end of a pause of the guest's failover, or of that of its host
+ * @param pausedUntil when the pause of failover ends that is set for the guest or for its host
  * @param unfit why the guest's record does not allow a restart, in words for people
  */
 public record GuestHistory(
@@ -28,7 +28,7 @@ public record GuestHistory(
     Optional<String> unfit) {
 
   /**
-   * Returns the history that a guest's record tells.
+   * Builds the history of a guest from its record.
    *
    * @param policies gives the policy of a guest by its UUID, and of a host by its machine id
    */

@@ -44,8 +44,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * What the daemon knows at one moment, and its one verdict on that. The status page and the answers
- * to commands are both made from it. Making it touches no storage.
+ * A snapshot of what the daemon knows, with the verdict that follows from it. The status page and
+ * the answers to commands are both made from this snapshot. Creating it touches no storage.
  */
 public final class HostStatus {
   private final DaemonView daemon;
@@ -104,7 +104,10 @@ public final class HostStatus {
     return List.copyOf(stores);
   }
 
-  /** Returns how many leases are missing in {@link #stores}, because there is no room for them. */
+  /**
+   * Returns how many leases are missing in {@link #stores}, because a scan keeps only a limited
+   * number.
+   */
   public int leftOut() {
     return leftOut;
   }
@@ -153,7 +156,7 @@ public final class HostStatus {
           line.name(), line, (read, held) -> held.holders().getFirst().shared() ? read : held);
     }
     List<SeenHost> hosts = hostsOf(view, about, scan.hosts());
-    // A retired host id that is in use again has left the retired generation behind.
+    // A host id that is renewed again belongs to a new member, which is not retired.
     Set<Long> retired =
         hosts.stream()
             .filter(
@@ -232,14 +235,15 @@ public final class HostStatus {
     return List.copyOf(hosts.values());
   }
 
-  /** Whether a member of a store is one that this host had before it lost its leases. */
+  /** Whether this host was that member of a store before it lost its leases there. */
   private boolean wasOwn(StoreAddress store, Member member) {
     return LossReport.in(store.lockspacePath(), losses).stream()
         .anyMatch(loss -> loss.member().equals(Optional.of(member)));
   }
 
   /**
-   * Whether a record is this host's. The name is no proof, since another host may have the same.
+   * Whether a delta lease is this host's. Names are not compared, because two hosts may share a
+   * name.
    */
   private boolean isOwn(StoreAddress store, SeenHost host) {
     return wasOwn(store, host.member())
@@ -265,7 +269,7 @@ public final class HostStatus {
   }
 
   /**
-   * Returns a lease of this host as its file has it, with the note that the engine writes there.
+   * Describes a lease of this host from the engine's state, as a read of the lease's file would.
    */
   private LeaseLine lineOf(LeaseSnapshot lease, Optional<HolderSnapshot> holder) {
     boolean shared = lease.mode() == HoldMode.SHARED;

@@ -28,9 +28,9 @@ public final class StatusSocket {
    * Asks the daemon about a store.
    *
    * @param limit for how long the daemon may send nothing at all
-   * @return empty if no daemon gives an answer that this command can read. So it is with sanlock's
-   *     daemon, with Leasehold 0.2.0, with another store, and for a user who may not ask. So it is,
-   *     too, if the daemon is busy or hangs; the sanlock socket then tells which
+   * @return empty if no daemon gives an answer that this command can read. That is the case if the
+   *     daemon is sanlock's, has version 0.2.0, does not use that store, is busy or hangs, or if
+   *     this user may not ask it. The caller then learns more at the sanlock socket
    */
   public static Optional<FullReport> ask(
       Path sanlockSocket, String store, Detail detail, Duration limit) {

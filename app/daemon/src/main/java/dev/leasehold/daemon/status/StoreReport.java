@@ -42,7 +42,7 @@ public record StoreReport(
     List<RenewalRecord> renewals,
     Optional<Fault> fault) {
 
-  /** Each lease costs several reads of the storage, so a larger cluster lists only this host's. */
+  /** The most leases that {@code status} lists for all hosts. Each lease costs several reads. */
   private static final int MOST_LISTED = 200;
 
   /**
@@ -79,10 +79,10 @@ public record StoreReport(
   }
 
   /**
-   * Says that the store cannot be read, and how old the facts are that are shown instead; empty if
-   * it can be read.
+   * Says why the store cannot be read, and how old the last known state is; empty if the store can
+   * be read.
    *
-   * @param shown when the facts were read
+   * @param shown when the state that is shown was read
    */
   public Optional<String> staleness(Optional<Instant> shown, Instant now) {
     return fault.map(it -> it.failure().firstLine() + "; " + age(shown, now));

@@ -40,16 +40,15 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Reads the hosts and the leases of one store while somebody asks for them. The results are shown,
- * and decide nothing. One thread makes one read at a time, and the storage may block it for good,
- * so no other method touches the storage. Times are nanoseconds of the boot-time clock.
- * Thread-safe.
+ * Reads the hosts and the leases of one store while a command or the status page asks for them. The
+ * results are only displayed. The storage may block a read forever, so all reads run on a separate
+ * thread, one at a time. Times are nanoseconds of the boot-time clock. Thread-safe.
  */
 final class StoreScanner {
   /** The most names that are listed, so that a full directory cannot fill the memory. */
   static final int MOST_NAMES = 20_000;
 
-  /** A read that takes longer means that the storage does not answer, and nobody waits for it. */
+  /** A read that takes longer means that the storage does not answer, and callers stop waiting. */
   static final Duration PATIENCE = Duration.ofSeconds(2);
 
   /** The results are forgotten after this long without a request, because they become stale. */
@@ -88,7 +87,7 @@ final class StoreScanner {
   private int furtherLeases;
 
   /**
-   * What bounds a scan. Whoever can write to the storage can forge thousands of hosts in each
+   * The limits of a scan. Whoever can write to the storage can forge thousands of hosts in each
    * store, and thousands of holders in each lease.
    *
    * @param hosts the most hosts that are kept
@@ -154,7 +153,8 @@ final class StoreScanner {
   // ---- requests ----
 
   /**
-   * Has the listing and the hosts read, unless a read of them has begun at {@code since} or later.
+   * Requests a read of the listing and the hosts, unless such a read has begun at {@code since} or
+   * later.
    */
   synchronized void wantHosts(long since, Limits bounds) {
     forgetIfIdle();
@@ -170,20 +170,21 @@ final class StoreScanner {
     }
   }
 
-  /** Has each lease read whose last read began before {@code since}. */
+  /** Requests a read of each lease whose last read began before {@code since}. */
   synchronized void wantAllLeases(long since) {
     leasesWantedAt = Math.max(leasesWantedAt, since);
     start();
   }
 
-  /** Has this many of the leases read that were read least recently. */
+  /** Requests a read of this many leases, beginning with the least recently read lease. */
   synchronized void wantLeases(int count) {
     furtherLeases = Math.max(furtherLeases, count);
     start();
   }
 
   /**
-   * Waits briefly until the requests up to a time are fulfilled, or cannot be.
+   * Waits at most for {@code limit} until the reads requested up to {@code askedAt} have ended or
+   * hang.
    *
    * @param withLeases whether the requests for leases count, too
    * @return false if the storage answers, and reads are left to be made
@@ -293,7 +294,7 @@ final class StoreScanner {
     notifyAll();
   }
 
-  /** Whether the calling thread still counts, and was not given up while its read hung. */
+  /** Whether the calling thread is still the reader, and was not replaced while its read hung. */
   private boolean isReader() {
     return reader.equals(Optional.of(Thread.currentThread()));
   }
@@ -370,7 +371,7 @@ final class StoreScanner {
     try (Stream<Path> files = Files.list(Path.of(directory.path()))) {
       return files.limit(MOST_NAMES).map(file -> String.valueOf(file.getFileName())).toList();
     } catch (IOException | UncheckedIOException e) {
-      return LeaseDirectories.list(directory, storage); // It lists a device, or words the error.
+      return LeaseDirectories.list(directory, storage); // Lists a device, or explains the error.
     }
   }
 
