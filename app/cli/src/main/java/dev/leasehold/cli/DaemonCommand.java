@@ -22,6 +22,7 @@ import dev.leasehold.daemon.LibvirtService;
 import dev.leasehold.daemon.SanlockService;
 import dev.leasehold.daemon.Service;
 import dev.leasehold.daemon.Settings;
+import dev.leasehold.daemon.UnprotectedLibvirt;
 import dev.leasehold.daemon.config.BadOption;
 import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
@@ -201,6 +202,11 @@ final class DaemonCommand implements Command {
               new LibvirtService(
                   context, leases, cluster.getFirst(), restarts.getFirst().witness()));
     }
+    services.add(
+        context ->
+            cluster.isEmpty()
+                ? new UnprotectedLibvirt(context, leases)
+                : cluster.getFirst().unprotected());
     if (leases.fenceCommand().isPresent()) {
       services.add(
           context -> {

@@ -97,7 +97,8 @@ public final class ClusterService implements Service {
     return LibvirtService.world(context);
   }
 
-  UnprotectedLibvirt unprotected() {
+  /** Returns the watch on this host's libvirt, whose result this host publishes. */
+  public UnprotectedLibvirt unprotected() {
     return unprotected;
   }
 

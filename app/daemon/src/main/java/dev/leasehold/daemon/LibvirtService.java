@@ -78,7 +78,6 @@ public final class LibvirtService implements Service {
   private final Cluster cluster;
   private final OutageReporter outages;
   private final DiskLeases leases;
-  private final UnprotectedLibvirt unprotected;
   private volatile Optional<VirtlockdServer> server = Optional.empty();
   private volatile Optional<Path> made = Optional.empty();
   private volatile Optional<LastingListener> socket = Optional.empty();
@@ -100,7 +99,6 @@ public final class LibvirtService implements Service {
     this.config = config;
     this.clusterService = clusterService;
     this.cluster = clusterService.cluster();
-    this.unprotected = clusterService.unprotected();
     this.outages = clusterService.outages();
     this.leases =
         new DiskLeases(
@@ -180,14 +178,6 @@ public final class LibvirtService implements Service {
     Threads.start("leasehold-layers", this::watchLayers);
     if (context.environment().ownsState()) {
       Threads.start("leasehold-unknown-guests", this::adoptGuests);
-      Threads.start("leasehold-lock-manager", this::watchLibvirt);
-    }
-  }
-
-  private void watchLibvirt() {
-    while (!closed) {
-      unprotected.poll();
-      context.tasks().sleep(POLL_INTERVAL);
     }
   }
 
@@ -279,7 +269,6 @@ public final class LibvirtService implements Service {
         .ifPresent(report::addProblem);
     leases.troubles().forEach(trouble -> report.addProblem(problemOf(trouble)));
     cluster.faults().forEach(fault -> report.addProblem(problemOf(fault)));
-    unprotected.problem().ifPresent(report::addProblem);
     reportUnprotectedHosts(report);
     context
         .manager()

@@ -84,7 +84,7 @@ record LibvirtCheck(Surroundings host, LeaseholdConfig config, Findings found) {
   private void lockdAnswers() {
     boolean runs = host.running(List.of("virtlockd")).isPresent();
     if (host.lockService().map(LockSocket.VIRTLOCKD::equals).orElse(runs)) {
-      found.add(LibvirtLocking.VIRTLOCKD_ANSWERS);
+      found.add(LockSocket.VIRTLOCKD_ANSWERS);
     } else {
       config.virtlockdSocket().ifPresent(socket -> listening(socket, "libvirt's lockd driver"));
     }

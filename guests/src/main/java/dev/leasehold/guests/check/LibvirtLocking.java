@@ -25,13 +25,6 @@ import java.util.Optional;
  * @param root the parent of {@code /run}, {@code /proc} and {@code /usr}
  */
 record LibvirtLocking(Path etc, Path root) {
-  /** The finding that virtlockd answers libvirt's lockd driver. */
-  static final Finding VIRTLOCKD_ANSWERS =
-      Finding.unsafe(
-          Topic.DAEMON,
-          "libvirt's own virtlockd answers: what it locks is no lease of the lease directory",
-          LockSocket.REMEDY);
-
   /** The finding that the lockd driver asks only for lease elements. */
   static final Finding LOCKD_SKIPS_DISKS =
       Finding.unsafe(
@@ -141,7 +134,7 @@ record LibvirtLocking(Path etc, Path root) {
   private Optional<Finding> faultOfLockd(boolean autoDiskLeases, boolean requiresLease) {
     if (Files.notExists(root.resolve(DROP_IN))
         && ofProcess("virtlockd", "comm").equals(Optional.of("virtlockd\n"))) {
-      return Optional.of(VIRTLOCKD_ANSWERS);
+      return Optional.of(LockSocket.VIRTLOCKD_ANSWERS);
     }
     if (!autoDiskLeases) {
       return requiresLease ? Optional.empty() : Optional.of(DAEMON_SKIPS_DISKS);

@@ -29,6 +29,13 @@ public final class LockSocket {
       "shut down the guests that virtlockd guards, on all hosts that share disks, then run"
           + " /usr/lib/leasehold/take-over";
 
+  /** The finding that virtlockd answers libvirt's lockd driver. */
+  public static final Finding VIRTLOCKD_ANSWERS =
+      Finding.unsafe(
+          Finding.Topic.DAEMON,
+          "libvirt asks virtlockd, so its guests here have no leases",
+          REMEDY);
+
   private static final Path QEMU = ConfigFiles.LIBVIRT.resolve("qemu.conf");
 
   /** The socket that libvirt connects to, for each value of lock_manager. */

@@ -237,7 +237,7 @@ class DoctorTest {
     write("run/virtlockd.pid", "43");
     assertThat(fault(true, false)).as("the pid file is stale").isEmpty();
     write("proc/43/comm", "virtlockd\n");
-    assertThat(fault(true, false)).contains("virtlockd answers");
+    assertThat(fault(true, false)).contains("libvirt asks virtlockd");
     write("etc/systemd/system/virtlockd.socket.d/leasehold.conf", "");
     assertThat(fault(true, false)).isEmpty();
   }
@@ -257,7 +257,7 @@ class DoctorTest {
             new Surroundings.Program("virtlockd", Optional.empty()),
             new Surroundings.Program("libvirtd", Optional.of(Instant.EPOCH)));
     List<Finding> findings = examine("sanlock_socket = \"\"\n");
-    String virtlockd = "libvirt's own virtlockd answers";
+    String virtlockd = "libvirt asks virtlockd";
     assertThat(findings)
         .as("it runs, and nobody asks it")
         .noneMatch(finding -> finding.words().contains(virtlockd));

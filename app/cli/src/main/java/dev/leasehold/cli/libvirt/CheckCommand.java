@@ -210,6 +210,7 @@ public final class CheckCommand implements Command {
       boolean isKnown = known.stream().anyMatch(it -> it.words().equals(problem.get(Field.CAUSE)));
       boolean isCheckedHere =
           problem.kind() == ProblemKind.LIBVIRT_UNPROTECTED
+              || problem.kind() == ProblemKind.LIBVIRT_DENIED
               || problem.kind() == ProblemKind.STORAGE_UNSUITABLE
               || problem.kind() == ProblemKind.STORE_NOT_SHARED
               || problem.kind() == ProblemKind.LEASES_HIDDEN;

@@ -2,6 +2,7 @@
 package dev.leasehold.cli.view;
 
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.HostPorts;
@@ -25,11 +26,10 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Function;
 
 /**
- * The verdict on this host, which is the first line of {@code status}. It is the daemon's wherever
- * the daemon reports one, and is worked out here only for a host without such a daemon.
+ * The verdict on this host, which is the first line of {@code status}. This class uses the daemon's
+ * verdict, and computes its own only if the daemon gives no full report.
  */
 final class HostVerdict {
   /** The reason for not reading a lease directory whose storage hangs. */
@@ -59,33 +59,18 @@ final class HostVerdict {
 
   /** The verdict on this host's guests, regardless of the lease directory. */
   static StatusVerdict ofGuests(LocalHost host) {
-    return ofGuests(host, FullReport::own, LockSocket.isVirtlockds());
+    return host.status().map(FullReport::own).orElseGet(() -> withoutReport(host));
   }
 
   /** The verdict that the daemon has reported, which is also that of its status page. */
   static StatusVerdict reported(LocalHost host) {
-    return reported(host, LockSocket.isVirtlockds());
+    return host.status().map(FullReport::verdict).orElseGet(() -> withoutReport(host));
   }
 
-  /** Like {@link #reported(LocalHost)}, with the result of {@link LockSocket#isVirtlockds}. */
-  static StatusVerdict reported(LocalHost host, boolean isVirtlockds) {
-    return ofGuests(host, FullReport::verdict, isVirtlockds);
-  }
-
-  /**
-   * Returns the daemon's verdict, unless libvirt does not reach that daemon. Where the daemon has
-   * reported none, the verdict is worked out from the sanlock socket and the daemon's files.
-   */
-  private static StatusVerdict ofGuests(
-      LocalHost host, Function<FullReport, StatusVerdict> reported, boolean isVirtlockds) {
-    if (isVirtlockds) {
-      return StatusVerdict.critical(
-          "NOT PROTECTED: libvirt asks virtlockd, so its guests here have no leases",
-          LockSocket.REMEDY);
-    }
-    if (host.status().isPresent()) {
-      return withDenial(
-          withUnasked(reported.apply(host.status().get()), host.daemon().said().orElseThrow()));
+  /** Computes the verdict from the sanlock socket, the daemon's files and libvirt's files. */
+  private static StatusVerdict withoutReport(LocalHost host) {
+    if (LockSocket.isVirtlockds()) {
+      return notProtected(LockSocket.VIRTLOCKD_ANSWERS);
     }
     Instant now = HostPorts.clock().wallTime();
     Optional<LocalHost.Abandoned> abandoned = host.abandoned();
@@ -108,7 +93,7 @@ final class HostVerdict {
         boolean elsewhere = standing.disks().isElsewhere() && !isDaemons;
         yield elsewhere && (standing.others().isEmpty() || standing.othersAreWell(now))
             ? WITHOUT_DAEMON
-            : withDenial(withUnasked(standing.verdict(now), told.facts()));
+            : withDenial(withUnasked(standing.verdict(now), told.facts()), told.facts());
       }
     };
   }
@@ -138,8 +123,8 @@ final class HostVerdict {
 
   /**
    * Returns the daemon's verdict, and adds that libvirt starts guests without leases. sanlock's
-   * daemon does not report that, and neither does a daemon without the virtlockd socket. Such a
-   * daemon is taken to serve libvirt only if it has joined the lease directory.
+   * daemon does not report that fault. A daemon is assumed to serve libvirt only if it has joined
+   * the lease directory.
    */
   private static StatusVerdict withUnasked(StatusVerdict verdict, DaemonReport facts) {
     if (facts.here().isEmpty()
@@ -148,16 +133,20 @@ final class HostVerdict {
       return verdict;
     }
     return LockSocket.unasked()
-        .map(it -> StatusVerdict.critical(ProblemText.NOT_PROTECTED + it.words(), it.remedy()))
+        .map(HostVerdict::notProtected)
         .map(unasked -> verdict.amid(List.of(unasked)))
         .orElse(verdict);
   }
 
-  /**
-   * Adds a denial by SELinux. The daemon cannot report that, because such guests never reach it.
-   */
-  private static StatusVerdict withDenial(StatusVerdict verdict) {
+  private static StatusVerdict notProtected(Finding found) {
+    return StatusVerdict.critical(ProblemText.NOT_PROTECTED + found.words(), found.remedy());
+  }
+
+  /** Adds a denial by SELinux, which neither sanlock's daemon nor version 0.2.0 reports. */
+  private static StatusVerdict withDenial(StatusVerdict verdict, DaemonReport facts) {
     return LockSocket.denied()
+        .filter(
+            _ -> facts.problems().stream().noneMatch(it -> it.kind() == ProblemKind.LIBVIRT_DENIED))
         .map(denial -> StatusVerdict.critical(denial.words(), denial.remedy()))
         .map(denial -> verdict.amid(List.of(denial)))
         .orElse(verdict);

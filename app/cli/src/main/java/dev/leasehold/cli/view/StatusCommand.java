@@ -19,12 +19,9 @@ import dev.leasehold.daemon.status.Detail;
 import dev.leasehold.daemon.status.FullReport;
 import dev.leasehold.daemon.status.StoreReport;
 import dev.leasehold.daemon.verdict.StatusVerdict;
-import dev.leasehold.guests.check.LockSocket;
-import dev.leasehold.linux.Threads;
 import dev.leasehold.storage.Reason;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 
 /** {@code leasehold status}: shows whether guests are protected, and who holds which lease. */
 public final class StatusCommand implements Command {
@@ -58,8 +55,6 @@ public final class StatusCommand implements Command {
     if (arguments.flag("monitor")) {
       return monitor(LocalHost.ask(directory, Detail.VERDICT), terminal);
     }
-    // That check runs systemctl, which need not wait for the daemon's answer.
-    CompletableFuture<Boolean> isVirtlockds = Threads.supply("systemctl", LockSocket::isVirtlockds);
     Detail detail =
         arguments.flag("all") || arguments.flag("json") ? Detail.ALL_LEASES : Detail.STATUS;
     LocalHost host = LocalHost.ask(directory, detail);
@@ -67,13 +62,13 @@ public final class StatusCommand implements Command {
       host = LocalHost.ask(directory, detail);
     }
     return host.status().isPresent()
-        ? draw(host, HostVerdict.reported(host, isVirtlockds.join()), arguments, terminal)
+        ? draw(host, HostVerdict.reported(host), arguments, terminal)
         : read(host, arguments, terminal);
   }
 
   /**
-   * Waits until the daemon knows of each host whether it is alive, and returns whether that took
-   * any time. An alarm is not held back for that.
+   * Waits until the daemon knows of each host whether it is alive, and returns whether any wait was
+   * needed. An alarming verdict is printed without this wait.
    */
   private static boolean watchHosts(LocalHost host, Terminal terminal) throws Failure {
     FullReport status = host.status().orElseThrow();
@@ -108,7 +103,7 @@ public final class StatusCommand implements Command {
     }
   }
 
-  /** Reads the storage, because no daemon gives a report on it. */
+  /** Reads the storage, because no daemon reports on the lease directory. */
   private static int read(LocalHost host, Arguments arguments, Terminal terminal) throws Failure {
     StatusVerdict verdict = HostVerdict.of(host);
     boolean isUrgent = verdict.isAlarming() && !arguments.flag("json");

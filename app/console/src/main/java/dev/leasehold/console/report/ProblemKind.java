@@ -148,6 +148,9 @@ public enum ProblemKind {
   /** The socket to which libvirt connects does not lead to the daemon. */
   LIBVIRT_SOCKET_LOST(Severity.CRITICAL),
 
+  /** SELinux keeps guests from the socket to which libvirt connects, so none can be started. */
+  LIBVIRT_DENIED(Severity.CRITICAL),
+
   /** A service of the daemon could not be started, and is tried again. */
   SERVICE_UNAVAILABLE(Severity.WARNING),
 

@@ -176,7 +176,8 @@ public final class ProblemText {
               + guest
               + " has a disk on storage that hosts share; set disk_lease_dir in"
               + " leasehold.conf to a directory there, the same on all hosts";
-      case LIBVIRT_UNPROTECTED, STORAGE_UNSUITABLE -> cause + "; " + problem.get(Field.REMEDY);
+      case LIBVIRT_UNPROTECTED, LIBVIRT_DENIED, STORAGE_UNSUITABLE ->
+          cause + "; " + problem.get(Field.REMEDY);
       case SETTINGS_PENDING ->
           "the cluster's %s has changed; %s"
               .formatted(problem.get(Field.SETTINGS).replace(" ", " and "), cause);
