@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.host;
 
-import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.guests.check.LockSocket;
+import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.guests.libvirt.GuestWatch;
 import dev.leasehold.guests.record.FailoverObstacle;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 
 /**
  * Says whether this host can start guests at all. That needs a libvirt that answers, and that asks
@@ -20,7 +20,10 @@ public final class HostFitness {
   /** A libvirt that is stopped for less than this time is probably being restarted. */
   private static final Duration LIBVIRT_RESTART = Duration.ofSeconds(10);
 
-  private final LeaseholdConfig config;
+  /** {@code leasehold setup} starts the daemon first, and configures libvirt within this time. */
+  private static final Duration SETUP = Duration.ofSeconds(15);
+
+  private final Supplier<Optional<Finding>> unasked;
   private final GuestWatch watch;
   private final LongSupplier nanos;
 
@@ -30,13 +33,20 @@ public final class HostFitness {
   private Optional<Long> configurationReadAt = Optional.empty();
   private volatile Optional<FailoverObstacle> obstacle = Optional.empty();
 
+  /** The obstacle for which {@link #update} has last returned true. */
+  private Optional<FailoverObstacle> announced = Optional.empty();
+
+  /** The time from which the present obstacle is worth an event, by {@link #nanos}. */
+  private long announceFrom;
+
   /**
    * Finds no obstacle before the first {@link #update}.
    *
+   * @param unasked says why libvirt starts guests without leases, if it does
    * @param nanos a clock that never jumps
    */
-  public HostFitness(LeaseholdConfig config, GuestWatch watch, LongSupplier nanos) {
-    this.config = config;
+  public HostFitness(Supplier<Optional<Finding>> unasked, GuestWatch watch, LongSupplier nanos) {
+    this.unasked = unasked;
     this.watch = watch;
     this.nanos = nanos;
   }
@@ -47,7 +57,8 @@ public final class HostFitness {
   }
 
   /**
-   * Judges this host anew, and returns whether the {@link #obstacle} has changed.
+   * Judges this host anew, and returns whether a change of the {@link #obstacle} is worth an event.
+   * A libvirt that asks for no leases is an obstacle at once, but an event only if that lasts.
    *
    * @param mayBeAutostarting whether libvirt may be silent only because of its autostart
    * @param isShuttingDown whether this host is being shut down, which stops libvirt on purpose
@@ -56,14 +67,19 @@ public final class HostFitness {
     long now = nanos.getAsLong();
     if (configurationReadAt.filter(at -> now - at < CONFIGURATION_CHECK.toNanos()).isEmpty()) {
       configurationReadAt = Optional.of(now);
-      withoutLeases =
-          LockSocket.unasked(config).map(it -> new FailoverObstacle(it.words(), it.remedy()));
+      withoutLeases = unasked.get().map(it -> new FailoverObstacle(it.words(), it.remedy()));
     }
     Optional<FailoverObstacle> found = withoutLeases.or(() -> ofLibvirt(mayBeAutostarting));
-    if (found.equals(obstacle) || isShuttingDown.getAsBoolean()) {
+    if (!found.equals(obstacle) && !isShuttingDown.getAsBoolean()) {
+      if (obstacle.isEmpty()) {
+        announceFrom = withoutLeases.isPresent() ? now + SETUP.toNanos() : now;
+      }
+      obstacle = found;
+    }
+    if (obstacle.equals(announced) || (obstacle.isPresent() && now - announceFrom < 0)) {
       return false;
     }
-    obstacle = found;
+    announced = obstacle;
     return true;
   }
 

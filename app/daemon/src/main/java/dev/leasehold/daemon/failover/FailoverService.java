@@ -26,6 +26,7 @@ import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.LossReason;
 import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.guests.check.LockSocket;
 import dev.leasehold.guests.control.ClusterSnapshot;
 import dev.leasehold.guests.control.GuestNotes;
 import dev.leasehold.guests.control.GuestScheduler;
@@ -127,7 +128,9 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
     this.config = config;
     this.cluster = cluster;
     this.libvirt = libvirt;
-    this.fitness = new HostFitness(config, libvirt.watch(), context.clock()::bootNanos);
+    this.fitness =
+        new HostFitness(
+            () -> LockSocket.unasked(config), libvirt.watch(), context.clock()::bootNanos);
     this.readWanted = context.tasks().newSignal();
     this.site = new DaemonSite(context, config, fitness);
   }

@@ -45,6 +45,10 @@ final class WatchedHost implements GuestWatch.Site {
     subscription = libvirt.subscribe(watch);
   }
 
+  GuestWatch watch() {
+    return watch;
+  }
+
   /** Lets half a second pass, in which one event may arrive. */
   void tick(boolean delivers) {
     nanos += TICK.toNanos();
