@@ -305,6 +305,14 @@ class DoctorTest {
     String used = "there is a device /dev/w (Software Watchdog), which the daemon uses directly";
     assertFound(examine(device), Level.OK, Topic.WATCHDOG, used);
     assertFound(examine("watchdog = \"device\"\n" + device), Level.OK, Topic.WATCHDOG, used);
+    write("proc/7/comm", "watchdog\n");
+    Path descriptors = Files.createDirectories(root.resolve("proc/7/fd"));
+    Files.createSymbolicLink(descriptors.resolve("3"), Path.of("/dev/w"));
+    String rival = "watchdog (pid 7) has the watchdog device /dev/w open";
+    assertFound(examine(device), Level.UNSAFE, Topic.WATCHDOG, rival);
+    // The process that has the lock file open is the daemon.
+    Files.createSymbolicLink(descriptors.resolve("4"), Path.of("/run/sanlock/sanlock.pid"));
+    assertFound(examine(device), Level.OK, Topic.WATCHDOG, used);
     write("sys/class/watchdog/w/nowayout", "1\n");
     String reset = "this host is reset 60 s after the daemon ends";
     assertFound(examine(device), Level.WARNING, Topic.WATCHDOG, reset);

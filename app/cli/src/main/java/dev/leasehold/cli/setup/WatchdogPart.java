@@ -6,6 +6,7 @@ import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.guests.check.Surroundings;
+import dev.leasehold.guests.check.WatchdogCheck;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -81,8 +82,11 @@ final class WatchdogPart {
               + " or name another device as watchdog_device in "
               + machine.conf());
     }
-    if (machine.programs().succeeds("systemctl", "--quiet", "is-active", "sbd.service")) {
-      throw inUse("Pacemaker's sbd", "Name another device as watchdog_device in " + machine.conf());
+    Optional<String> other = WatchdogCheck.otherUser(machine.root(), DEVICE);
+    if (other.isPresent()) {
+      throw inUse(
+          other.get(),
+          "Stop that program, or name another device as watchdog_device in " + machine.conf());
     }
   }
 
@@ -123,10 +127,13 @@ final class WatchdogPart {
     }
     return machine.programs().succeeds("modprobe", "--dry-run", "softdog")
         ? Optional.empty()
-        : Optional.of("modprobe does not find that module; install the kernel's further modules");
+        : Optional.of("modprobe does not find that module; install the kernel's extra modules");
   }
 
-  /** A failure does not end the setup, because leases protect the disks without a watchdog, too. */
+  /**
+   * If softdog fails to load, the setup continues, because leases protect the disks without it,
+   * too.
+   */
   private static void load(SetupHost machine, Terminal terminal) throws Failure {
     machine.programs().must("systemctl", "--quiet", "enable", UNIT);
     if (!machine.programs().succeeds("systemctl", "restart", UNIT)) {

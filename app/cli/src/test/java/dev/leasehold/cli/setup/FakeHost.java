@@ -4,6 +4,7 @@ package dev.leasehold.cli.setup;
 import dev.leasehold.cli.cluster.ClusterStores;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.store.LeaseStore;
@@ -13,6 +14,8 @@ import dev.leasehold.console.args.Arguments;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,7 +30,7 @@ import java.util.OptionalInt;
 /** A host in a directory, with a real lease store and programs that only record their calls. */
 final class FakeHost {
   final SetupHost machine;
-  final LeaseStore store;
+  LeaseStore store;
   final List<String> commands = new ArrayList<>();
 
   /** What programs answer, by the end of their command line. All other queries fail. */
@@ -71,6 +74,28 @@ final class FakeHost {
   void write(String file, String text) throws IOException {
     Files.createDirectories(machine.file(file).getParent());
     Files.writeString(machine.file(file), text);
+  }
+
+  /** Makes the store appear to lie on this type of file system. */
+  void mountAs(String type) {
+    HostSystem real = machine.system();
+    InvocationHandler handler =
+        (_, method, arguments) ->
+            method.getName().equals("fileSystemType")
+                ? Optional.of(type)
+                : method.invoke(real, arguments);
+    Class<?>[] port = {HostSystem.class};
+    HostSystem system =
+        (HostSystem) Proxy.newProxyInstance(HostSystem.class.getClassLoader(), port, handler);
+    store = LeaseStore.at(system, store.address());
+  }
+
+  /** Lets a process of this host have a file open. */
+  void open(int pid, String program, String file) throws IOException {
+    write("/proc/" + pid + "/comm", program + "\n");
+    Path descriptors = Files.createDirectories(machine.file("/proc/" + pid + "/fd"));
+    Path target = Path.of(file);
+    Files.createSymbolicLink(descriptors.resolve(target.getFileName()), target);
   }
 
   Site site() throws Exception {
