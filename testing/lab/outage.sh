@@ -36,8 +36,7 @@ processes() { on kvm1 'pgrep -f "name gues[t]="'; on kvm2 'pgrep -f "name gues[t
 survivable() { both 'until leasehold check | tr -s " \n" " " | grep -o "is survived for" | wc -l | grep -x '"${1:-1}"'; do sleep 3; done'; }
 
 prepare() {
-  must kvm2 "echo '$(on kvm1 'leasehold key export')' | leasehold key import" && 
-    must kvm1 'mkdir /mnt/soft && mount -o vers=3,nolock,soft,timeo=50,nosharecache srv:/exp /mnt/soft' && writer kvm1 soft 3 /mnt/soft &&
+  must kvm1 'mkdir /mnt/soft && mount -o vers=3,nolock,soft,timeo=50,nosharecache srv:/exp /mnt/soft' && writer kvm1 soft 3 /mnt/soft &&
     both 'echo 1 > /sys/module/nfs/parameters/recover_lost_locks' &&
     writer kvm1 web 1 && writer kvm2 db 2 && writes_on web && writes_on db
 }

@@ -42,13 +42,11 @@ cut_off() {
   "$L" mute kvm1 on && runs kvm2 'db web' && must kvm1 '! pgrep -f guest=d[b]' && told kvm2 'guest db was restarted' && down kvm2 db
 }
 
-bring_key() { must kvm2 "echo '$(on kvm1 'leasehold key export')' | leasehold key import"; } # these hosts have no ssh
 
 up; "$L" start srv 1; boot kvm1; boot kvm2
 must srv /lab/srv.sh || fail "the file server did not come up"
 step "kvm1 is set up, with NFS 4.2" must kvm1 '/lab/kvm-host.sh 4.2 --sanlock-format'
 step "kvm2 is set up, with NFS 3" must kvm2 '/lab/kvm-host.sh 3'
-step "kvm2 gets the cluster key" bring_key
 step "kvm1 runs web, with a snapshot, and db; kvm2 has older definitions, and a managed save of db" begin
 step "kvm1 loses its power; kvm2 boots both, with the newer image" dies
 step "db is ended; kvm1 boots and starts neither" comes_back

@@ -11,5 +11,9 @@ printf '%s\n' 'security_driver = "none"' 'namespaces = [ ]' 'cgroup_controllers 
 printf '%s\n' 'restart_guests = "autostart"' 'restart_reserve = 100' 'io_timeout = 5' 'watchdog_fire_timeout = 30' 'watchdog = "device"' \
   >> /etc/leasehold/leasehold.conf
 systemctl mask -q wdmd; systemctl unmask -q leasehold-sanlock.socket libvirtd; systemctl enable -q --now libvirtd
+# These hosts have no ssh, so the key goes over the share, which a real site must never do.
+key=/mnt/share/key
+if [ -e $key ]; then set -- "$@" --key-file $key; fi
 leasehold setup --yes --accept watchdog "${@:2}" /mnt/share/leases
+[ -e $key ] || leasehold key export >$key
 sync

@@ -68,10 +68,8 @@ record ConfLine(Path file, String key, String subject) {
     if (lines.stream().noneMatch(old -> old.startsWith(before()))) {
       lines.add(notSet());
     }
-    lines.add(
-        new String(
-            bytes,
-            StandardCharsets.ISO_8859_1)); // the charset in which read() decodes the other lines
+    // read() decodes the other lines in this charset, which keeps every byte.
+    lines.add(new String(bytes, StandardCharsets.ISO_8859_1));
     requireSet(lines, value);
     write(lines);
   }

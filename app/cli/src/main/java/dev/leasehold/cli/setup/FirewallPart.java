@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 
 /** Plans the rules of firewalld and ufw that let the other hosts reach the daemon's UDP port. */
 final class FirewallPart {
-  /** The note that has the commands which remove the rules that a setup has added. */
+  /** The name of the note with the commands that remove the rules which a setup has added. */
   private static final String NOTE = "firewall";
 
   private static final RecordKind KIND = new RecordKind(NOTE, 1);
@@ -26,7 +26,7 @@ final class FirewallPart {
   /**
    * A rule that is missing. No argument of its commands has a space.
    *
-   * @param firewall where it is missing, for the plan
+   * @param firewall the firewall or the zone that lacks the rule, as the plan names it
    */
   private record Rule(String firewall, String add, String remove) {}
 
@@ -61,13 +61,16 @@ final class FirewallPart {
     }
   }
 
-  /** The running and the permanent rules are changed apart, because a reload drops other rules. */
+  /**
+   * Changes the runtime and the permanent rules separately. A reload would drop the runtime rules
+   * of others.
+   */
   private static List<Rule> ofFirewalld(HostPrograms programs, String port) {
     if (!programs.succeeds("firewall-cmd", "--state")) {
       return List.of();
     }
-    // Interfaces that belong to no zone are in the default zone. The lines below a zone are
-    // indented.
+    // Interfaces that belong to no zone are in the default zone. In the output, the lines
+    // with the interfaces of a zone are indented.
     List<String> zones =
         Stream.of("--get-default-zone", "--get-active-zones")
             .flatMap(question -> programs.run("firewall-cmd", question).out().lines())
@@ -101,15 +104,15 @@ final class FirewallPart {
     return rules;
   }
 
-  /** A rule of the administrator's that names the port stays the only one, whatever it says. */
+  /** No rule is added if an incoming rule names the port already, even one that denies it. */
   private static Optional<Rule> ofUfw(HostPrograms programs, String port) {
     List<String> status = programs.run("ufw", "status", "verbose").out().lines().toList();
+    // A rule has the columns To, Action and From. Its action ends with IN, OUT or FWD.
+    String incoming = "(\\S+ )?([0-9,:]+,)?" + port + "(,[0-9,:]+)?(/udp)? .* IN .*";
     boolean drops =
         status.contains("Status: active")
             && status.stream().noneMatch(line -> line.startsWith("Default: allow (incoming)"))
-            && status.stream()
-                .noneMatch(
-                    line -> line.matches("(\\S+ )?([0-9,:]+,)?" + port + "(,[0-9,:]+)?(/udp)? .*"));
+            && status.stream().noneMatch(line -> line.matches(incoming));
     String rule = "allow " + port + "/udp";
     return drops
         ? Optional.of(new Rule("ufw", "ufw " + rule, "ufw delete " + rule))

@@ -98,7 +98,10 @@ final class HaPart {
     }
   }
 
-  /** Sets HA before the daemon's first start. A value that root has set since then stays. */
+  /**
+   * Sets HA before the daemon's first start. A setup that was interrupted keeps a value that root
+   * has set meanwhile.
+   */
   private static void switchOnAsFounder(Plan plan, Site site) {
     if (site.lockspace().isPresent()
         && !site.settingsCopy().restartGuests().orElse(ALL).equals(ALL)) {

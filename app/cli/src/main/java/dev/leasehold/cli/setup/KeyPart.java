@@ -24,9 +24,10 @@ import java.util.stream.Stream;
  * another host with ssh.
  *
  * <p>Whoever gives this host its key can make it run any guest as root, and the names of the other
- * hosts come from the store, which is not trusted. So ssh connects only to hosts that a person has
- * seen in the plan. Without a person, it connects only to hosts that are named like this one, and
- * whose host keys it knows already. The key ids in the store guard against mistakes only.
+ * hosts come from the store, which is not trusted. So ssh connects only to hosts of this host's
+ * domain that a person has seen in the plan. Without a person, it connects only to hosts that are
+ * named like this host, and whose host keys it knows already. The key ids in the store guard
+ * against mistakes only.
  */
 final class KeyPart {
   /** A host name or an IP address. It cannot be an option of ssh, and has no user name. */
@@ -65,7 +66,7 @@ final class KeyPart {
           "a cluster key is created (" + file + ")",
           _ -> KeyCommand.write(ClusterKey.generate(), file));
     } else if (site.hasDefaults() || choices.ha() == Choices.Choice.ON) {
-      addFetch(plan, site, choices.isAttended());
+      addFetch(plan, site, choices);
     } else {
       plan.note(
           "for high availability, and to survive outages, this host needs the cluster key: "
@@ -74,9 +75,21 @@ final class KeyPart {
   }
 
   /**
+   * Whether this host is to fetch the key of a cluster whose first host has not joined yet, as when
+   * several hosts are set up at the same time.
+   */
+  static boolean hasNobodyToAskYet(Site site, Choices choices) {
+    return site.hasDefaults()
+        && !site.isFounder()
+        && site.others().isEmpty()
+        && choices.key().isEmpty()
+        && !ClusterKey.exists(site.machine().keyFile());
+  }
+
+  /**
    * Whether this host is to create the key of an existing lockspace: no other host can have one,
-   * and either HA is asked for or the lockspace was never used. In a cluster with the defaults, its
-   * founder has a key.
+   * and either HA is asked for or the lockspace was never used. A cluster with the defaults has got
+   * its key from the host that has created it.
    */
   private static boolean isAlone(Site site, Choices choices) {
     boolean isUnused = site.lockspace().filter(Site::isUnused).isPresent();
@@ -123,11 +136,32 @@ final class KeyPart {
                 .formatted(key.ids().getFirst(), site.store().path(), site.keyIds().getFirst()));
   }
 
-  private static void addFetch(Plan plan, Site site, boolean isAttended) {
+  /** Whether this host is to have HA or to survive outages. Disk leases need no key. */
+  private static boolean needsKey(Site site, Choices choices) {
+    boolean wantsHa =
+        switch (choices.ha()) {
+          case ON -> true;
+          case OFF -> false;
+          case DEFAULT ->
+              !site.config().restarts().optsOut()
+                  && (site.settings().switchesHaOn() || site.config().restarts().isOn());
+        };
+    return wantsHa
+        || choices.outages() == Choices.Choice.ON
+        || site.lockspace().filter(it -> it.first().hasLeaseholdFormat()).isPresent();
+  }
+
+  private static void addFetch(Plan plan, Site site, Choices choices) {
+    boolean isAttended = choices.isAttended();
+    boolean isNeeded = needsKey(site, choices);
     List<String> hosts = isAttended ? namesAndAddresses(site) : namesLikeOurs(site);
     String missing =
         "this host lacks the cluster key, which HA and surviving outages need. Run here: "
             + fetchLine(site);
+    if (hosts.isEmpty() && !isNeeded) {
+      plan.note(missing);
+      return;
+    }
     if (hosts.isEmpty()) {
       plan.leaveToDo(
           site.others().isEmpty() && site.keyIds().isEmpty()
@@ -159,7 +193,9 @@ final class KeyPart {
             terminal.say(host + " " + mismatch.get() + ", so its key was not taken");
             break;
           }
-          plan.leaveToDo(missing);
+          if (isNeeded) {
+            plan.leaveToDo(missing);
+          }
         });
   }
 
@@ -181,7 +217,7 @@ final class KeyPart {
       // Standard output is never shown, because it may have the key among other text.
       String cause =
           result.isOk()
-              ? "its answer is no key"
+              ? "its answer is not a cluster key"
               : result
                   .err()
                   .strip()
@@ -193,20 +229,38 @@ final class KeyPart {
     return key;
   }
 
-  /** The first address of a host follows its name, for sites whose names do not resolve. */
+  /** The hosts that a person can judge in the plan. */
   private static List<String> namesAndAddresses(Site site) {
     return site.others().stream()
+        .filter(host -> HOST.matcher(host.name()).matches())
+        .filter(host -> isInDomainOf(site.machine().name(), host.name()))
         .limit(MOST_HOSTS)
-        .flatMap(
-            host ->
-                Stream.concat(
-                    Stream.of(host.name()),
-                    host.facts().addresses().stream()
-                        .limit(1)
-                        .map(address -> address.replaceAll("^\\[|]?:[0-9]+$", ""))))
-        .filter(HOST.asMatchPredicate())
+        .flatMap(host -> Stream.concat(Stream.of(host.name()), addressIfUnresolved(site, host)))
         .distinct()
         .toList();
+  }
+
+  /** A name in another domain may belong to a stranger, however familiar it looks. */
+  private static boolean isInDomainOf(String own, String name) {
+    return domainOf(name).isEmpty() || domainOf(name).equalsIgnoreCase(domainOf(own));
+  }
+
+  /** The domain of a host name, with its leading dot; empty if the name has none. */
+  private static String domainOf(String name) {
+    return name.replaceFirst("^[^.]*", "");
+  }
+
+  /**
+   * The first address of a host whose name does not resolve. People overlook a forged address
+   * beside a true name, and ssh would get to that address whenever the true host refuses root.
+   */
+  private static Stream<String> addressIfUnresolved(Site site, HostRecord host) {
+    return site.machine().programs().succeeds("getent", "ahosts", host.name())
+        ? Stream.empty()
+        : host.facts().addresses().stream()
+            .limit(1)
+            .map(address -> address.replaceAll("^\\[|]?:[0-9]+$", ""))
+            .filter(HOST.asMatchPredicate());
   }
 
   /** The hosts whose names differ from this host's only in their numbers, as kvm1 and kvm2 do. */
@@ -221,11 +275,10 @@ final class KeyPart {
         .toList();
   }
 
-  /** Numbers in the domain count, because they may belong to somebody else's domain. */
+  /** Replaces the numbers in a host name, but not in its domain, which must match exactly. */
   private static String withoutNumbers(String name) {
     String first = name.replaceFirst("\\..*", "");
-    return (first.replaceAll("[0-9]+", "#") + name.substring(first.length()))
-        .toLowerCase(Locale.ROOT);
+    return (first.replaceAll("[0-9]+", "#") + domainOf(name)).toLowerCase(Locale.ROOT);
   }
 
   /** People paste this line, so it names only a host that the setup would ask without a person. */

@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * The changes that a setup is going to make, in their order, and what it has to say beside them.
+ * The changes that a setup is going to make, in their order, and its notes for the administrator.
  */
 final class Plan {
   /** The work of one step. */
@@ -52,13 +52,21 @@ final class Plan {
     notes.add(words);
   }
 
-  /** Names something that the administrator has to do. A step may call this, too. */
+  /**
+   * Names something that the host needs, and that only the administrator can do. A step may call
+   * this, too.
+   */
   void leaveToDo(String words) {
     toDo.add(words);
   }
 
   List<String> toDo() {
     return List.copyOf(toDo);
+  }
+
+  /** Returns {@code usual}, but never success while something is {@linkplain #toDo left to do}. */
+  int exitCode(int usual) {
+    return usual == ExitCode.OK.number() && !toDo.isEmpty() ? ExitCode.NO.number() : usual;
   }
 
   /** Says that the steps change what the daemon reads only at its start. */

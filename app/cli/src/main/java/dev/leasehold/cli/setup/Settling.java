@@ -60,23 +60,24 @@ final class Settling {
   }
 
   /**
-   * Waits for the host that has just created the cluster, which can be asked for its key once it
-   * has joined, and has sealed its records.
+   * Waits until the host that creates the cluster has joined and has sealed its records. Only then
+   * does the store name a host that can be asked for the key.
    */
   Site awaitFounder(Site before) throws Failure {
-    terminal.progress("waiting until that host has joined");
+    terminal.progress("waiting until the host that creates the cluster has joined");
     long end = System.nanoTime() + PATIENCE.toNanos();
     while (true) {
       Site site = Site.read(machine, before.files(), before.store());
       boolean isSealed = !site.settings().switchesHaOn() || !site.keyIds().isEmpty();
       if ((!site.others().isEmpty() && isSealed) || System.nanoTime() > end) {
+        terminal.endProgress();
         return site;
       }
       HostPorts.pause().sleep(POLL);
     }
   }
 
-  /** Waits for the effects of a plan, prints the first line of the status, and returns its code. */
+  /** Waits for the effects of a plan, prints the status line, and returns the exit code. */
   int finish(Plan plan) throws Failure {
     boolean joined = awaitJoin();
     // The configuration is read again, because it now has the cluster's settings.
@@ -107,7 +108,7 @@ final class Settling {
     }
     terminal.print((status.out() + status.err()).lines().findFirst().orElse("") + "\n");
     printToDo(plan.toDo().isEmpty() ? missingForHa() : plan.toDo(), terminal);
-    return guests.isEmpty() ? status.code() : ExitCode.NO.number();
+    return guests.isEmpty() ? plan.exitCode(status.code()) : ExitCode.NO.number();
   }
 
   static void printToDo(List<String> lines, Terminal terminal) {
@@ -123,7 +124,7 @@ final class Settling {
             .toList();
   }
 
-  /** The daemon reports guests without leases only periodically, so both views must agree. */
+  /** The daemon reports guests without leases only periodically, so the leases are checked, too. */
   private boolean haveGuestsSettled(DaemonAnswer daemon) {
     return !daemon.problems(ProblemKind.SPLIT_BRAIN).isEmpty()
         || (daemon.problems(ProblemKind.GUEST_WITHOUT_LEASES).isEmpty()
@@ -172,8 +173,8 @@ final class Settling {
   }
 
   /**
-   * Whether the daemon's outlook on an outage is good, and is going to stay so. A host that has
-   * just joined needs nobody's promise only because it has not seen the other hosts renew yet.
+   * Whether the guests would survive an outage. A daemon that has just joined says so too early: it
+   * has not seen the other hosts renew yet, and therefore names no witnesses.
    */
   static boolean isSurvived(Report.Outage outage, boolean hasOthers) {
     return outage.obstacle().isEmpty()

@@ -59,7 +59,8 @@ public final class SetupCommand implements Command {
             "Settings that are correct already stay, so a second run changes nothing. --remove"
                 + " restores the previous configuration.",
             "The exit code is that of \"leasehold status\" at the end: 0 if guests are protected."
-                + " With --dry-run it is 0 if nothing is to be changed, else 1.")
+                + " It is 1 if this host lacks the cluster key that it needs. With --dry-run it is"
+                + " 0 if nothing is to be changed or missing, else 1.")
         .with(options())
         .taking("[DIRECTORY]")
         .example("leasehold setup /mnt/share/leases", "Sets this host up.")
@@ -112,6 +113,9 @@ public final class SetupCommand implements Command {
     SetupHost machine = machine(config.hostName().orElseGet(HostName::current), daemonUser());
     Settling settling = new Settling(machine, leases, terminal);
     Site site = Site.read(machine, files, store);
+    if (!arguments.flag("dry-run") && KeyPart.hasNobodyToAskYet(site, choices)) {
+      site = settling.awaitFounder(site);
+    }
     while (true) {
       printHosts(leases, terminal);
       Plan plan = planOfParts(site, choices, preparation);
@@ -120,7 +124,7 @@ public final class SetupCommand implements Command {
       terminal.print(plan.text());
       if (arguments.flag("dry-run")) {
         Settling.printToDo(plan.toDo(), terminal);
-        return (plan.isEmpty() ? ExitCode.OK : ExitCode.NO).number();
+        return plan.exitCode((plan.isEmpty() ? ExitCode.OK : ExitCode.NO).number());
       }
       if (!isAgreed(plan, arguments, terminal)) {
         return ExitCode.NO.number();
@@ -181,8 +185,8 @@ public final class SetupCommand implements Command {
     if (arguments.flag("dry-run") || !isAgreed(plan, arguments, terminal)) {
       return ExitCode.NO.number();
     }
-    LibvirtPart.requireNobody(
-        leases); // Check again, because the user may have taken long to answer.
+    // Check again, because the user may have taken long to answer.
+    LibvirtPart.requireNobody(leases);
     plan.carryOut(terminal, () -> {});
     terminal.print("Done.\n");
     return ExitCode.OK.number();

@@ -31,8 +31,8 @@ import java.util.UUID;
 
 /**
  * The cluster that this host is to belong to, as the setup finds it. Whoever can write to the store
- * can forge all that is read there, so only {@code isFounder}, which rests on this host's own disk
- * or on a missing lockspace, lets the setup switch HA on.
+ * can forge all that is read there. So the setup switches HA on by default only if {@code
+ * isFounder}, which rests on this host's own disk or on a missing lockspace.
  *
  * @param files this host's configuration
  * @param lockspace empty if the store has none yet
@@ -127,7 +127,10 @@ record Site(
     return lockspace.first().ownerId() == 0 && lockspace.members().isEmpty();
   }
 
-  /** Only a setup creates a lockspace in Leasehold's format, and it marks the store afterwards. */
+  /**
+   * Whether a setup has created the lockspace, and has yet to {@link #mark} the store. Nothing else
+   * creates a lockspace in Leasehold's format.
+   */
   private static boolean isBeingCreated(LockspaceSnapshot lockspace) {
     return isUnused(lockspace) && lockspace.first().hasLeaseholdFormat();
   }
@@ -166,7 +169,8 @@ record Site(
   }
 
   /**
-   * The identity of the cluster comes from the lockspace, because this host may not have joined.
+   * Opens the guest records with the identity in the lockspace, because this host may not have
+   * joined yet.
    */
   private static GuestStore guests(SetupHost machine, LeaseholdConfig config, LeaseStore store) {
     return new GuestStore(

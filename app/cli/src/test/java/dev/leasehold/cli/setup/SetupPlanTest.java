@@ -14,6 +14,7 @@ import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.ondisk.Name;
 import java.io.IOException;
@@ -21,6 +22,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.UUID;
@@ -136,6 +138,104 @@ class SetupPlanTest {
   }
 
   @Test
+  void aHostThatLacksTheKeyItNeedsDoesNotEndWithSuccess() throws Exception {
+    kvm1.setUp();
+    kvm1.publish(1, "alpha");
+    assertThat(kvm2.plan("yes").exitCode(0)).as("no host may be asked").isEqualTo(1);
+    kvm1.publish(1, "kvm1");
+    Plan refused = kvm2.setUp("yes");
+    assertThat(refused.exitCode(0)).isEqualTo(1);
+    assertThat(refused.exitCode(78)).isEqualTo(78);
+    kvm2.answer("-- kvm1 leasehold key export", kvm1.key());
+    assertThat(kvm2.setUp("yes").exitCode(0)).isZero();
+  }
+
+  @Test
+  void aHostWithOnlyDiskLeasesNeedsNoKey() throws Exception {
+    kvm1.setUp("no-ha", "sanlock-format");
+    assertThat(kvm2.plan("yes").exitCode(0)).isZero();
+    kvm1.publish(1, "kvm1");
+    assertThat(kvm2.setUp("yes").exitCode(0)).isZero();
+    assertThat(kvm2.printed()).contains("the cluster key was not fetched");
+    kvm1.site().set(Key.RESTART_GUESTS, "all");
+    assertThat(kvm2.setUp("yes").exitCode(0)).isEqualTo(1);
+    assertThat(kvm2.setUp("yes", "no-ha").exitCode(0)).isZero();
+  }
+
+  @Test
+  void aHostThatComesJustAfterTheFirstOneWaitsForItsJoin() throws Exception {
+    Choices choices = Choices.of(new Arguments(Map.of(), List.of(), List.of()));
+    assertThat(KeyPart.hasNobodyToAskYet(kvm1.site(), choices)).isFalse();
+    kvm1.setUp();
+    assertThat(KeyPart.hasNobodyToAskYet(kvm1.site(), choices)).isFalse();
+    assertThat(KeyPart.hasNobodyToAskYet(kvm2.site(), choices)).isTrue();
+    kvm1.publish(1, "kvm1");
+    assertThat(KeyPart.hasNobodyToAskYet(kvm2.site(), choices)).isFalse();
+  }
+
+  /** The true kvm1 refuses the login of root, as most distributions do. */
+  @Test
+  void aForgedAddressBesideANameThatResolvesIsNotAsked() throws Exception {
+    kvm1.setUp();
+    kvm1.publish(1, "kvm1", "10.0.0.66:7655");
+    kvm2.answer("getent ahosts kvm1", "10.0.0.1 STREAM kvm1\n");
+    assertThat(kvm2.setUp().text()).doesNotContain("10.0.0.66");
+    assertThat(sshOf(kvm2)).singleElement().asString().contains("-- kvm1 ");
+  }
+
+  @Test
+  void aHostInAnotherDomainIsNotOfferedToAPerson() throws Exception {
+    kvm1.setUp();
+    kvm1.publish(1, "kvm1.examp1e.org", "10.0.0.66:7655");
+    kvm1.publish(2, "10.0.0.66");
+    kvm1.publish(3, "alpha.Example.org");
+    kvm1.publish(4, "beta");
+    assertThat(new FakeHost(directory, "kvm2.example.org").plan().text())
+        .contains("fetched with ssh from alpha.Example.org or beta\n");
+  }
+
+  @Test
+  void onCephFsThePlanLengthensTheIoTimeoutAndNamesThePriceOfTheFormat() throws Exception {
+    kvm1.mountAs("ceph");
+    assertThat(kvm1.plan("sanlock-format").text()).doesNotContain("three minutes");
+    assertThat(kvm1.setUp().text())
+        .contains(
+            "* the io timeout of all hosts is 25 s, because on CephFS",
+            "can fail over three minutes later");
+    assertThat(kvm1.site().config().ioTimeout()).isEqualTo(25);
+    assertThat(kvm1.store.lockspace().orElseThrow().first().ioTimeout()).isEqualTo(25);
+    assertThat(kvm1.plan().text()).doesNotContain("io timeout");
+
+    kvm1.site().set(Key.IO_TIMEOUT, "10");
+    assertThat(kvm1.plan().text())
+        .contains("Note: on CephFS", "leasehold settings io_timeout 25")
+        .doesNotContain("* the io timeout");
+  }
+
+  /** The lines are those of ufw 0.36.2. */
+  @Test
+  void onlyAnIncomingRuleOfUfwForThePortCounts() throws Exception {
+    for (String rule :
+        List.of(
+            "7655/udp                   ALLOW OUT   Anywhere",
+            "7655/udp                   ALLOW FWD   Anywhere",
+            "7655/tcp                   ALLOW IN    Anywhere",
+            "Anywhere                   ALLOW IN    7655/udp")) {
+      kvm1.answer("ufw status verbose", UFW + rule + "\n");
+      assertThat(kvm1.plan().text()).as(rule).contains("UDP port 7655 is opened");
+    }
+    for (String rule :
+        List.of(
+            "7655                       ALLOW IN    10.0.0.0/24",
+            "7655/udp on eth1           ALLOW IN    Anywhere",
+            "10.0.0.1 53,7655/udp       ALLOW IN    Anywhere",
+            "7655                       DENY IN     Anywhere")) {
+      kvm1.answer("ufw status verbose", UFW + rule + "\n");
+      assertThat(kvm1.plan().text()).as(rule).doesNotContain("UDP port");
+    }
+  }
+
+  @Test
   void aKeyThatTheStoreDoesNotShowIsNeitherTakenNorPrinted() throws Exception {
     foundCluster();
     String other = ClusterKey.generate().text();
@@ -144,7 +244,7 @@ class SetupPlanTest {
     assertThat(kvm2.setUp().toDo()).hasSize(1);
     assertThat(kvm2.machine.keyFile()).doesNotExist();
     assertThat(kvm2.printed())
-        .contains("are sealed with the key", "its answer is no key")
+        .contains("are sealed with the key", "its answer is not a cluster key")
         .doesNotContain("leasehold-key-1");
 
     kvm2.write("/key", other);
@@ -404,8 +504,8 @@ class SetupPlanTest {
     kvm2.answer("RuntimeWatchdogUSec", "0\n");
     kvm2.write("/dev/watchdog", "");
     assertThat(kvm2.plan().text()).doesNotContain("watchdog");
-    kvm2.answer("is-active sbd.service", "");
-    assertThatThrownBy(() -> kvm2.plan()).hasMessageContaining("sbd");
+    kvm2.open(700, "sbd", "/dev/watchdog0");
+    assertThatThrownBy(() -> kvm2.plan()).hasMessageContaining("sbd (pid 700) uses");
     kvm2.setUp("no-watchdog");
     assertThat(kvm2.plan().isEmpty()).as("a host that is set up is not refused").isTrue();
   }
