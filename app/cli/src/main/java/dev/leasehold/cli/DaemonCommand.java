@@ -167,7 +167,7 @@ final class DaemonCommand implements Command {
       throws BadOption {
     List<Service.Maker> services = new ArrayList<>();
     List<FailoverService> restarts = new CopyOnWriteArrayList<>();
-    // The status page and the commands share one maker, so that they show the same.
+    // The status page and the commands share one StatusMaker, so that they show the same report.
     AtomicReference<Optional<StatusMaker>> made = new AtomicReference<>(Optional.empty());
     Function<DaemonContext, StatusMaker> status =
         context -> {

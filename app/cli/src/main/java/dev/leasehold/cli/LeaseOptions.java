@@ -63,7 +63,10 @@ final class LeaseOptions {
     return Math.max(longest, HostRecord.UNPUBLISHED_FIRE_TIMEOUT);
   }
 
-  /** Returns the watchdog timeout in seconds of this host's files, without the cluster's one. */
+  /**
+   * Returns the watchdog timeout in seconds that this host's files set, ignoring the cluster's
+   * setting.
+   */
   private static int filesFireTimeout(ConfigFiles files, DaemonOptions sanlockConf) {
     ConfigFiles own = files.withoutClusterSettings();
     return own.place(Key.WATCHDOG_FIRE_TIMEOUT).isPresent()

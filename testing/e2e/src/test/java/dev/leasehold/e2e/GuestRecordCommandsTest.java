@@ -3,6 +3,7 @@ package dev.leasehold.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.StoreList;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.key.ClusterKey;
@@ -160,6 +161,9 @@ class GuestRecordCommandsTest {
     store.change(NEW.toString(), it -> it.withHa(Optional.of(false)));
 
     assertThat(leasehold("key", "new", "--stolen").expect(0).out()).contains("guest web: HA off");
+    assertThat(HostRecord.readAll(primary.records()).getFirst().facts().keys())
+        .as("the command returns when the other hosts can see the new key")
+        .isEqualTo(store.keyIds());
     assertThat(store.records()).isEmpty();
     assertThat(store.policy(NEW.toString()).isHaOff()).isTrue();
   }

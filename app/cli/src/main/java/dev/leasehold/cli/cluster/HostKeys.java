@@ -22,7 +22,7 @@ record HostKeys(String host, List<String> keys, boolean isLive, Optional<Instant
 
   /**
    * Returns one entry for each host, sorted by name. A host that was reinstalled or reset leaves
-   * records behind, so of several records with one name, those of a live host count.
+   * records behind, so if several records have one name, the record of a live host counts.
    *
    * @param members the records of the hosts in the primary store, also of those that have left
    * @param offers the offers of the hosts with HA, which remain when a host leaves
@@ -45,7 +45,8 @@ record HostKeys(String host, List<String> keys, boolean isLive, Optional<Instant
   }
 
   /**
-   * A live host's record is newer than its offer, but version 0.2.0 names keys only in the offer.
+   * Merges a host record into this entry. The record of a live host is newer than its offer, but
+   * version 0.2.0 names its keys only in the offer.
    */
   private HostKeys with(HostKeys member) {
     return member.isLive

@@ -4,6 +4,7 @@ package dev.leasehold.cli.cluster;
 import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cli.view.Table;
+import dev.leasehold.cli.view.VisibleEffect;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.key.ClusterKey;
@@ -21,15 +22,12 @@ import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
-import dev.leasehold.console.disk.LeaseDirectory;
-import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonReport;
-import dev.leasehold.console.hostdaemon.DaemonSighting;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.guests.record.GuestStore.Offer;
 import dev.leasehold.lease.Member;
-import dev.leasehold.lease.Timing;
+import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.storage.Reason;
@@ -39,7 +37,6 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -118,6 +115,9 @@ public final class KeyCommand implements Command {
                 "there is no action \"%s\"; the actions are export, import, new and retire"
                     .formatted(Printable.line(action)));
       }
+      if (List.of("import", "new", "retire").contains(action)) {
+        awaitPublished(arguments, terminal);
+      }
       return ExitCode.OK.number();
     } catch (ClusterKeyException e) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, Reason.of(e), e);
@@ -127,6 +127,33 @@ public final class KeyCommand implements Command {
           "the records of the guests cannot be read or written: %s\nRun this again as root, with the lease directory mounted."
               .formatted(Printable.line(Reason.of(e))),
           e);
+    }
+  }
+
+  /** Waits until this host's record names its keys, which "key retire" on other hosts reads. */
+  private static void awaitPublished(Arguments arguments, Terminal terminal) throws IOException {
+    LeaseholdConfig config;
+    try {
+      config = Configuration.read(arguments).config();
+    } catch (Failure e) {
+      return; // A key may be imported on a host whose configuration is still wrong.
+    }
+    List<String> ids = ClusterKey.read(ClusterKey.FILE).ids();
+    String name = config.hostName().orElseGet(HostName::current);
+    LeaseStore primary = LeaseStore.at(HostPorts.system(), config.primary());
+    VisibleEffect.await(primary.path(), _ -> isPublished(primary, name, ids), terminal);
+  }
+
+  /** A host without a record has not joined yet, and publishes its keys when it joins. */
+  static boolean isPublished(LeaseStore primary, String host, List<String> ids) {
+    try {
+      List<HostRecord> own =
+          HostRecord.readAll(primary.records()).stream()
+              .filter(record -> record.name().equals(host))
+              .toList();
+      return own.isEmpty() || own.stream().anyMatch(record -> record.facts().keys().equals(ids));
+    } catch (IOException e) {
+      return true; // The key is changed all the same, and the status reports the storage.
     }
   }
 
@@ -190,16 +217,13 @@ public final class KeyCommand implements Command {
       throws Failure, IOException {
     LeaseholdConfig config = Configuration.read(arguments).config();
     LeaseStore primary = LeaseStore.at(HostPorts.system(), config.primary());
-    Optional<DaemonReport> daemon =
-        DaemonInquiry.ask(
-                new LeaseDirectory(primary.path(), LeaseDirectory.Origin.DAEMON), System.getenv())
-            .said();
-    return hosts(primary, daemon, ClusterKey.read(ClusterKey.FILE).ids(), offers, now);
+    List<String> own = ClusterKey.read(ClusterKey.FILE).ids();
+    return hosts(primary, LiveMembers.askDaemon(primary), own, offers, now);
   }
 
   /**
    * Reads which keys the hosts have. A host that has left the store counts until it is retired,
-   * because it may be rebooting. A member counts as live unless the daemon knows better.
+   * because it may be rebooting.
    *
    * @param own the ids in this host's key file, which its record follows only after some seconds
    */
@@ -210,17 +234,12 @@ public final class KeyCommand implements Command {
       List<Offer> offers,
       Instant now)
       throws IOException {
-    Map<Long, DaemonSighting> seen = daemon.map(DaemonReport::hosts).orElse(Map.of());
+    LiveMembers members = LiveMembers.of(daemon);
     Set<Member> live = new HashSet<>();
     try {
       for (LeaderRecord lease :
           primary.lockspace().map(LockspaceSnapshot::members).orElse(List.of())) {
-        DaemonSighting last = seen.get(lease.ownerId());
-        boolean isUnresponsive =
-            last != null
-                && last.timestamp() == lease.timestamp()
-                && last.changedAgo().compareTo(Timing.longestPause(lease.ioTimeout())) > 0;
-        if (!isUnresponsive && !lease.hasFlag(LeaderRecord.DECLARED_DEAD)) {
+        if (members.has(lease)) {
           live.add(new Member(lease.ownerId(), lease.ownerGeneration()));
         }
       }

@@ -30,14 +30,16 @@ record SettingWait(LeaseholdConfig config, Key key, String value) {
   /** The port to the records of the hosts. */
   @FunctionalInterface
   interface Hosts {
-    /** Reads the hosts that have not left by their names, each with its record if it has one. */
+    /**
+     * Reads the members by their names. Only a live member that publishes a record has one here.
+     */
     Map<String, Optional<HostRecord>> read() throws IOException;
   }
 
   /**
-   * Returns when each host obeys the value or will not do so by itself, or when the patience is
-   * over. A daemon that does not restart itself gets the time to read the setting, so that a
-   * restart which follows at once applies it.
+   * Returns when each host obeys the value or will not do so by itself, or after {@link #PATIENCE}.
+   * For a daemon that does not restart itself, this waits until it has read the setting, so that a
+   * restart by hand right after this command applies the value.
    *
    * @return the hosts as they were read last
    */

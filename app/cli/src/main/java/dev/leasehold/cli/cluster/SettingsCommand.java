@@ -145,7 +145,7 @@ public final class SettingsCommand implements Command {
     return settings.restartGuests().map(Which::of);
   }
 
-  /** Waits until this host has taken the HA that has waited for its new cluster key. */
+  /** Waits until this host applies the cluster's HA, which it could not accept without the key. */
   static void awaitHaAfterImport(Arguments arguments, Terminal terminal) {
     try {
       LeaseholdConfig config = Configuration.read(arguments).config();
@@ -163,15 +163,23 @@ public final class SettingsCommand implements Command {
   private static void awaitHere(SettingWait wait, Terminal terminal) throws Failure {
     String own = wait.config().hostName().orElseGet(HostName::current);
     Map<String, Optional<HostRecord>> here =
-        inCluster(
-            wait.config(),
-            (primary, _) -> wait.await(() -> members(primary, own::equals), terminal));
+        inCluster(wait.config(), (primary, _) -> await(wait, primary, own::equals, terminal));
     terminal.print(wait.laggards(here));
   }
 
-  /** Reads the host records of the lockspace's members whose names pass {@code isNamed}. */
-  private static Map<String, Optional<HostRecord>> members(
-      LeaseStore primary, Predicate<String> isNamed) throws IOException {
+  private static Map<String, Optional<HostRecord>> await(
+      SettingWait wait, LeaseStore primary, Predicate<String> isNamed, Terminal terminal)
+      throws IOException {
+    LiveMembers live = LiveMembers.of(LiveMembers.askDaemon(primary));
+    return wait.await(() -> members(primary, isNamed, live), terminal);
+  }
+
+  /**
+   * Reads the host records of the lockspace's members whose names pass {@code isNamed}. A member
+   * that is not live is listed without its record, because no daemon there applies a setting.
+   */
+  static Map<String, Optional<HostRecord>> members(
+      LeaseStore primary, Predicate<String> isNamed, LiveMembers live) throws IOException {
     Map<String, Optional<HostRecord>> hosts = new TreeMap<>();
     try {
       for (LeaderRecord member :
@@ -179,7 +187,8 @@ public final class SettingsCommand implements Command {
         Optional<HostRecord> record = recordOf(primary, member);
         String name = record.map(HostRecord::name).orElse(HostNames.shown(member.resourceName()));
         if (isNamed.test(name) && !HostNames.isRun(member.resourceName().toString())) {
-          hosts.put(name, record);
+          // A host that was reset may have left a further host id behind.
+          hosts.merge(name, record.filter(_ -> live.has(member)), (a, b) -> a.or(() -> b));
         }
       }
     } catch (LeaseException e) {
@@ -307,8 +316,7 @@ public final class SettingsCommand implements Command {
       LeaseholdConfig config, LeaseStore primary, Key key, ClusterSettings after, Terminal terminal)
       throws IOException {
     SettingWait wait = new SettingWait(config, key, after.values().getOrDefault(key, ""));
-    Map<String, Optional<HostRecord>> hosts =
-        wait.await(() -> members(primary, _ -> true), terminal);
+    Map<String, Optional<HostRecord>> hosts = await(wait, primary, _ -> true, terminal);
     terminal.print(wait.outcome(hosts));
     if (key == Key.FAST_FAILOVER && after.fireTimeout().isPresent()) {
       // One restart applies both, unless the host's watchdog keeps its timeout.

@@ -146,6 +146,7 @@ final class StoreClaims implements AutoCloseable {
   @Override
   public void close() {
     publisher.ifPresent(RunPublisher::close);
+    publisher = Optional.empty();
     engine.ifPresent(LeaseManager::close);
     engine = Optional.empty();
   }

@@ -3,6 +3,7 @@ package dev.leasehold.cli.cluster;
 
 import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.cli.view.StatusText;
+import dev.leasehold.cli.view.VisibleEffect;
 import dev.leasehold.cluster.OutagePreparation;
 import dev.leasehold.cluster.StoreChange;
 import dev.leasehold.cluster.StoreFormat;
@@ -115,7 +116,8 @@ public final class StoresCommand implements Command {
     if (converts) {
       String format = arguments.choice("to", List.of("leasehold", "sanlock"));
       for (LeaseStore store : ClusterStores.named(config, operands.stream().skip(1).findFirst())) {
-        convert(store, StoreFormat.valueOf(format.toUpperCase(Locale.ROOT)), terminal);
+        convertVisibly(
+            store, StoreFormat.valueOf(format.toUpperCase(Locale.ROOT)), config, terminal);
       }
       return ExitCode.OK.number();
     }
@@ -148,14 +150,43 @@ public final class StoresCommand implements Command {
     } finally {
       terminal.endProgress();
     }
+    boolean adds = action.equals("add");
+    VisibleEffect.await(primary.path(), report -> isListed(path, report) == adds, terminal);
     terminal.print(Printable.line(path + outcome) + "\n");
-    if (action.equals("add") && ClusterStores.hasLeaseholdFormat(primary.store())) {
-      convert(
+    if (adds && ClusterStores.hasLeaseholdFormat(primary.store())) {
+      convertVisibly(
           ClusterStores.named(config, Optional.of(path)).getFirst(),
           StoreFormat.LEASEHOLD,
+          config,
           terminal);
     }
     return ExitCode.OK.number();
+  }
+
+  private static boolean isListed(String path, Report report) {
+    return report.stores().stream().anyMatch(store -> store.path().equals(path));
+  }
+
+  private static void convertVisibly(
+      LeaseStore store, StoreFormat format, LeaseholdConfig config, Terminal terminal)
+      throws Failure {
+    convert(store, format, terminal);
+    // The daemon reads the delta leases of the other hosts only when it renews its own.
+    VisibleEffect.await(
+        config.diskLeaseDir(),
+        report ->
+            report.outages().stream()
+                .filter(outage -> outage.store().equals(store.path()))
+                .allMatch(outage -> isConverted(outage, format)),
+        config.timing().renewedWithin(config.ioTimeout()),
+        terminal);
+  }
+
+  /** Whether the daemon reports a store in this format, and no longer asks for its conversion. */
+  private static boolean isConverted(Report.Outage outage, StoreFormat format) {
+    return format == StoreFormat.SANLOCK
+        ? !outage.hasLeaseholdFormat()
+        : outage.hasLeaseholdFormat() && !outage.obstacle().orElse("").contains(OutageText.CONVERT);
   }
 
   /** Says which failovers the removal of a store cancels; empty if it cancels none. */

@@ -172,8 +172,8 @@ public final class RetireCommand implements Command {
    * Names the host for {@link FencedCommand}. A virtual machine leaves a host id behind at each
    * power cut, and its name is then ambiguous, so those host ids are fenced one after the other.
    *
-   * @throws Failure if there are several host ids and nobody confirms each of them, because one may
-   *     belong to another machine of that name, which still has power
+   * @throws Failure if there are several host ids and nobody confirms each of them, because a host
+   *     id may belong to another machine of that name, which still has power
    */
   static String operandToFence(String name, List<Long> hostIds, boolean isUnasked) throws Failure {
     if (hostIds.size() <= 1) {

@@ -67,7 +67,10 @@ public final class GuestsCommand implements Command {
   private static final String MISSING = "GUEST is missing: give the name or the UUID of a guest";
   private static final long LONGEST_PAUSE = 366L * 86_400;
 
-  /** The daemon reads the records for each question, unless it is no member of the store. */
+  /**
+   * The greatest age of a current report. A daemon that has joined reads the records for each
+   * query.
+   */
   private static final Duration CURRENT = Duration.ofSeconds(10);
 
   @Override
@@ -176,8 +179,8 @@ public final class GuestsCommand implements Command {
   /**
    * Lists the guests of the daemon's report.
    *
-   * @return false if the records have to be read: the daemon does not read them, as without HA, or
-   *     only they can tell why the named guest is not listed
+   * @return false if the caller has to read the guest records. That is so if the daemon does not
+   *     read them, as without HA, or if the report lacks the named guest
    * @throws Failure if the records would have to be read, and the storage does not answer
    */
   private static boolean drawReport(
@@ -226,7 +229,7 @@ public final class GuestsCommand implements Command {
   /**
    * Changes a guest, or lists the guests by their records.
    *
-   * @param report gives the states of the listed guests, if the daemon has one
+   * @param report the daemon's report, with the states of the guests; empty if there is none
    */
   private static void carryOut(
       Arguments arguments, LeaseholdConfig config, Optional<Report> report, Terminal terminal)

@@ -22,8 +22,8 @@ public final class VisibleEffect {
   private static final Duration ANSWER = Duration.ofSeconds(3);
   private static final Duration PAUSE = Duration.ofMillis(250);
 
-  /** With {@link #PAUSE}, this covers two of the daemon's longest pauses between reads. */
-  private static final int MOST_QUESTIONS = 40;
+  /** This covers two of the daemon's longest pauses between reads of the records. */
+  private static final Duration PATIENCE = Duration.ofSeconds(10);
 
   private VisibleEffect() {}
 
@@ -39,12 +39,22 @@ public final class VisibleEffect {
    * @param isVisible whether a report shows the change
    */
   public static void await(String store, Predicate<Report> isVisible, Terminal terminal) {
+    await(store, isVisible, Duration.ZERO, terminal);
+  }
+
+  /**
+   * Like {@link #await(String, Predicate, Terminal)}, for a change that takes longer to show.
+   *
+   * @param delay how much longer than usual to wait at most
+   */
+  public static void await(
+      String store, Predicate<Report> isVisible, Duration delay, Terminal terminal) {
     Runnable pause =
         () -> {
           terminal.progress("waiting until this host's daemon reports the change");
           HostPorts.pause().sleep(PAUSE);
         };
-    boolean isShown = await(() -> freshReport(store), isVisible, pause);
+    boolean isShown = await(() -> freshReport(store), isVisible, PATIENCE.plus(delay), pause);
     terminal.endProgress();
     if (!isShown) {
       terminal.say("the change is made, but \"leasehold status\" does not show it yet");
@@ -53,8 +63,11 @@ public final class VisibleEffect {
 
   /** Returns false if the daemon keeps giving reports without the change. */
   static boolean await(
-      Supplier<Optional<Report>> daemon, Predicate<Report> isVisible, Runnable pause) {
-    for (int asked = 0; asked < MOST_QUESTIONS; asked++) {
+      Supplier<Optional<Report>> daemon,
+      Predicate<Report> isVisible,
+      Duration patience,
+      Runnable pause) {
+    for (long asked = 0; asked < patience.dividedBy(PAUSE); asked++) {
       if (daemon.get().map(isVisible::test).orElse(true)) {
         return true;
       }

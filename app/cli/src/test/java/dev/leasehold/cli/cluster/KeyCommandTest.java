@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.cluster;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.cluster.HostFacts;
@@ -89,6 +90,9 @@ class KeyCommandTest {
             .put("fire_timeout", 60)
             .put("key", "old");
     store.records().replace("host-2", new RecordKind("host", 1).encode(record));
+    assertThat(KeyCommand.isPublished(store, "kvm2", List.of("old"))).isTrue();
+    assertThat(KeyCommand.isPublished(store, "kvm2", List.of("new", "old"))).isFalse();
+    assertThat(KeyCommand.isPublished(store, "kvm3", List.of("new"))).as("no record").isTrue();
 
     assertThatThrownBy(() -> retire(store, false))
         .hasMessageContainingAll("lack the new one: kvm2 (off", "retire --force");

@@ -11,12 +11,26 @@ import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.hostdaemon.DaemonSighting;
 import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.Name;
+import java.io.IOException;
+import java.lang.foreign.MemorySegment;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.UUID;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class SettingWaitTest {
   private static SettingWait haOn() throws ConfException {
@@ -44,6 +58,47 @@ class SettingWaitTest {
     assertThat(isOver(host("none", false), 5)).as("until it has read the setting").isFalse();
     assertThat(isOver(host("none", false), 6)).isTrue();
     assertThat(isOver(Optional.empty(), 6)).isTrue();
+  }
+
+  @Test
+  void anUnresponsiveHostIsNamedButNotWaitedFor(@TempDir Path directory) throws Exception {
+    LeaseStore store =
+        LeaseStore.at(
+            HostPorts.system(directory.resolve("state")),
+            StoreAddress.primary(directory.resolve("leases").toString()));
+    store.prepare(UUID.randomUUID(), haOn().config(), _ -> {});
+    store.createLockspace(UUID.randomUUID(), haOn().config());
+    Path file = Path.of(store.address().lockspacePath());
+    byte[] bytes = Files.readAllBytes(file);
+    MemorySegment area = MemorySegment.ofArray(bytes);
+    LeaderRecord lease = LeaderRecord.decode(area, 0).deltaAcquired(1, Name.of("kvm2"), 77, 10);
+    lease.encodeSector(area, 0, 512);
+    Files.write(file, bytes);
+    Fields record =
+        new Fields()
+            .put("generation", lease.ownerGeneration())
+            .put("name", "kvm2")
+            .put("version", "1")
+            .put("watchdog", true)
+            .put("room", 0)
+            .put("fire_timeout", 60)
+            .put("restart_guests", "chosen");
+    store.records().replace("host-1", new RecordKind("host", 1).encode(record));
+
+    Duration waited = Duration.ofSeconds(6);
+    assertThat(haOn().isOver(members(store, 77, 15), waited)).isFalse();
+    assertThat(haOn().isOver(members(store, 77, 300), waited)).isTrue();
+    assertThat(haOn().laggards(members(store, 77, 300))).contains("not in effect yet on kvm2");
+    assertThat(haOn().isOver(members(store, 76, 300), waited)).as("it has renewed").isFalse();
+  }
+
+  /** The members for a daemon that has seen this timestamp of host id 1 for so many seconds. */
+  private static Map<String, Optional<HostRecord>> members(
+      LeaseStore store, long timestamp, int seconds) throws IOException {
+    Duration none = Duration.ZERO;
+    DaemonSighting seen =
+        new DaemonSighting(1, timestamp, true, none, Duration.ofSeconds(seconds), none, none, 60);
+    return SettingsCommand.members(store, _ -> true, new LiveMembers(Map.of(1L, seen)));
   }
 
   @Test

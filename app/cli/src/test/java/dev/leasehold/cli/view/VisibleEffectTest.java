@@ -4,6 +4,7 @@ package dev.leasehold.cli.view;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.console.report.Report;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
@@ -13,7 +14,10 @@ class VisibleEffectTest {
 
   private boolean await(Supplier<Optional<Report>> daemon) {
     return VisibleEffect.await(
-        daemon, report -> report.host().name().equals("changed"), () -> pauses++);
+        daemon,
+        report -> report.host().name().equals("changed"),
+        Duration.ofSeconds(10),
+        () -> pauses++);
   }
 
   private static Optional<Report> report(boolean isChanged) {

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.cluster;
+
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.console.hostdaemon.DaemonReport;
+import dev.leasehold.console.hostdaemon.DaemonSighting;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.LeaderRecord;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Tells the live members of the primary store from the others, without watching them. A member
+ * counts as live unless it is fenced, or this host's daemon has missed its heartbeat.
+ *
+ * @param seen what the daemon has seen of each host id; empty if no daemon runs
+ */
+record LiveMembers(Map<Long, DaemonSighting> seen) {
+  /** Asks this host's daemon about the primary store. */
+  static Optional<DaemonReport> askDaemon(LeaseStore primary) {
+    LeaseDirectory directory = new LeaseDirectory(primary.path(), LeaseDirectory.Origin.DAEMON);
+    return DaemonInquiry.ask(directory, System.getenv()).said();
+  }
+
+  static LiveMembers of(Optional<DaemonReport> daemon) {
+    return new LiveMembers(daemon.map(DaemonReport::hosts).orElse(Map.of()));
+  }
+
+  /** A member that has renewed its delta lease since the daemon was asked is live again. */
+  boolean has(LeaderRecord lease) {
+    DaemonSighting last = seen.get(lease.ownerId());
+    boolean isUnresponsive =
+        last != null
+            && last.timestamp() == lease.timestamp()
+            && last.changedAgo().compareTo(Timing.longestPause(lease.ioTimeout())) > 0;
+    return !isUnresponsive && !lease.hasFlag(LeaderRecord.DECLARED_DEAD);
+  }
+}
