@@ -98,7 +98,7 @@ final class Settling {
           Duration.ofSeconds(6L * config.ioTimeout() + 10),
           daemon -> isWell(daemon) && hasSettled(daemon, config));
     }
-    HostPrograms.Result status = machine.programs().run("leasehold", "status");
+    HostPrograms.Result status = statusOnceOthersAreProtected();
     List<String> guests = joined ? List.of() : LibvirtPart.withoutLeases(leases);
     if (!guests.isEmpty()) {
       terminal.say(
@@ -109,6 +109,27 @@ final class Settling {
     terminal.print((status.out() + status.err()).lines().findFirst().orElse("") + "\n");
     printToDo(plan.toDo().isEmpty() ? missingForHa() : plan.toDo(), terminal);
     return guests.isEmpty() ? plan.exitCode(status.code()) : ExitCode.NO.number();
+  }
+
+  /**
+   * Runs {@code leasehold status}. A playbook sets several hosts up at once, and each of them makes
+   * the whole cluster unprotected between its join and the restart of its libvirt. So this waits
+   * for such hosts, and reports them only if they stay unprotected.
+   */
+  private HostPrograms.Result statusOnceOthersAreProtected() {
+    Predicate<DaemonAnswer> areOthersProtected =
+        daemon -> daemon.problems(ProblemKind.HOST_UNPROTECTED).isEmpty();
+    long end = System.nanoTime() + PATIENCE.toNanos();
+    while (true) {
+      if (!areOthersProtected.test(ask())) {
+        terminal.progress("waiting until libvirt asks for leases on the other hosts, too");
+        await(Duration.ofNanos(end - System.nanoTime()), areOthersProtected);
+      }
+      HostPrograms.Result status = machine.programs().run("leasehold", "status");
+      if (status.code() == 0 || System.nanoTime() > end || areOthersProtected.test(ask())) {
+        return status;
+      }
+    }
   }
 
   static void printToDo(List<String> lines, Terminal terminal) {

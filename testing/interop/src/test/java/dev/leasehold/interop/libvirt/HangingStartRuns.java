@@ -46,9 +46,9 @@ class HangingStartRuns {
 
       cluster.await("a", "a refusal", () -> lab.log("a").contains("web was forgotten while"));
       cluster.await("a", "the end of the start", () -> lab.state("a", "web").equals("shut off"));
-      assertThat(lab.leasehold("b", "guests", "web", "--xml").code())
+      assertThat(lab.leasehold("b", "guests", "web").output())
           .as("the failed restart has not brought the record back")
-          .isNotZero();
+          .contains("guest web was forgotten with --forget");
       assertThat(cluster.processes("web")).isEmpty();
     }
   }
@@ -65,7 +65,7 @@ class HangingStartRuns {
 
       lab.sh("a", "rm /run/hang");
 
-      cluster.await("a", "a refusal", () -> lab.log("a").contains("since guest web was lost"));
+      cluster.await("a", "a refusal", () -> lab.log("a").contains("guest web since it was lost"));
       cluster.await("a", "the end of the start", () -> lab.state("a", "web").equals("shut off"));
       assertThat(cluster.processes("web")).isEmpty();
     }
