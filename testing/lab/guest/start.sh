@@ -4,7 +4,7 @@
 # from the daemon. DISK=cached: through the page cache. Its log is /var/log/guest.
 how=$1 dir=/mnt/share/$2; shift 2
 run=(leasehold run --lease-dir "$dir/leases" --wait 600) leases=() disks=()
-[ "$how" != run ] || run+=(--io-timeout "${N:-5}") # else the daemon does it
+[ "$how" != run ] || run+=(--io-timeout "${N:-5}") # no daemon runs on such a host
 for d in "$@"; do
   image=$dir/${d%=*}.img name=$(printf %s "$dir/${d%=*}.img" | md5sum | cut -c 1-32)
   [ -e "$image" ] || truncate -s 16M "$image"

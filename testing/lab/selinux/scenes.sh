@@ -90,7 +90,7 @@ denied) # The daemon's sockets get the label of any other service, as without th
   ok 'virsh destroy kvm'
   ok 'chcon -t bin_t /usr/lib/leasehold/daemon && systemctl stop virtlockd.socket leasehold-sanlock.socket && systemctl restart leasehold'
   refused 'virsh start kvm' virtlockd-sock 'Permission denied'
-  for command in 'check --accept shared' 'why kvm'; do
+  for command in 'check --accept shared' 'why kvm' status; do
     refused "leasehold $command | tr -s ' \n' ' '; exit \${PIPESTATUS[0]}" 'SELinux keeps guests' unconfined_service_t /usr/lib/leasehold/selinux
   done
   ok 'denials' connectto svirt_t; : >/var/log/audit/audit.log

@@ -261,7 +261,7 @@ public final class Cluster implements AutoCloseable {
 
   /**
    * The settings that a restart of the daemon would apply. The two timeouts are never among them,
-   * because a restart alone changes neither.
+   * because a restart alone applies neither timeout.
    */
   public Set<Key> changedSettings() {
     return settings.changed();
@@ -303,17 +303,18 @@ public final class Cluster implements AutoCloseable {
   }
 
   /**
-   * Suspends the fast failover of this host, or ends that. From its next renewal on, its leases are
-   * valid for 8 io timeouts again, which gives the next daemon time to start.
+   * Suspends or resumes the fast failover of this host. While it is suspended, each renewal makes
+   * this host's leases valid for 8 io timeouts again, which gives the next daemon time to start.
    */
   public void expectRestart(boolean isExpected) {
     stores.all().forEach(member -> member.outages().expectRestart(isExpected));
   }
 
   /**
-   * Returns when this host's record in every joined store has a fire timeout of at least this many
-   * seconds. It keeps that minimum until {@link #retractFireTimeout}. The other hosts need not
-   * confirm anything, because each reads the record after this host's leases have expired.
+   * Publishes a fire timeout of at least this many seconds in every joined store, and waits for
+   * those writes. The records keep that minimum until {@link #retractFireTimeout}. The other hosts
+   * need not confirm anything, because each of them reads the record again before it takes over a
+   * lease of this host.
    *
    * @throws LeaseFailure if a record cannot be written while the host's lease in its store is valid
    */
@@ -330,7 +331,10 @@ public final class Cluster implements AutoCloseable {
     }
   }
 
-  /** Lets this host's records go back to the fire timeout that it obeys, or the cluster sets. */
+  /**
+   * Ends the minimum of {@link #publishFireTimeout}, so that the records have the usual timeout
+   * again.
+   */
   public void retractFireTimeout() {
     settings.retract();
   }

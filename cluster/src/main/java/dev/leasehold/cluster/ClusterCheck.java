@@ -213,7 +213,7 @@ public record ClusterCheck(
           .values()
           .forEach((key, value) -> values.computeIfAbsent(key, _ -> new TreeSet<>()).add(value));
     }
-    if (store.address().identity().isEmpty()) { // An additional store has the same hosts.
+    if (store.address().identity().isEmpty()) { // Only the primary store is compared.
       lackingKeys(hosts).forEach(found::add);
     }
     if (timeouts.stream().anyMatch(timeout -> timeout != config.ioTimeout())) {

@@ -14,7 +14,7 @@ import java.util.Optional;
  * @param isUnprotected whether its libvirt starts guests without leases
  * @param leasesNetworkDisks false if the host starts guests on network disks without their leases,
  *     because it runs version 0.2.0 or uses libvirt's sanlock plugin
- * @param setup empty for a host with version 0.2.0
+ * @param setup what the host's configuration has; empty for a host with version 0.2.0
  * @param keys the ids of its cluster keys, the newest first; none if it has no key, or runs 0.2.0
  */
 public record HostFacts(

@@ -12,12 +12,14 @@ import java.util.Optional;
  * What a daemon publishes about its own configuration. Commands and addresses may contain secrets,
  * so only the names of their keys are published.
  *
- * @param keys those of {@link #COMPARED} that are set in the host's file, in that order
+ * @param keys the keys of {@link #COMPARED} that are set in the host's file, in that order
  * @param restartsItself whether the daemon applies new settings of the cluster without an
  *     administrator
  */
 public record HostSetup(List<Key> keys, boolean restartsItself) {
-  /** The keys that stay in each host's file, and that usually all hosts have if one does. */
+  /**
+   * The keys that stay in each host's file. If one host sets such a key, usually all hosts should.
+   */
   static final List<Key> COMPARED =
       List.of(Key.FENCE_COMMAND, Key.NOTIFY_COMMAND, Key.METRICS_LISTEN);
 
@@ -44,7 +46,10 @@ public record HostSetup(List<Key> keys, boolean restartsItself) {
     };
   }
 
-  /** Reads the fields of a host record; empty for a host with version 0.2.0, which has none. */
+  /**
+   * Reads the setup from a host record; empty for a record of version 0.2.0, which lacks those
+   * fields.
+   */
   static Optional<HostSetup> in(Fields record) throws DamagedRecordException {
     List<String> names = record.all(HAS_KEY);
     List<Key> keys = COMPARED.stream().filter(key -> names.contains(key.text())).toList();

@@ -41,8 +41,8 @@ public record OutageStanding(
   }
 
   /**
-   * Whether the only missing promises are those of hosts that may be dead. Such a host has events
-   * of its own, and soon is no witness any more.
+   * Whether the only missing promises are those of hosts that may be dead. The events about
+   * unresponsive hosts report such a host, and it soon ceases to be a witness.
    */
   public boolean lacksOnlyFailingHosts() {
     List<Long> missing =

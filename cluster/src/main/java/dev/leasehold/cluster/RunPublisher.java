@@ -19,14 +19,15 @@ import java.util.OptionalInt;
 
 /**
  * Drives the {@link HostRegistry} of a member that is no daemon: a {@code leasehold run}, a program
- * with the library, or another command that joins a store by itself. So that member publishes and
- * follows times as a daemon does (docs/decisions/0082-hosts-publish-their-times.md). Thread-safe.
+ * with the library, or another command that joins a store by itself. Such a member publishes its
+ * fire timeout and obeys those of the other members, as a daemon does
+ * (docs/decisions/0082-hosts-publish-their-times.md). Thread-safe.
  */
 public final class RunPublisher implements AutoCloseable {
 
   /**
-   * The pause between two reads while all members renew. No record is needed then, and each of
-   * hundreds of runs would read the records of all others.
+   * The pause between two reads of the records while all members renew. The records matter only for
+   * an unresponsive member, and hundreds of runs would otherwise load the storage.
    */
   private static final Duration QUIET_POLL = Duration.ofMinutes(1);
 
@@ -39,7 +40,10 @@ public final class RunPublisher implements AutoCloseable {
   private final Tasks.Signal closed;
   private volatile OptionalInt clusterFireTimeout = OptionalInt.empty();
 
-  /** Makes an engine wait by the records of a store. Call this before the engine joins it. */
+  /**
+   * Makes an engine obey the fire timeouts in a store's records. Call this before it joins the
+   * store.
+   */
   public RunPublisher(LeaseManager manager, HostSystem host, Tasks tasks, StoreAddress address) {
     this.manager = manager;
     this.host = host;

@@ -38,7 +38,8 @@ final class SettingsFollower {
 
   /**
    * The keys for which this daemon has obeyed a value of the cluster. If such a key is unset, only
-   * a restart brings back the value of the host's files. One round at a time uses this set.
+   * a restart brings back the value of the host's files. The set needs no lock, because {@link
+   * #follow} runs one round at a time.
    */
   private final Set<Key> taken;
 
@@ -62,7 +63,7 @@ final class SettingsFollower {
 
   /**
    * The longest of the cluster's {@code watchdog_fire_timeout}, the value in this host's copy of
-   * the settings, and the pledged one, in seconds; empty if none is set.
+   * the settings, and the timeout of {@link #pledge}, in seconds; empty if none is set.
    */
   OptionalInt fireTimeout() {
     Following now = following;

@@ -142,7 +142,9 @@ final class StoreMembership implements AutoCloseable {
 
   private long retiredDueAt = Long.MIN_VALUE;
 
-  /** When a join last wrote this host's record, which it does after any wait for a former owner. */
+  /**
+   * When a join last wrote this host's delta lease. That write follows any wait for a former owner.
+   */
   private volatile Instant claimedAt = Instant.EPOCH;
 
   /**
@@ -567,7 +569,7 @@ final class StoreMembership implements AutoCloseable {
     return timing.hostDead(before).plus(longestReadBack(before));
   }
 
-  /** The longest time that a join takes after it has written this host's record. */
+  /** The longest time that a join takes after it has written this host's delta lease. */
   private Duration longestReadBack(int before) {
     Timing timing = new Timing(services.config().ioTimeout(), services.fireTimeout());
     return timing.deltaShortDelay(before).plus(timing.renewal()).plusSeconds(10);

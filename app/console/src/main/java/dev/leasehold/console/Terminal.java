@@ -87,7 +87,7 @@ public final class Terminal {
     Optional<LiveTerminal.Size> size =
         out.equals(System.out) && isTerminal(1) ? LiveTerminal.size() : Optional.empty();
     int width = size.map(LiveTerminal.Size::columns).orElse(Integer.MAX_VALUE);
-    // Standard output is flushed with every call, so a long table is printed with one.
+    // Standard output is flushed with every call, so a long table is printed with a single call.
     StringBuilder all = new StringBuilder(text.length());
     text.lines().forEach(line -> all.append(Help.broken(line, width, INDENT)).append('\n'));
     print(all.toString());

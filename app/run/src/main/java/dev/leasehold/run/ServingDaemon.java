@@ -32,8 +32,9 @@ import java.util.function.Supplier;
 
 /**
  * The daemon of this host, Leasehold's or sanlock's, when it has joined the lockspace in a run's
- * lease directory and therefore holds the run's leases. No option overrides that: a run that joins
- * by itself cannot keep its leases through a storage outage, and its watchdog would reset the host.
+ * lease directory and therefore holds the run's leases. No option makes such a run join by itself:
+ * a run that joins by itself cannot keep its leases through a storage outage, and its watchdog
+ * would reset the host.
  *
  * @param socket where the daemon listens
  * @param report the state that the daemon reported

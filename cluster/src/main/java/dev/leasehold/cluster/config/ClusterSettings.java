@@ -82,7 +82,7 @@ public record ClusterSettings(Map<Key, String> values) {
     return record.isEmpty() ? NONE : of(record.get());
   }
 
-  /** Returns the value of each key that a cluster can set, as a configuration has it. */
+  /** Returns a configuration's value for each key that a cluster can set. */
   public static ClusterSettings allOf(LeaseholdConfig config) {
     return new ClusterSettings(
         Map.of(
@@ -218,7 +218,9 @@ public record ClusterSettings(Map<Key, String> values) {
     return new ClusterSettings(next);
   }
 
-  /** Returns a valid value as a host publishes it once it is in effect. */
+  /**
+   * Converts a valid value to the form in which hosts publish it, so that the two can be compared.
+   */
   private static String normalized(Key key, ConfValue parsed, String text) throws ConfException {
     if (key != Key.RESTART_FIRST) {
       return parsed instanceof ConfValue.Whole whole ? Long.toString(whole.value()) : text;

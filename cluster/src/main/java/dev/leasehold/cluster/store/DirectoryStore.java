@@ -54,7 +54,7 @@ final class DirectoryStore extends LeaseStore {
   /** The number of parallel removals that keeps the storage busy. */
   private static final int WIDTH = 32;
 
-  /** Whether a record was found through this object, so that the store is known to be set up. */
+  /** Whether this object has ever found a record, which proves that the store was set up. */
   private volatile boolean hasHadRecords;
 
   DirectoryStore(HostSystem host, StoreAddress address) {
@@ -398,9 +398,10 @@ final class DirectoryStore extends LeaseStore {
   }
 
   /**
-   * Returns the result of a read of records. An empty mount point, or the empty export of a file
-   * server that boots, must not pass for a store whose records were removed. So once records were
-   * found, a read that finds none counts only if the lockspace is still there.
+   * Returns the result of a read of records, or throws if an empty result cannot be trusted. An
+   * empty mount point, or the empty export of a file server that boots, must not be mistaken for a
+   * store whose records were removed. So once records were found, an empty result counts only if
+   * the lockspace is still there.
    */
   private <T> T confirmed(T found, Predicate<T> isEmpty) throws IOException {
     if (!isEmpty.test(found)) {

@@ -75,7 +75,7 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
   public record Plan(List<Finding> findings, Optional<String> work) {}
 
   /**
-   * The lockspace with which a new cluster begins.
+   * Describes the lockspace that is created for a new cluster.
    *
    * @param ioTimeout seconds, recorded for the first join of each host id
    * @param owner the user as whom daemons open lease files, unless that is root. The configured
@@ -218,9 +218,9 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
       throws LeaseFailure;
 
   /**
-   * Does what {@link #prepare} does, and creates the lockspace, unless another host is faster. On a
-   * device, a host that formats it at the same time may still replace the identity within one and a
-   * half io timeouts.
+   * Does what {@link #prepare} does, and creates the lockspace, unless another host is faster. If
+   * another host formats a device at the same time, that host may still replace the lockspace's
+   * identity within one and a half io timeouts.
    *
    * @param progress is told how many percent are done
    */

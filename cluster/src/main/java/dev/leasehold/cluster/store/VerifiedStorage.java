@@ -11,8 +11,9 @@ import java.nio.file.Path;
 
 /**
  * The mounts on which {@code leasehold verify-storage} has passed together with another host. Each
- * host keeps that on its own disk, because the result also depends on how this host has mounted the
- * storage. Another storage at the same mount point does not count. Blocks while the storage hangs.
+ * host keeps this list on its own disk, because the result also depends on how this host has
+ * mounted the storage. Another storage at the same mount point does not count. Blocks while the
+ * storage hangs.
  */
 public record VerifiedStorage(HostSystem host) {
   private static final String TOPIC = "verified-storage";

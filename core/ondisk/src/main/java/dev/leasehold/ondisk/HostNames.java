@@ -112,9 +112,9 @@ public final class HostNames {
   }
 
   /**
-   * Whether two owner names that are shown alike are likely to be of one host's daemon. That does
-   * not hold for a {@code leasehold run}, nor for the ten characters that sanlock's daemon keeps of
-   * a longer host name.
+   * Whether the host name in an owner name is enough to recognize that host's daemon. That does not
+   * hold for a {@code leasehold run}, nor if sanlock's daemon has cut the host name to ten
+   * characters.
    */
   public static boolean identifiesHost(String signed) {
     return !isRun(signed) && (!isCut(signed) || isOfOurs(signed));

@@ -10,9 +10,9 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Finds the shares on which this host follows symbolic links. libvirt follows them as root, and
- * with HA or after an outage, whoever can write to the share can provoke the start of a guest
- * (SECURITY.md). It does not touch the shared storage.
+ * Finds the shares on which this host follows symbolic links. libvirt follows such links as root
+ * when it starts a guest, and whoever can write to the share can provoke a restart by HA or after
+ * an outage (SECURITY.md). This check does not touch the shared storage.
  */
 public final class SymbolicLinkCheck {
   private SymbolicLinkCheck() {}

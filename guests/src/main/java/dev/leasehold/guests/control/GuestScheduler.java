@@ -335,7 +335,7 @@ public final class GuestScheduler {
     return cluster.last();
   }
 
-  /** Returns the snapshot on which {@link #status} rests, however long ago that was read. */
+  /** Returns the snapshot from which {@link #status} was derived, however old that snapshot is. */
   public Optional<ClusterSnapshot> decidedBy() {
     return decidedBy;
   }
@@ -402,7 +402,7 @@ public final class GuestScheduler {
         controllers.values().stream().anyMatch(it -> it.note().autostart().isPresent()));
   }
 
-  /** Names a guest that is being restarted, or whose time until a restart is being counted. */
+  /** Names a guest that is failing over, or that waits for its host to come back. */
   public Optional<String> guestInFailover() {
     Set<GuestState> states = Set.of(GuestState.FAILING_OVER, GuestState.WAITING_FOR_HOST);
     return controllers.values().stream()

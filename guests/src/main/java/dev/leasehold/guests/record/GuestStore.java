@@ -750,8 +750,9 @@ public final class GuestStore implements GuestRecords {
   }
 
   /**
-   * The ids of the keys that the cluster seems to use: those of its sealed default for HA, or else
-   * those of the hosts' offers. Needs no key, so whoever can write to the store can forge the ids.
+   * The ids of the keys that the cluster seems to use: the ids in its sealed default for HA, or
+   * else the ids in the hosts' offers. No seal is verified, so whoever can write to the store can
+   * forge the ids.
    */
   public List<String> claimedKeyIds() throws IOException {
     Set<String> ids = new TreeSet<>(SealedFiles.keyIds(directory, SealedHaRecord.NAME));

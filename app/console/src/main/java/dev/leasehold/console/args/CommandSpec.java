@@ -15,7 +15,8 @@ import java.util.Optional;
  * @param operands names of the operands, e.g. {@code DISK}; an operand in brackets may be left out
  * @param rest what follows {@code --}, e.g. {@code COMMAND [ARG...]}; empty if nothing may follow
  * @param examples command lines with the sentence that says what they do
- * @param obsolete the names of former flags, which old scripts may still give, and no help shows
+ * @param obsolete the names of former flags, which are accepted from old scripts but left out of
+ *     the help
  */
 public record CommandSpec(
     String name,

@@ -40,7 +40,7 @@ public record DaemonReport(
     long askedNanos) {
 
   /**
-   * Returns the state that Leasehold's daemon tells without the sanlock protocol. It has neither
+   * Builds the state of Leasehold's daemon without the sanlock protocol. The result has neither
    * {@link #hosts} nor {@link #held}.
    */
   public static DaemonReport of(
@@ -69,7 +69,9 @@ public record DaemonReport(
         0);
   }
 
-  /** Returns a state that {@link #of} has made, for the lockspace at another path. */
+  /**
+   * Returns this state as for a query of another lockspace. This state must come from {@link #of}.
+   */
   public DaemonReport about(String lockspacePath) {
     return of(hostName, watchdog, lockspaces, resumed, lockspacePath, report.orElseThrow());
   }

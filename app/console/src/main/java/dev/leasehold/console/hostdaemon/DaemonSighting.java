@@ -16,7 +16,7 @@ import java.time.Duration;
  * @param respite how much longer than usual the daemon waits for the host, because of the waiting
  *     times that the host has published for a storage outage
  * @param promised the time that is left of a promise to wait for the host during a storage outage
- * @param fireTimeout the watchdog timeout in seconds by which the daemon waits for the host
+ * @param fireTimeout the watchdog timeout in seconds that the daemon assumes for the host
  */
 public record DaemonSighting(
     long generation,

@@ -116,9 +116,9 @@ public enum ProblemKind {
   STORAGE_OUTAGE(Severity.CRITICAL),
 
   /**
-   * A store has Leasehold's format, but the guests would not survive an outage of its storage. With
-   * the field {@code host}, in either format: those hosts have stopped answering, so that only the
-   * detection of split storage is lost.
+   * A store has Leasehold's format, but the guests would not survive an outage of its storage. If
+   * the problem has the field {@code host}, it means something else, and applies to either format:
+   * those hosts have stopped answering, so that split storage may go undetected.
    */
   OUTAGE_NOT_SURVIVED(Severity.WARNING),
 

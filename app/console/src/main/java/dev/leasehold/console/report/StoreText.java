@@ -7,7 +7,7 @@ import java.util.regex.Pattern;
 
 /**
  * Names lease stores as an administrator knows them, by their paths. The names of their lockspaces
- * belong into details, the log and JSON, and not into a headline or the sentence of an event.
+ * belong in details, the log and JSON, and not in a headline or the sentence of an event.
  */
 public final class StoreText {
   private static final Pattern FILE =

@@ -56,8 +56,8 @@ final class NamedFile {
   private boolean told;
 
   /**
-   * Since when, in boot-time nanoseconds, the checks have had no answer that no outage explains; 0
-   * if the last check had an answer.
+   * Since when, in boot-time nanoseconds, the checks have had no answer; 0 if the last check had an
+   * answer. An outage that the witnesses' promises cover resets this time.
    */
   private long blindSince;
 

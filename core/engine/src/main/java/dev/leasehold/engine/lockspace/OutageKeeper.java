@@ -376,8 +376,9 @@ final class OutageKeeper {
   }
 
   /**
-   * The witnesses, and the hosts that become witnesses once they answer. Those are not asked during
-   * an outage, where their promises would only delay a failover.
+   * The hosts to ask for a promise: the witnesses, and the hosts that become witnesses once they
+   * answer. The latter are not asked during an outage, where their promises would only delay a
+   * failover.
    */
   private Set<Long> toAsk(OutageTerms terms) {
     Set<Long> asked = new TreeSet<>(terms.witnesses());

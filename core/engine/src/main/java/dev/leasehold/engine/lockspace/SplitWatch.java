@@ -240,7 +240,9 @@ final class SplitWatch {
   }
 
   /**
-   * A host that dies stops answering too, so only later renewals, by its own clock, prove a fault.
+   * Judges a host that renews but does not answer. A dead host stops answering too, so only a
+   * renewal long after the last answer proves a fault of the network. Both times are by that host's
+   * clock.
    */
   private Reach reachOfSilent(HostView host) {
     long pause =

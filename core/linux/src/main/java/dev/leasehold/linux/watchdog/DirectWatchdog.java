@@ -121,7 +121,7 @@ public final class DirectWatchdog implements Watchdog {
   /**
    * Changes the fire timeout, also that of a running timer.
    *
-   * @return false if the device refuses that many seconds, and has its former timeout again
+   * @return false if the device refuses the new timeout; the former timeout is then in effect again
    * @throws WatchdogException if a test is about to expire, since setting the timeout restarts the
    *     timer; or if it is not known which of the two timeouts the device has
    */

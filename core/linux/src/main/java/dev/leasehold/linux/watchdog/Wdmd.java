@@ -35,7 +35,7 @@ public final class Wdmd implements Watchdog {
   /** The most bytes that are read of wdmd's list of its clients. */
   private static final int MOST_DUMP = 1 << 20;
 
-  /** A line of that list, for a client whose test is armed. */
+  /** Matches a line in wdmd's list of its clients, if that client's test is armed. */
   private static final Pattern ARMED_CLIENT =
       Pattern.compile("(?m)^client \\d+ name (.*) pid (\\d{1,9}) fd .* expire [1-9]\\d*\\b");
 

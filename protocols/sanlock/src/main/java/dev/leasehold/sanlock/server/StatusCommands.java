@@ -258,7 +258,7 @@ record StatusCommands(ServerContext context) {
       words.add("respite", host.respite().extra().toSeconds());
       words.add("promised", host.respite().promised().toSeconds());
     }
-    if (host.fireTimeout() != Timing.DEFAULT.watchdogFire()) { // Nor is this key.
+    if (host.fireTimeout() != Timing.DEFAULT.watchdogFire()) { // sanlock lacks this key, too.
       words.add("fire_timeout", host.fireTimeout());
     }
     return words.state(WireState.HOST, (int) host.hostId(), host.timestamp(), Name.EMPTY);
