@@ -24,17 +24,13 @@ public final class LockSocket {
   /** The systemd unit of virtlockd. */
   static final String VIRTLOCKD = "virtlockd.service";
 
-  /** The advice for replacing virtlockd by Leasehold. */
-  public static final String REMEDY =
-      "shut down the guests that virtlockd guards, on all hosts that share disks, then run"
-          + " /usr/lib/leasehold/take-over";
-
   /** The finding that virtlockd answers libvirt's lockd driver. */
   public static final Finding VIRTLOCKD_ANSWERS =
       Finding.unsafe(
           Finding.Topic.DAEMON,
           "libvirt asks virtlockd, so its guests here have no leases",
-          REMEDY);
+          "shut down the guests that virtlockd guards, on all hosts that share disks, then run"
+              + " /usr/lib/leasehold/take-over");
 
   private static final Path QEMU = ConfigFiles.LIBVIRT.resolve("qemu.conf");
 
