@@ -26,8 +26,10 @@ import java.util.stream.Stream;
  * has no seal, so only what {@link #acceptedOver} returns may get into that copy.
  *
  * @param values the values by their keys, as a person writes them, without quotes
+ * @param fireTimeoutBeforeFast the {@code watchdog_fire_timeout} in seconds that {@link
+ *     #withFastFailover} has replaced; empty if that key was unset
  */
-public record ClusterSettings(Map<Key, String> values) {
+public record ClusterSettings(Map<Key, String> values, OptionalInt fireTimeoutBeforeFast) {
   /** The keys that a cluster can set. */
   public static final List<Key> KEYS =
       List.of(
@@ -56,6 +58,7 @@ public record ClusterSettings(Map<Key, String> values) {
 
   private static final RecordKind KIND = new RecordKind("settings", 1);
   private static final String PRIMARY = "primary_store";
+  private static final String BEFORE_FAST = "fire_timeout_before_fast_failover";
 
   /** The form of {@code restart_first}, which must fit into a record of a lease device. */
   private static final Pattern GUEST_NAMES = Pattern.compile("[^\\p{Cc}]{0,800}");
@@ -70,6 +73,11 @@ public record ClusterSettings(Map<Key, String> values) {
   /** Copies the map. */
   public ClusterSettings {
     values = Collections.unmodifiableMap(new TreeMap<>(values));
+  }
+
+  /** Creates settings that remember no former watchdog timeout. */
+  public ClusterSettings(Map<Key, String> values) {
+    this(values, OptionalInt.empty());
   }
 
   /**
@@ -98,14 +106,15 @@ public record ClusterSettings(Map<Key, String> values) {
 
   private static ClusterSettings of(Fields fields) throws DamagedRecordException {
     ClusterSettings settings = NONE;
-    for (Key key : KEYS) {
-      try {
+    try {
+      for (Key key : KEYS) {
         settings = settings.with(key, fields.find(key.text()));
-      } catch (ConfException e) {
-        throw new DamagedRecordException(e.words());
       }
+      ClusterSettings former = NONE.with(Key.WATCHDOG_FIRE_TIMEOUT, fields.find(BEFORE_FAST));
+      return new ClusterSettings(settings.values, former.fireTimeout());
+    } catch (ConfException e) {
+      throw new DamagedRecordException(e.words());
     }
-    return settings;
   }
 
   /** Replaces the settings in the records of the primary store. */
@@ -116,6 +125,7 @@ public record ClusterSettings(Map<Key, String> values) {
   private Fields fields() {
     Fields fields = new Fields();
     values.forEach((key, value) -> fields.put(key.text(), value));
+    fireTimeoutBeforeFast.ifPresent(seconds -> fields.put(BEFORE_FAST, seconds));
     return fields;
   }
 
@@ -195,7 +205,7 @@ public record ClusterSettings(Map<Key, String> values) {
     Map<Key, String> next = new HashMap<>(values);
     next.remove(Key.RESTART_GUESTS);
     other.restartGuests().ifPresent(value -> next.put(Key.RESTART_GUESTS, value));
-    return new ClusterSettings(next);
+    return new ClusterSettings(next, fireTimeoutBeforeFast);
   }
 
   /**
@@ -215,7 +225,39 @@ public record ClusterSettings(Map<Key, String> values) {
       }
       next.put(key, normalized(key, parsed, value.get()));
     }
-    return new ClusterSettings(next);
+    return new ClusterSettings(
+        next, key == Key.WATCHDOG_FIRE_TIMEOUT ? OptionalInt.empty() : fireTimeoutBeforeFast);
+  }
+
+  /**
+   * These settings with another {@code fast_failover}, and with the watchdog timeout that suits it.
+   * A fast failover shortens that timeout, and its end restores the former one, unless somebody has
+   * set the timeout in between.
+   *
+   * @param value empty to unset the key
+   * @throws ConfException if the key does not take that value
+   */
+  public ClusterSettings withFastFailover(Optional<String> value) throws ConfException {
+    ClusterSettings next = with(Key.FAST_FAILOVER, value);
+    int fast = OutageSettings.FAST_FIRE_TIMEOUT;
+    int now = fireTimeout().orElse(Integer.MAX_VALUE);
+    boolean isShortened = failsOverFast() && now == fast;
+    if (next.failsOverFast() == isShortened) {
+      return next;
+    }
+    if (isShortened) {
+      return next.with(
+          Key.WATCHDOG_FIRE_TIMEOUT,
+          fireTimeoutBeforeFast.stream().mapToObj(Integer::toString).findAny());
+    }
+    String shorter = Integer.toString(Math.min(now, fast));
+    return new ClusterSettings(
+        next.with(Key.WATCHDOG_FIRE_TIMEOUT, Optional.of(shorter)).values, fireTimeout());
+  }
+
+  /** Whether the cluster sets {@code fast_failover} to 1. */
+  public boolean failsOverFast() {
+    return number(Key.FAST_FAILOVER).orElse(0) != 0;
   }
 
   /**

@@ -5,13 +5,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.cluster.state.RecordDirectory;
+import dev.leasehold.cluster.state.Records;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.NullSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ClusterSettingsTest {
   @TempDir private Path state;
@@ -38,6 +43,40 @@ class ClusterSettingsTest {
     assertThat(member.remarks().toString()).contains("ours:2: watchdog_fire_timeout is ignored");
     assertThat(files("disk_lease_dir = '/mnt/b'" + own).config().watchdogFireTimeout())
         .isEqualTo(90);
+  }
+
+  @ParameterizedTest
+  @NullSource
+  @ValueSource(strings = {"10", "15", "30", "120"})
+  void theEndOfAFastFailoverRestoresTheFormerWatchdogTimeout(@Nullable String former)
+      throws Exception {
+    Records store = RecordDirectory.onStorage(state, 4096);
+    ClusterSettings before =
+        ClusterSettings.NONE.with(Key.WATCHDOG_FIRE_TIMEOUT, Optional.ofNullable(former));
+    assertThat(before.withFastFailover(Optional.of("0")).fireTimeout())
+        .isEqualTo(before.fireTimeout());
+
+    before
+        .withFastFailover(Optional.of("1"))
+        .withFastFailover(Optional.of("1"))
+        .with(Key.REBOOT_WAIT, Optional.of("10"))
+        .write(store);
+    ClusterSettings fast = ClusterSettings.read(store);
+
+    assertThat(fast.fireTimeout()).hasValue(Math.min(15, before.fireTimeout().orElse(60)));
+    assertThat(fast.withFastFailover(Optional.of("0")).fireTimeout())
+        .isEqualTo(before.fireTimeout());
+  }
+
+  @Test
+  void aWatchdogTimeoutThatIsSetDuringAFastFailoverStays() throws Exception {
+    ClusterSettings fast =
+        ClusterSettings.NONE
+            .with(Key.WATCHDOG_FIRE_TIMEOUT, Optional.of("120"))
+            .withFastFailover(Optional.of("1"))
+            .with(Key.WATCHDOG_FIRE_TIMEOUT, Optional.of("30"));
+
+    assertThat(fast.withFastFailover(Optional.empty()).fireTimeout()).hasValue(30);
   }
 
   @Test

@@ -10,7 +10,6 @@ import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.config.OutageSettings;
 import dev.leasehold.cluster.config.RestartPolicy.Which;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.key.ClusterKeyException;
@@ -281,9 +280,10 @@ public final class SettingsCommand implements Command {
     ClusterSettings before = ClusterSettings.read(primary.records());
     ClusterSettings after;
     try {
-      after = before.with(key, Optional.of(value).filter(text -> !text.equals(UNSET)));
-      if (key == Key.FAST_FAILOVER) {
-        after = withFireTimeoutFor(value.equals("1"), after, primary);
+      Optional<String> wanted = Optional.of(value).filter(text -> !text.equals(UNSET));
+      after = key == Key.FAST_FAILOVER ? before.withFastFailover(wanted) : before.with(key, wanted);
+      if (key == Key.FAST_FAILOVER && after.failsOverFast()) {
+        requireFitForFastFailover(primary);
       }
       if (key == Key.RESTART_GUESTS) {
         // The seal comes first, so that no host finds the new value without it.
@@ -371,17 +371,7 @@ public final class SettingsCommand implements Command {
     return key == Key.RESTART_GUESTS && !List.of("none", UNSET).contains(value);
   }
 
-  /**
-   * Adjusts the watchdog timeout to {@code fast_failover}, since it makes up most of a failover's
-   * time.
-   */
-  private static ClusterSettings withFireTimeoutFor(
-      boolean isFast, ClusterSettings settings, LeaseStore primary) throws ConfException, Failure {
-    int fast = OutageSettings.FAST_FIRE_TIMEOUT;
-    int now = settings.fireTimeout().orElse(Integer.MAX_VALUE);
-    if (!isFast) {
-      return now == fast ? settings.with(Key.WATCHDOG_FIRE_TIMEOUT, Optional.empty()) : settings;
-    }
+  private static void requireFitForFastFailover(LeaseStore primary) throws Failure {
     Optional<DeadHostStall> stall = primary.deadHostStall();
     if (stall.isPresent()) {
       throw new Failure(
@@ -395,8 +385,6 @@ public final class SettingsCommand implements Command {
           "fast_failover needs Leasehold's format, and %s has sanlock's\nIf no host runs sanlock's daemon, convert it first: %s"
               .formatted(Printable.line(primary.path()), OutageText.CONVERT));
     }
-    return settings.with(
-        Key.WATCHDOG_FIRE_TIMEOUT, Optional.of(Integer.toString(Math.min(now, fast))));
   }
 
   /**
