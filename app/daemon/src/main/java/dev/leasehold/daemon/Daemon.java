@@ -38,6 +38,8 @@ import dev.leasehold.linux.Signals;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.socket.HandedOver;
 import dev.leasehold.linux.socket.UnixSockets;
+import dev.leasehold.linux.watchdog.WatchdogFacts;
+import dev.leasehold.linux.watchdog.Wdmd;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseFormat;
 import dev.leasehold.ondisk.Name;
@@ -293,7 +295,11 @@ final class Daemon {
     ArmedTimeout armed =
         ArmedTimeout.choose(
             environment.runDirectory(),
-            () -> resumes ? configured : Watchdogs.usableFireTimeout(options, kept),
+            () ->
+                resumes
+                    ? Watchdogs.runningFireTimeout(
+                        options, kept.sockets(), Wdmd.SOCKET, WatchdogFacts.WATCHDOGS)
+                    : Watchdogs.usableFireTimeout(options, kept),
             ofFiles,
             resumes,
             log::warn);

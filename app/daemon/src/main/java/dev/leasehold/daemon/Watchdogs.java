@@ -13,6 +13,7 @@ import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.engine.port.Watchdog.WatchdogException;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.NoWatchdog;
+import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.linux.watchdog.DirectWatchdog;
 import dev.leasehold.linux.watchdog.KernelWatchdog;
 import dev.leasehold.linux.watchdog.WatchdogDevice;
@@ -24,6 +25,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.OptionalInt;
 
 /**
  * The configured watchdog of this host, and the watchdog tests that the previous daemon has left in
@@ -115,8 +117,8 @@ final class Watchdogs implements Restart.FormerTests {
 
   /**
    * Returns the fire timeout in seconds for a daemon that has no lockspace to resume. If the
-   * watchdog refuses a shorter timeout of the cluster, that is the timeout of the host's own files:
-   * the host could otherwise join no store at all.
+   * watchdog refuses a shorter timeout of the cluster, the result is the timeout of the host's own
+   * files, because the host could otherwise join no store at all.
    */
   static int usableFireTimeout(DaemonOptions options, KeptSockets kept) {
     int configured = options.watchdogFireTimeout();
@@ -126,9 +128,44 @@ final class Watchdogs implements Restart.FormerTests {
         : configured;
   }
 
+  /**
+   * Returns the fire timeout in seconds for a daemon that resumes lockspaces without the note of
+   * its predecessor. The running watchdog is asked, because it may have kept a longer timeout than
+   * the configured one, and the daemon publishes the timeout that it obeys.
+   *
+   * @param wdmdSocket usually {@link Wdmd#SOCKET}
+   * @param sysfs usually {@link WatchdogFacts#WATCHDOGS}
+   */
+  static int runningFireTimeout(
+      DaemonOptions options, UnixSockets sockets, Path wdmdSocket, Path sysfs) {
+    int configured = options.watchdogFireTimeout();
+    if (!options.useWatchdog()) {
+      return configured;
+    }
+    if (mayUseWdmd(options)) {
+      try {
+        return Wdmd.fireTimeout(sockets, wdmdSocket).orElse(configured);
+      } catch (SocketTimeoutException e) {
+        return Math.max(configured, options.filesFireTimeout());
+      } catch (IOException e) {
+        // wdmd does not run.
+      }
+    }
+    return options
+        .text(DaemonOption.WATCHDOG_DEVICE)
+        .map(path -> WatchdogFacts.runningTimeout(sysfs, path))
+        .orElse(OptionalInt.empty())
+        .orElse(configured);
+  }
+
+  private static boolean mayUseWdmd(DaemonOptions options) {
+    return options.text(DaemonOption.WATCHDOG_DEVICE).isEmpty()
+        || options.is(DaemonOption.AUTO_WATCHDOG);
+  }
+
   private static boolean refuses(DaemonOptions options, KeptSockets kept, int seconds) {
     Optional<String> path = options.text(DaemonOption.WATCHDOG_DEVICE);
-    if ((path.isEmpty() || options.is(DaemonOption.AUTO_WATCHDOG)) && wdmdListens(kept)) {
+    if (mayUseWdmd(options) && wdmdListens(kept)) {
       try {
         new Wdmd(kept.sockets(), Wdmd.SOCKET, seconds).open("sanlock_:0").close();
         return false;

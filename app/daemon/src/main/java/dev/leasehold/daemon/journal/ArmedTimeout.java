@@ -38,7 +38,7 @@ public final class ArmedTimeout {
      */
     void publish(int seconds) throws LeaseFailure;
 
-    /** Lets the records go back to the timeout that this daemon obeys. */
+    /** Lets later records have the timeout that this daemon obeys again. */
     void retract();
   }
 
@@ -64,14 +64,15 @@ public final class ArmedTimeout {
    * Chooses the fire timeout that this daemon is to obey, and notes it for the next daemon.
    *
    * @param directory the directory of the daemon's run-time files
-   * @param configured returns the timeout in seconds for a host that has no lockspace to resume
+   * @param withoutNote returns the timeout in seconds if there is no lockspace to resume, or no
+   *     usable note
    * @param ofFiles the timeout of this host's own files, without the cluster's settings
    * @param resumes whether this daemon resumes lockspaces of the previous daemon
    * @param warning takes lines for the log
    */
   public static ArmedTimeout choose(
       Path directory,
-      IntSupplier configured,
+      IntSupplier withoutNote,
       int ofFiles,
       boolean resumes,
       Consumer<String> warning) {
@@ -89,9 +90,9 @@ public final class ArmedTimeout {
       }
     } catch (IOException e) {
       warning.accept(unusable(records, e));
-      return new ArmedTimeout(records, configured.getAsInt(), ofFiles);
+      return new ArmedTimeout(records, withoutNote.getAsInt(), ofFiles);
     }
-    ArmedTimeout fresh = new ArmedTimeout(records, configured.getAsInt(), ofFiles);
+    ArmedTimeout fresh = new ArmedTimeout(records, withoutNote.getAsInt(), ofFiles);
     try {
       records.remove(FILE); // so that a failed write leaves no older timeout behind
       fresh.note(fresh.seconds);
@@ -116,9 +117,9 @@ public final class ArmedTimeout {
   }
 
   /**
-   * The timeout in seconds that this host's own files had when it joined. It is the one to which
-   * the host returns if the cluster no longer sets any, because other hosts may still assume it
-   * where nothing is published.
+   * The timeout in seconds that this host's own files had when it joined. The host returns to this
+   * timeout if the cluster no longer sets a timeout. An edit of the files does not count, because
+   * hosts that read no host records may still assume the former value.
    */
   public int ofFiles() {
     return ofFiles;

@@ -4,6 +4,7 @@ package dev.leasehold.linux.watchdog;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.OptionalInt;
 
 /**
  * What sysfs says about a watchdog device. The device is not opened for this, because that would
@@ -25,11 +26,27 @@ public record WatchdogFacts(boolean stoppable, boolean running) {
    * @param device e.g. {@code /dev/watchdog}, which is the first watchdog
    */
   public static WatchdogFacts of(Path watchdogs, String device) {
-    String name = device.substring(device.lastIndexOf('/') + 1);
-    Path facts = watchdogs.resolve(name.equals("watchdog") ? "watchdog0" : name);
+    Path facts = directoryOf(watchdogs, device);
     return new WatchdogFacts(
         !text(facts.resolve("nowayout")).equals("1"),
         text(facts.resolve("state")).equals("active"));
+  }
+
+  /**
+   * Reads the timeout of a device in seconds, with the parameters of {@link #of}.
+   *
+   * @return empty if the timer does not run, or sysfs does not have the timeout
+   */
+  public static OptionalInt runningTimeout(Path watchdogs, String device) {
+    String seconds = text(directoryOf(watchdogs, device).resolve("timeout"));
+    return of(watchdogs, device).running() && seconds.matches("[1-9][0-9]{0,8}")
+        ? OptionalInt.of(Integer.parseInt(seconds))
+        : OptionalInt.empty();
+  }
+
+  private static Path directoryOf(Path watchdogs, String device) {
+    String name = device.substring(device.lastIndexOf('/') + 1);
+    return watchdogs.resolve(name.equals("watchdog") ? "watchdog0" : name);
   }
 
   private static String text(Path file) {

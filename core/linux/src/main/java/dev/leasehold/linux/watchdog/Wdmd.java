@@ -11,8 +11,10 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.OptionalInt;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 
 /**
  * A client of wdmd, the daemon that multiplexes the watchdog device (docs/spec/algorithms.md 6).
@@ -160,6 +162,28 @@ public final class Wdmd implements Watchdog {
         .results()
         .map(line -> new ArmedClient(line.group(1), Integer.parseInt(line.group(2))))
         .toList();
+  }
+
+  /**
+   * Asks wdmd for its fire timeout in seconds, and changes nothing.
+   *
+   * @return empty if wdmd has no timeout yet
+   * @throws IOException if wdmd does not run, or does not answer within {@link #PATIENCE}
+   */
+  public static OptionalInt fireTimeout(UnixSockets sockets, Path socket) throws IOException {
+    try (StreamConnection connection = sockets.connect(socket, PATIENCE)) {
+      connection.write(WdmdMessage.of(WdmdMessage.STATUS).encode(), 0, WdmdMessage.SIZE, PATIENCE);
+      byte[] answer = new byte[WdmdMessage.SIZE];
+      int filled = 0;
+      while (filled < answer.length) {
+        int count = connection.read(answer, filled, answer.length - filled, PATIENCE);
+        if (count < 0) {
+          throw new IOException("wdmd has closed the connection");
+        }
+        filled += count;
+      }
+      return IntStream.of(WdmdMessage.decode(answer).fireTimeout()).filter(it -> it > 0).findAny();
+    }
   }
 
   private StreamConnection connect() throws WatchdogException {

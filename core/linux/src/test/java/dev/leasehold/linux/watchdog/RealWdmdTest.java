@@ -101,6 +101,7 @@ class RealWdmdTest {
       assertThat(Wdmd.armedClients(sockets, socket))
           .containsExactly(
               new Wdmd.ArmedClient("sanlock_LS:1", (int) ProcessHandle.current().pid()));
+      assertThat(Wdmd.fireTimeout(sockets, socket)).hasValue(60);
       test.clear();
       assertThat(Wdmd.armedClients(sockets, socket)).isEmpty();
       test.close();
