@@ -38,7 +38,7 @@ public final class ClusterService implements Service {
   private final Cluster cluster;
   private final OutageReporter outages;
   private final AtomicBoolean hasBegun = new AtomicBoolean();
-  private volatile OtherWatchdogClients watchdogClients = OtherWatchdogClients.NONE;
+  private final OtherWatchdogClients watchdogClients;
   private volatile boolean closed;
 
   /**
@@ -74,7 +74,8 @@ public final class ClusterService implements Service {
     this.cluster =
         new Cluster(
             context.manager(), host, context.tasks(), config, facts, witnesses, sealed, log());
-    this.outages = new OutageReporter(context, config, cluster, witnesses, () -> watchdogClients);
+    this.watchdogClients = OtherWatchdogClients.of(context);
+    this.outages = new OutageReporter(context, config, cluster, witnesses, watchdogClients);
   }
 
   /** Returns the cluster. */
@@ -129,7 +130,7 @@ public final class ClusterService implements Service {
 
   private void pollWatchdogClients() {
     while (!closed) {
-      watchdogClients = OtherWatchdogClients.find(context, cluster.outages());
+      watchdogClients.poll(cluster.outages());
       context.tasks().sleep(WATCHDOG_POLL);
     }
   }

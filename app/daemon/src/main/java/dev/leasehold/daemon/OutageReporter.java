@@ -24,7 +24,6 @@ import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -38,7 +37,7 @@ final class OutageReporter implements LeaseListener {
   private final LeaseholdConfig config;
   private final Cluster cluster;
   private final WitnessSocket socket;
-  private final Supplier<OtherWatchdogClients> watchdogClients;
+  private final OtherWatchdogClients watchdogClients;
   private final ProtectionEvents protection;
 
   OutageReporter(
@@ -46,14 +45,18 @@ final class OutageReporter implements LeaseListener {
       LeaseholdConfig config,
       Cluster cluster,
       WitnessSocket socket,
-      Supplier<OtherWatchdogClients> watchdogClients) {
+      OtherWatchdogClients watchdogClients) {
     this.context = context;
     this.config = config;
     this.cluster = cluster;
     this.socket = socket;
     this.watchdogClients = watchdogClients;
     this.protection =
-        new ProtectionEvents(context.events(), config.timing(), config.outages().tolerance());
+        new ProtectionEvents(
+            context.events(),
+            config.timing(),
+            config.outages().tolerance(),
+            watchdogClients::areKnown);
   }
 
   /**
@@ -120,9 +123,9 @@ final class OutageReporter implements LeaseListener {
   }
 
   /**
-   * The problem that an outage would stop the guests, or else that a split of the storage would no
-   * longer be detected. A host that has never answered is only worth a note, because a site need
-   * not open the port, and may have hosts with sanlock or version 0.2.0.
+   * Returns the problem that an outage would stop the guests, or else that a split of the storage
+   * would no longer be detected. A host that has never answered is only worth a note, because a
+   * site need not open the port, and may have hosts with sanlock or version 0.2.0.
    */
   private Optional<Problem> lostProtection(OutageStanding standing) {
     Problem problem =
@@ -139,17 +142,27 @@ final class OutageReporter implements LeaseListener {
                     .map(hosts -> problem.with(Field.HOST, hosts).because(noAnswerFrom(hosts))));
   }
 
-  /** What follows from the live hosts that do not answer, and what to do. */
+  /** The limits of the protection that are no problems by themselves. */
   private Optional<String> note(OutageStanding standing) {
-    List<String> silent = standing.namesOf(PeerView::isUnreachable);
-    if (silent.isEmpty()) {
+    Optional<String> onWatchdog =
+        watchdogClients
+            .noteOn(standing.store().lockspacePath())
+            .filter(_ -> standing.view().survivesOutage());
+    return Stream.concat(noteOnUnreachableHosts(standing).stream(), onWatchdog.stream())
+        .reduce((first, second) -> first + "; " + second);
+  }
+
+  /** What follows from the live hosts that do not answer, and what to do. */
+  private Optional<String> noteOnUnreachableHosts(OutageStanding standing) {
+    List<String> unreachable = standing.namesOf(PeerView::isUnreachable);
+    if (unreachable.isEmpty()) {
       return Optional.empty();
     }
     if (standing.view().terms().isPresent() && !standing.view().survivesOutage()) {
       // The obstacle already says what to do.
       return Optional.of(
           "split storage may go undetected too, because no answer comes from "
-              + String.join(", ", silent));
+              + String.join(", ", unreachable));
     }
     Set<Long> witnesses = standing.view().terms().map(OutageTerms::witnesses).orElse(Set.of());
     List<String> leftOut =
@@ -161,7 +174,7 @@ final class OutageReporter implements LeaseListener {
                 .formatted(String.join(", ", leftOut));
     return Optional.of(
         "split storage may go undetected%s: %s"
-            .formatted(slow, noAnswerFrom(String.join(", ", silent))));
+            .formatted(slow, noAnswerFrom(String.join(", ", unreachable))));
   }
 
   /**
@@ -207,7 +220,7 @@ final class OutageReporter implements LeaseListener {
   private Optional<String> obstacle(OutageStanding standing) {
     OutageView view = standing.view();
     if (view.survivesOutage()) {
-      return watchdogClients.get().obstacleTo(standing.store().lockspacePath());
+      return watchdogClients.obstacleTo(standing.store().lockspacePath());
     }
     return Optional.of(
         view.terms().isPresent() ? withoutPromise(standing) : withoutTerms(standing));

@@ -16,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 
 /**
  * Records as events that this host has lost its protection against an outage or a split of the
@@ -29,23 +30,27 @@ final class ProtectionEvents {
   private final EventLog events;
   private final Duration patience;
   private final boolean toleratesOutages;
+  private final BooleanSupplier areWatchdogClientsKnown;
 
   /** Since when each lockspace has lacked its protection, in boot-time nanoseconds. */
   private final Map<Name, Long> lostSince = new ConcurrentHashMap<>();
 
   /**
    * @param tolerance the setting {@code outage_tolerance}
+   * @param areWatchdogClientsKnown see {@link OtherWatchdogClients#areKnown}
    */
-  ProtectionEvents(EventLog events, Timing timing, Duration tolerance) {
+  ProtectionEvents(
+      EventLog events, Timing timing, Duration tolerance, BooleanSupplier areWatchdogClientsKnown) {
+    this.areWatchdogClientsKnown = areWatchdogClientsKnown;
     this.toleratesOutages = tolerance.isPositive();
     this.events = events;
     this.patience = Collections.max(List.of(timing.renewalFail(), LEAST_PATIENCE));
   }
 
   /**
-   * Takes the state of one store.
+   * Records the event that is due for one store, after a renewal in that store.
    *
-   * @param loss the problem that the report has for that state
+   * @param loss the problem that the daemon's report has about the protection of that store
    * @param now the boot-time clock in nanoseconds
    */
   void observe(OutageStanding standing, Report.Outage outlook, Optional<Problem> loss, long now) {
@@ -60,8 +65,9 @@ final class ProtectionEvents {
     }
     boolean survives = standing.view().survivesOutage();
     boolean isToSurvive = toleratesOutages && standing.view().hasLeaseholdFormat();
-    // A host that has just joined has no problem yet, and no protection either.
-    if (loss.isEmpty() && (survives || !isToSurvive)) {
+    // A daemon that has just started has found no problem yet, which does not prove the protection.
+    boolean isProtected = survives && areWatchdogClientsKnown.getAsBoolean();
+    if (loss.isEmpty() && (isProtected || !isToSurvive)) {
       events.storageProtectionBack(
           lockspace,
           standing.namesOf(

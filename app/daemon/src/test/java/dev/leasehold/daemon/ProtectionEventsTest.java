@@ -32,7 +32,8 @@ class ProtectionEventsTest {
 
   private final List<String> lines = new ArrayList<>();
   private final EventLog log = new EventLog(new LinuxClock(), (_, line) -> lines.add(line));
-  private ProtectionEvents events = new ProtectionEvents(log, Timing.DEFAULT, TOLERANCE);
+  private boolean areWatchdogClientsKnown = true;
+  private ProtectionEvents events = newDaemon();
   private Duration now = Duration.ZERO;
 
   /** The state of a host beside kvm2, which is its witness if there are terms. */
@@ -76,8 +77,12 @@ class ProtectionEventsTest {
     }
   }
 
+  private ProtectionEvents newDaemon() {
+    return new ProtectionEvents(log, Timing.DEFAULT, TOLERANCE, () -> areWatchdogClientsKnown);
+  }
+
   private void restartDaemon() {
-    events = new ProtectionEvents(log, Timing.DEFAULT, TOLERANCE);
+    events = newDaemon();
   }
 
   @Test
@@ -89,6 +94,19 @@ class ProtectionEventsTest {
     assertThat(lines).singleElement().asString().contains("event=storage_protection_lost", "kvm2");
 
     renew(3, standing(true, true, Reach.ANSWERS), Optional.empty());
+    assertThat(lines).hasSize(2).last().asString().contains("event=storage_protection_back");
+  }
+
+  @Test
+  void aNewDaemonDoesNotEndTheLossBeforeItKnowsTheClientsOfTheWatchdog() {
+    renew(10, standing(true, true, Reach.ANSWERS), LOSS);
+    restartDaemon();
+    areWatchdogClientsKnown = false;
+    renew(3, standing(true, true, Reach.ANSWERS), Optional.empty());
+    assertThat(lines).singleElement().asString().contains("event=storage_protection_lost");
+
+    areWatchdogClientsKnown = true;
+    renew(1, standing(true, true, Reach.ANSWERS), Optional.empty());
     assertThat(lines).hasSize(2).last().asString().contains("event=storage_protection_back");
   }
 
