@@ -3,7 +3,6 @@ package dev.leasehold.daemon;
 
 import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.config.Key;
-import dev.leasehold.cluster.config.OutageSettings;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.console.report.Problem;
@@ -13,7 +12,6 @@ import dev.leasehold.engine.LockspaceState;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.port.Watchdog.WatchdogException;
-import dev.leasehold.lease.Timing;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.EnumSet;
@@ -29,12 +27,9 @@ import java.util.function.Supplier;
  */
 final class RestartSite implements SelfRestart.Site {
   /**
-   * The shortest timeout of a watchdog device, in seconds, with which the daemon restarts itself.
-   * Nobody feeds the device during a restart.
+   * How many io timeouts a lease must still be valid for a restart. A lease that is renewed in time
+   * always has 6 left.
    */
-  private static final int SHORTEST_FOR_A_RESTART = OutageSettings.FAST_FIRE_TIMEOUT;
-
-  /** A lease that is renewed in time is always valid for 6 more io timeouts. */
   private static final long IO_TIMEOUTS_FOR_A_RESTART = 5;
 
   /** A thread that waits in the kernel for longer than this counts as hanging. */
@@ -107,12 +102,12 @@ final class RestartSite implements SelfRestart.Site {
     if (end.hasBegun()) {
       return Optional.of("it was told to end");
     }
-    return Optional.of("its watchdog fires after only " + armed.seconds() + " s")
-        .filter(_ -> isTooShort(armed.seconds()));
+    return rules().whyNoRestart();
   }
 
-  private boolean isTooShort(int fireTimeout) {
-    return watchdogs.guard() == ResetKind.DEVICE && fireTimeout < SHORTEST_FOR_A_RESTART;
+  private FireTimeoutRules rules() {
+    ResetKind watchdog = watchdogs.usesWdmd() ? ResetKind.WDMD : watchdogs.guard();
+    return new FireTimeoutRules(watchdog, armed.seconds(), armed.ofFiles());
   }
 
   @Override
@@ -146,6 +141,11 @@ final class RestartSite implements SelfRestart.Site {
           || space.lastResult().isPresent()
           || OrderlyEnd.hangs(space.lastResult(), space.lastSuccess(), space.lastAttempt(), now)) {
         return Optional.of("this host cannot renew its lease in " + path);
+      }
+      // Before its first renewal, a new daemon would overlook hosts that run sanlock or are
+      // overdue.
+      if (context.manager().lockspaces().hostsIfKnown(space.spec().name()).isEmpty()) {
+        return Optional.of("this host has not read the heartbeats in " + path + " yet");
       }
     }
     return Optional.empty();
@@ -186,7 +186,9 @@ final class RestartSite implements SelfRestart.Site {
     return cluster().isEmpty() ? armed.seconds() : clusterFireTimeout().orElse(armed.ofFiles());
   }
 
-  /** The new timeout that the watchdog is to get with the next restart, if it can. */
+  /**
+   * The new timeout that the watchdog gets with the next restart; empty if it keeps its timeout.
+   */
   private OptionalInt nextFireTimeout() {
     int wanted = wantedFireTimeout();
     return wanted == armed.seconds() || whyKept(wanted).isPresent()
@@ -198,27 +200,17 @@ final class RestartSite implements SelfRestart.Site {
   private Optional<String> whyKept(int wanted) {
     if (wanted == refused) {
       return Optional.of(
-          "the watchdog device refuses "
-              + wanted
-              + " s, so this host needs another driver for that");
+          "the watchdog device refuses " + wanted + " s; only another driver can change that");
     }
-    if (watchdogs.usesWdmd()) {
-      return Optional.of(
-          "wdmd keeps its timeout while it guards a lease, and that of sanlock 3.8.5 always does;"
-              + " watchdog = \"device\" has neither limit");
-    }
-    if (isTooShort(wanted)) {
-      return Optional.of(wanted + " s are too short for a restart of the daemon");
-    }
-    int assumed = Math.min(armed.ofFiles(), Timing.DEFAULT.watchdogFire());
-    if (wanted > Math.max(armed.seconds(), assumed) && !doAllHostsReadRecords()) {
-      return Optional.of("some hosts would not learn that they must wait for " + wanted + " s");
-    }
-    return Optional.of("the daemon does not restart itself")
-        .filter(_ -> whyOnlyByHand().isPresent());
+    return rules()
+        .whyKept(wanted, this::doAllHostsReadRecords)
+        .or(() -> whyOnlyByHand().map(why -> "the daemon does not restart itself, because " + why));
   }
 
-  /** Nothing is published in the lockspaces of clients such as lvmlockd. */
+  /**
+   * Hosts publish their timeouts only in stores, and not in the lockspaces of clients such as
+   * lvmlockd.
+   */
   private boolean doAllHostsReadRecords() {
     return lockspaces().stream().allMatch(it -> StoreAddress.isStore(it.spec().name().toString()))
         && cluster().filter(Cluster::doAllHostsPublish).isPresent();

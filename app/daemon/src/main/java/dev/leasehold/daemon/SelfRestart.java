@@ -63,8 +63,8 @@ final class SelfRestart {
     boolean isHostShuttingDown();
 
     /**
-     * Makes the leases last for 8 io timeouts after a renewal, in spite of a fast failover, or ends
-     * that.
+     * Suspends the fast failover while a restart is expected, so that each renewal makes the leases
+     * valid for 8 io timeouts.
      */
     void expectRestart(boolean isExpected);
 
@@ -117,7 +117,10 @@ final class SelfRestart {
     }
   }
 
-  /** Restarts the daemon if that is wanted and safe now, and otherwise returns what waits. */
+  /**
+   * Restarts the daemon if that is wanted and safe now, and returns a problem for each change that
+   * waits for the restart.
+   */
   List<Problem> poll() {
     Set<Key> keys = EnumSet.noneOf(Key.class);
     keys.addAll(site.changedSettings());
@@ -146,7 +149,7 @@ final class SelfRestart {
     return List.copyOf(waiting);
   }
 
-  /** Takes the next step towards a restart, and says what happens now. */
+  /** Takes the next step towards a restart, and returns the outlook for the report. */
   private String restart(String cause) {
     Optional<String> byHand = site.whyOnlyByHand().or(this::tooOften);
     if (byHand.isPresent()) {
@@ -184,7 +187,7 @@ final class SelfRestart {
                 .formatted(inARow));
   }
 
-  /** Counts the coming restart, and says why if that fails. */
+  /** Notes the number of the coming restart for the next daemon, and says why if that fails. */
   private Optional<String> count() {
     try {
       run.replace(FILE, KIND.encode(new Fields().put(COUNT, inARow + 1)));

@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -28,7 +29,7 @@ class SelfRestartRuns {
     private final Process guest;
     private Cli daemon;
 
-    Host(Sandbox machine, int hostId, ClusterKey key) throws Exception {
+    Host(Sandbox machine, int hostId, Optional<ClusterKey> key) throws Exception {
       this.machine = machine;
       this.hostId = hostId;
       String name = "kvm" + hostId;
@@ -42,10 +43,16 @@ class SelfRestartRuns {
               "witness_listen = \"127.0.0.1:0\"");
       Path directory = Files.createDirectory(machine.directory().resolve(name));
       this.file = Files.copy(host.configuration(), directory.resolve("leasehold.conf"));
-      key.write(directory.resolve("cluster.key"));
+      if (key.isPresent()) {
+        receive(key.get());
+      }
       this.daemon = startDaemon(machine, file);
       this.guest = host.process();
       assertThat(host.start("guest" + hostId, guest, machine.disk(name + ".raw"))).isEmpty();
+    }
+
+    void receive(ClusterKey key) throws IOException {
+      key.write(file.resolveSibling("cluster.key"));
     }
 
     private static Cli startDaemon(Sandbox machine, Path file) throws Exception {
@@ -62,6 +69,12 @@ class SelfRestartRuns {
           .orElse(0);
     }
 
+    String status() throws Exception {
+      Cli status = machine.startWith(file, "status");
+      int _ = status.code();
+      return status.out();
+    }
+
     void restartsItself() throws Exception {
       daemon.awaitErr("exiting for a restart").expect(0);
       assertThat(shortTime()).as("the time for the restart").isEqualTo(8 * IO_TIMEOUT);
@@ -72,7 +85,7 @@ class SelfRestartRuns {
   @Test
   void haAndFastFailoverAreOneCommandEach() throws Exception {
     try (Sandbox box = Sandbox.create(IO_TIMEOUT)) {
-      ClusterKey key = ClusterKey.generate();
+      Optional<ClusterKey> key = Optional.of(ClusterKey.generate());
       List<Host> hosts = List.of(new Host(box, 1, key), new Host(box.otherMachine("two"), 2, key));
       box.startWith(hosts.getFirst().file, "stores", "convert", "--to", "leasehold").expect(0);
       awaitShortTime(hosts, 8 * IO_TIMEOUT);
@@ -86,6 +99,37 @@ class SelfRestartRuns {
       change(hosts, "settings", "fast_failover", "0");
       assertThat(fireTimeouts(box)).containsExactly(60, 60);
       assertThat(hosts).allMatch(host -> host.guest.isAlive());
+    }
+  }
+
+  @Test
+  void aKeyThatArrivesInItsFileSwitchesHaOn() throws Exception {
+    try (Sandbox box = Sandbox.create(IO_TIMEOUT)) {
+      ClusterKey key = ClusterKey.generate();
+      Host first = new Host(box, 1, Optional.of(key));
+      Host second = new Host(box.otherMachine("two"), 2, Optional.empty());
+      box.startWith(first.file, "stores", "convert", "--to", "leasehold").expect(0);
+      awaitShortTime(List.of(first, second), 8 * IO_TIMEOUT);
+      Cli command = box.startWith(first.file, "ha", "on");
+      first.restartsItself();
+      second.daemon.await(
+          "the refusal of HA",
+          () -> second.status().contains("ignores the cluster's restart_guests"));
+      assertThat(second.daemon.err()).doesNotContain("exiting for a restart");
+
+      second.receive(key);
+
+      second.restartsItself();
+      Waiting.until(
+          "HA on both hosts",
+          Cli.PATIENCE,
+          () -> records(box).stream().filter(HostRecord::hasFailover).count() == 2);
+      Waiting.until(
+          "the promise of kvm1",
+          Cli.PATIENCE,
+          () -> second.status().contains("kvm1 promises to wait"));
+      assertThat(second.guest.isAlive()).isTrue();
+      command.expect(0);
     }
   }
 
@@ -107,9 +151,10 @@ class SelfRestartRuns {
   }
 
   private static List<Integer> fireTimeouts(Sandbox box) throws IOException {
-    return HostRecord.readAll(RecordDirectory.onStorage(box.leases().resolve(".leasehold"), 4096))
-        .stream()
-        .map(HostRecord::fireTimeout)
-        .toList();
+    return records(box).stream().map(HostRecord::fireTimeout).toList();
+  }
+
+  private static List<HostRecord> records(Sandbox box) throws IOException {
+    return HostRecord.readAll(RecordDirectory.onStorage(box.leases().resolve(".leasehold"), 4096));
   }
 }
