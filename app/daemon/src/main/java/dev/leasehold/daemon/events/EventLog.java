@@ -301,8 +301,9 @@ public final class EventLog implements LeaseListener {
   }
 
   /**
-   * Records that a host is unresponsive, which the failover has found by a read of its own. The
-   * engine would find that only at this host's next renewal.
+   * Records that a host is unresponsive. The failover service calls this after its own read of the
+   * lockspace, because the engine would notice the missing heartbeat only at this host's next
+   * renewal.
    */
   public void hostUnresponsive(Name lockspace, Member member) {
     engine.stream()
@@ -386,8 +387,8 @@ public final class EventLog implements LeaseListener {
   }
 
   /**
-   * Records that an outage or a split of the storage would not be handled, unless the last event
-   * says the same.
+   * Records that an outage would stop the guests, or that split storage would go undetected, unless
+   * the last event says the same.
    *
    * @param hosts the hosts that have stopped answering
    */
@@ -398,13 +399,13 @@ public final class EventLog implements LeaseListener {
   }
 
   /**
-   * Records the end of {@link #storageProtectionLost}, if this or an earlier daemon has begun it,
-   * and none of the hosts that it names is still silent.
+   * Records that the protection is back, if this or an earlier daemon has recorded {@link
+   * #storageProtectionLost}, and none of the hosts that this event names is still unreachable.
    */
-  public void storageProtectionBack(Name lockspace, List<String> silentHosts, String words) {
+  public void storageProtectionBack(Name lockspace, List<String> unreachableHosts, String words) {
     open(DaemonEvent.protection(lockspace.toString()))
         .map(lost -> List.of(lost.facts().getOrDefault("hosts", "").toString().split(" ", -1)))
-        .filter(named -> silentHosts.stream().noneMatch(named::contains))
+        .filter(named -> unreachableHosts.stream().noneMatch(named::contains))
         .ifPresent(_ -> add(EventName.STORAGE_PROTECTION_BACK, lockspace, words));
   }
 
@@ -446,8 +447,18 @@ public final class EventLog implements LeaseListener {
           add(
               EventName.LOCKSPACE_LEFT,
               lockspace,
-              "this host leaves lockspace " + lockspace + ", as it was asked to");
+              "this host leaves lockspace " + lockspace + ifMissing(lockspace));
     }
+  }
+
+  /** Returns a clause for a lockspace whose file is missing, and otherwise an empty string. */
+  private String ifMissing(Name lockspace) {
+    return engine.stream()
+        .flatMap(manager -> manager.lockspaces().all().stream())
+        .filter(view -> view.spec().name().sameName(lockspace) && view.missing())
+        .map(view -> ", whose file is missing at " + Facts.store(view.spec()))
+        .findAny()
+        .orElse("");
   }
 
   // ---- this host's guests ----

@@ -22,11 +22,13 @@ import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.lease.HoldMode;
+import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.linux.NoWatchdog;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.testkit.Waiting;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -152,6 +154,22 @@ class EventsOfAnEngineTest {
               + " holder=\"guest web1\" msg=");
     }
     assertThat(lines).filteredOn(line -> line.contains("event=lease_taken_over")).hasSize(1);
+  }
+
+  /** A NAS that boots may show an empty directory, and a host without guests then leaves. */
+  @Test
+  void aLockspaceThatIsLeftBecauseItsFileIsMissing() throws Exception {
+    LeaseManager manager = manager("kvm1");
+    new EventLog(new LinuxClock(), (_, line) -> lines.add(line)).follow(manager);
+    join(manager, dir, 1);
+    Files.move(dir.resolve("ls"), dir.resolve("hidden"));
+    Waiting.until(
+        "the missing file", PATIENCE, () -> manager.lockspaces().all().getFirst().missing());
+
+    manager.lockspaces().removeLockspace(manager.lockspaces().all().getFirst().spec(), true);
+
+    await("event=lockspace_left");
+    assertThat(lines).anyMatch(it -> it.contains("lockspace LS, whose file is missing at " + dir));
   }
 
   @Test
