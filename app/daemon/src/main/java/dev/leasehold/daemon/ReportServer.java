@@ -33,8 +33,8 @@ import java.util.function.Supplier;
 /**
  * Serves the daemon's report at a Unix socket (docs/reference/report.md). A client connects,
  * receives the report as one line of JSON, and then sees the end of the stream. Scripts get the
- * {@link Report}, and send nothing. Commands get the {@link FullReport} at a socket of its own,
- * after a question ({@link StatusSocket}).
+ * {@link Report}, and send nothing. Commands get the {@link FullReport} at another socket, after
+ * they have sent a request ({@link StatusSocket}).
  *
  * <p>Each client is served on a platform thread of its own and for a limited time. A client that
  * does not read therefore delays neither renewals nor other clients.
@@ -43,8 +43,11 @@ final class ReportServer implements AutoCloseable {
   /** The most clients that are served at once. Further clients wait in the backlog. */
   private static final int MAX_CLIENTS = 32;
 
-  /** The same for commands, whose answers can be many times as large. */
-  private static final int MOST_COMMANDS = 8;
+  /**
+   * The most commands that are served at once. Their answers can be many times as large as a
+   * report.
+   */
+  private static final int MAX_COMMANDS = 8;
 
   /** The most bytes of a question, which has one word and one path. */
   private static final int LONGEST_QUESTION = 4200;
@@ -63,7 +66,10 @@ final class ReportServer implements AutoCloseable {
 
   @FunctionalInterface
   private interface Answerer {
-    /** Returns the maker of a client's answer, or empty if that client gets none. */
+    /**
+     * Reads a client's request, and returns the supplier of the answer; empty if the client gets no
+     * answer.
+     */
     Optional<Supplier<Json>> answer(StreamConnection client) throws IOException;
   }
 
@@ -110,7 +116,7 @@ final class ReportServer implements AutoCloseable {
         sanlockSocket,
         StatusSocket.beside(sanlockSocket),
         answerer,
-        MOST_COMMANDS,
+        MAX_COMMANDS,
         sockets,
         tasks,
         warning);

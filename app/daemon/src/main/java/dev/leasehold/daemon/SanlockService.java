@@ -59,7 +59,7 @@ public final class SanlockService implements Service {
   /**
    * Creates the service, which serves nothing before {@link #start}.
    *
-   * @param status answers the commands that show something
+   * @param status makes the report for {@code status} and the other commands that only show it
    */
   public SanlockService(DaemonContext context, Optional<StatusMaker> status) {
     this.status = status;

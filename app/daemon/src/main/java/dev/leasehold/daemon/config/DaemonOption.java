@@ -57,10 +57,13 @@ public enum DaemonOption {
           + " /usr/lib/libvirt/libvirt_sanlock_helper /usr/sbin/lvmlockctl /sbin/lvmlockctl"),
   /** How long guests have to stop, if leasehold.conf sets that; else -1. */
   GRACE_PERIOD(' ', "", -1, 0, Integer.MAX_VALUE),
-  /** The least watchdog timeout that is assumed for other hosts that publish none. */
+  /** The least watchdog timeout, in seconds, that is assumed for hosts that publish no timeout. */
   UNPUBLISHED_FIRE_TIMEOUT(
       ' ', "", HostRecord.UNPUBLISHED_FIRE_TIMEOUT, HostRecord.UNPUBLISHED_FIRE_TIMEOUT, 3600),
-  /** The watchdog timeout of this host's files, without the cluster's settings; else 0. */
+  /**
+   * The watchdog timeout in seconds of this host's files, without the cluster's settings; 0 if the
+   * daemon has read no leasehold.conf.
+   */
   FILES_FIRE_TIMEOUT(' ', "", 0, 0, 3600),
   /** The command that notifies the administrator of events. */
   NOTIFY_COMMAND(' ', "", ""),

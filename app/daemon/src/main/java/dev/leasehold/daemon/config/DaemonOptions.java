@@ -108,7 +108,9 @@ public final class DaemonOptions {
     return number(DaemonOption.WATCHDOG_FIRE_TIMEOUT);
   }
 
-  /** Returns the watchdog timeout in seconds of this host's files, without the cluster's one. */
+  /**
+   * Returns the watchdog timeout in seconds of this host's files, without the cluster's settings.
+   */
   public int filesFireTimeout() {
     int ofFiles = number(DaemonOption.FILES_FIRE_TIMEOUT);
     return ofFiles > 0 ? ofFiles : watchdogFireTimeout();

@@ -86,8 +86,8 @@ final class ClusterOverview {
 
   /**
    * Records an event for a drain of this host, for each host that is not back from a reboot, and
-   * for each unresponsive host. That is done with the snapshot that changes the states of its
-   * guests.
+   * for each unresponsive host. The event about an unresponsive host comes from the same snapshot
+   * that changes the states of that host's guests.
    */
   void tellOfHosts() {
     Optional<ClusterSnapshot> fresh =
@@ -218,7 +218,8 @@ final class ClusterOverview {
 
   /**
    * Returns the problems of the failover check, which is repeated less often than the policies are
-   * read. Just after the end of a drain or a pause, a warning counts only if the guests confirm it.
+   * read. If a drain or a pause has changed since that check, its warning about a host is kept only
+   * if a guest of that host is still blocked.
    */
   private static List<Problem> forecasts(
       FailoverOutlook outlook, Optional<ClusterSnapshot> cluster, List<Guest> guests) {
@@ -268,9 +269,9 @@ final class ClusterOverview {
   }
 
   /**
-   * Whether a guest was started under a host id that its machine has left behind without releasing
-   * it, as a virtual machine does after a power cut. If that host id is still renewed, the machine
-   * runs twice, and so the guest does run.
+   * Whether a guest was started under a host id that its host has abandoned without a release, as a
+   * virtual machine does after a power cut. If that host id is still renewed, the machine runs
+   * twice, and so the guest does run.
    */
   private static boolean isOfFormerSelf(GuestRecord record, Optional<ClusterSnapshot> cluster) {
     if (cluster.isEmpty() || record.run().end() != End.NONE) {

@@ -55,7 +55,7 @@ final class FailoverOutlook {
   private volatile Verdicts verdicts = Verdicts.NONE;
   private volatile List<Problem> problems = List.of();
 
-  /** The policies on which {@link #problems} rests. */
+  /** The policies that were in effect when {@link #problems} was computed. */
   private volatile Map<String, Policy> policies = Map.of();
 
   /**
@@ -98,7 +98,7 @@ final class FailoverOutlook {
   }
 
   /**
-   * Whether {@link #problems} was found under these policies, and not before a pause or a drain.
+   * Whether {@link #problems} was computed under these policies. A pause or a drain changes them.
    */
   boolean restsOn(Map<String, Policy> current) {
     return policies.equals(current);
@@ -143,7 +143,7 @@ final class FailoverOutlook {
             .filter(host -> !host.equals(hosts.me()) && hosts.liveness(host).isLive())
             .toList();
     for (Member host : warnings.withoutOffer(facts, others, now)) {
-      // A "leasehold run" has a host id too, but this read leaves its record out.
+      // A "leasehold run" has a host id too, but HostRecord.read skips the records of runs.
       HostRecord.read(hostRecords, host.hostId())
           .filter(record -> record.member().equals(host))
           .map(FailoverOutlook::withoutHa)

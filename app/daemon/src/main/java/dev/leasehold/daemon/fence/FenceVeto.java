@@ -120,7 +120,8 @@ final class FenceVeto {
   }
 
   /**
-   * With fast failover, a host is shown as unresponsive before it has provably missed a renewal.
+   * Whether a host has provably missed a renewal. Its liveness does not prove that, because with
+   * fast failover a host is shown as unresponsive earlier.
    */
   private static boolean hasStoppedRenewing(HostView host, long now) {
     Heartbeat heartbeat = Heartbeat.of(host, Timing.DEFAULT.ioTimeout(), now);

@@ -59,7 +59,7 @@ public final class HttpService implements Service {
   /**
    * Returns the maker of this service for a daemon.
    *
-   * @param status gives the daemon's one maker of its status
+   * @param status returns the {@link StatusMaker} that this service shares with the status socket
    * @param records the host records of the primary store; must not block
    */
   public static Service.Maker at(

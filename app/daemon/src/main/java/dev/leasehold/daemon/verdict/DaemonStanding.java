@@ -122,7 +122,7 @@ public record DaemonStanding(
     others.forEach(other -> all.add(other.verdictByName(now, isFurther)));
     List<StatusVerdict> matters = new ArrayList<>();
     List<StatusVerdict> alarms = new ArrayList<>();
-    // What is happening to a host and its guests comes before what would happen in another fault.
+    // An incident that is under way comes before warnings about faults that have not happened.
     List<Problem> byUrgency =
         problems.stream()
             .sorted(Comparator.comparing(it -> !INCIDENTS.contains(it.kind())))

@@ -46,7 +46,10 @@ public record HostStanding(
   /** For how long a stopped guest or a host that is gone is reported. */
   public static final Duration NEWS = Duration.ofDays(1);
 
-  /** A join that has longer to go waits by the outage terms of its host id's former owner. */
+  /**
+   * A join that needs longer than this is waiting for the outage terms of its host id's former
+   * owner.
+   */
   private static final Duration LONG_JOIN = Duration.ofMinutes(8);
 
   /** Whether the daemon does not use the lease directory at all, and nothing else is wrong. */

@@ -39,8 +39,8 @@ public final class HostWatch {
    *
    * @param isOwn whether a run or the daemon of this machine has written the record in this boot
    * @param daemon the daemon's report, if it has joined the lockspace
-   * @param fireTimeout this host's watchdog timeout (W) in seconds; a longer one by which the
-   *     daemon waits for the other host counts instead
+   * @param fireTimeout this host's watchdog timeout (W) in seconds; if the daemon assumes a longer
+   *     timeout for the other host, that timeout counts instead
    */
   public SeenHost judge(Slot slot, boolean isOwn, Optional<DaemonReport> daemon, int fireTimeout) {
     Seen now = seen.merge(slot.hostId(), first(slot, daemon), this::follow);

@@ -66,8 +66,8 @@ public record SeenHost(
       List.of("alive", "unknown", "silent", "dead", "damaged", "left");
 
   /**
-   * Of the records with one name, the first is the one that the host has used last. Of those that
-   * are gone, that is usually the one with the highest host id.
+   * Orders the records that have the same host name, so that the record which the host has used
+   * last comes first. Among dead or released records, the highest host id is usually the newest.
    */
   private static final Comparator<SeenHost> NEWEST_FIRST =
       Comparator.comparing((SeenHost host) -> host.liveness != Liveness.ALIVE)
@@ -166,7 +166,9 @@ public record SeenHost(
     }
   }
 
-  /** Describes this host as its own daemon knows it. That daemon must have joined the lockspace. */
+  /**
+   * Describes the local host as its daemon knows it. That daemon must have joined the lockspace.
+   */
   public static SeenHost ofDaemon(DaemonReport facts, Clock clock) {
     DaemonSpace here = facts.here().orElseThrow();
     Duration respite =
@@ -194,8 +196,8 @@ public record SeenHost(
   }
 
   /**
-   * Returns this host, which the engine has watched, after a direct read of its record. The read
-   * counts only for what the engine has not seen yet.
+   * Updates the engine's view of a host with a direct read of that host's record. The read counts
+   * only for changes that the engine has not seen yet.
    *
    * @param isRecent whether the engine has read the record lately, so that a change proves a recent
    *     renewal
@@ -213,7 +215,7 @@ public record SeenHost(
     boolean isHeld = liveness != Liveness.LEFT && age.heartbeat().mark() != Heartbeat.Mark.FENCED;
     boolean hasRenewed = isHeld && liveness != Liveness.ALIVE && read.timestamp > timestamp;
     if (order == 0 && !hasRenewed) {
-      // An engine that no longer reads the lockspace would never find out.
+      // An engine that no longer reads the lockspace would never find the host unresponsive.
       return !isRecent && liveness == Liveness.UNKNOWN && read.isUnresponsive()
           ? asUnresponsive()
           : this;
@@ -225,9 +227,8 @@ public record SeenHost(
   }
 
   /**
-   * Returns this host, whose record the engine has yet to read, without calling it unresponsive.
-   * The engine counts from its own read, so the time at which the disks are free is not known
-   * before.
+   * Shows an unresponsive host as unknown, because the engine has not read its record yet. The
+   * engine counts from its own read, so until then nobody knows when the host's disks are free.
    */
   public SeenHost untilEngineReads() {
     return isUnresponsive() && age.heartbeat().mark() != Heartbeat.Mark.FENCED
@@ -483,7 +484,10 @@ public record SeenHost(
     return matters;
   }
 
-  /** Returns this host as unresponsive, which a newer read than the engine's last one has shown. */
+  /**
+   * Marks the host as unresponsive, after a read that is newer than the engine's last read has
+   * shown that.
+   */
   public SeenHost asUnresponsive() {
     return isUnresponsive() || liveness == Liveness.LEFT
         ? this

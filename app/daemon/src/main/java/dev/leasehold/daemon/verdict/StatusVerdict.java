@@ -73,7 +73,7 @@ public record StatusVerdict(
     return new StatusVerdict(Level.WARNING, words, remedy, List.of(), Claim.NONE);
   }
 
-  /** Returns the warning that this host is no member of its lease store yet, or any more. */
+  /** Returns the warning that this host has not joined its lease store yet, or is leaving it. */
   public static StatusVerdict notReady(String words, String remedy) {
     return warning("NOT READY: " + words, remedy).claiming(Claim.NOT_READY);
   }

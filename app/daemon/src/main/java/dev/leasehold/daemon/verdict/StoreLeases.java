@@ -31,7 +31,9 @@ public record StoreLeases(List<SeenHost> hosts, List<LeaseLine> leases) {
                 host -> host.isUnresponsive() && host.age().age() < HostStanding.NEWS.toSeconds());
   }
 
-  /** Whether the guest with this name has got a lease at a time or later, on any host. */
+  /**
+   * Whether the guest with this name has acquired a lease on any host, at {@code since} or later.
+   */
   public boolean hasGotLease(String guest, Instant since) {
     return leases.stream()
         .flatMap(lease -> lease.guests().stream())
@@ -51,7 +53,7 @@ public record StoreLeases(List<SeenHost> hosts, List<LeaseLine> leases) {
    * Returns the verdicts on the unresponsive hosts that had guests.
    *
    * @param judged the hosts that may get a verdict
-   * @param isOwn whether a record is this host's, now or earlier
+   * @param isOwn whether a record is the present or a former record of the local host
    */
   public List<StatusVerdict> ofGoneHosts(
       List<SeenHost> judged, Predicate<SeenHost> isOwn, RecordedGuests recorded, Instant now) {

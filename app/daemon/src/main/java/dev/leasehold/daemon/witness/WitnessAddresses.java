@@ -30,7 +30,7 @@ final class WitnessAddresses {
 
   /** How likely other hosts reach an address of a network interface, the most likely first. */
   private enum Link {
-    /** A network card, or a bond, VLAN or bridge above one. */
+    /** A network card, or a bond, VLAN or bridge on top of a card. */
     CARD,
     /** A tunnel, a port of Open vSwitch, or the interface of a container. */
     OTHER,
@@ -80,8 +80,9 @@ final class WitnessAddresses {
   }
 
   /**
-   * Chooses the addresses to publish. Each interface that may lead to other hosts gets one address
-   * in before any gets a second one, because each may be a path that outlasts the others.
+   * Chooses the addresses to publish. The first address of each interface that may lead to other
+   * hosts comes before any second address, because each interface may be the network path that
+   * survives a fault.
    *
    * @param sysfs the directory in which the kernel describes each interface
    */
@@ -122,7 +123,8 @@ final class WitnessAddresses {
   }
 
   /**
-   * Whether an interface, or one below it, is a device. The kernel allows no loop of interfaces.
+   * Whether an interface is a network card, or lies on top of a card. The recursion ends, because
+   * the kernel allows no loop of interfaces.
    */
   private static boolean hasCard(Path description) {
     if (Files.exists(description.resolve("device"))) {

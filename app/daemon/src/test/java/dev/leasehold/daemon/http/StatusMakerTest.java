@@ -110,6 +110,13 @@ class StatusMakerTest {
         () -> askUntilRead(daemon, Detail.VERDICT).verdict().words().startsWith(down));
     assertThat(daemon.current().verdict().words()).startsWith(down);
     assertThat(askUntilRead(daemon, Detail.VERDICT).own().words()).doesNotContain("kvm2");
+
+    // The first answer to the page waits for the leases, though not for long on a busy machine.
+    here.slowDown(Duration.ofMillis(100));
+    Waiting.until(
+        "a first answer to the page that names the guest",
+        PATIENCE,
+        () -> here.statusMaker().current().verdict().words().startsWith(down));
   }
 
   /** A lease counts as free if the host of its holder is not listed. */
