@@ -70,7 +70,7 @@ class SelfRestartRuns {
     }
 
     String status() throws Exception {
-      Cli status = machine.startWith(file, "status");
+      Cli status = machine.startWith(file, "status", "--lease-dir", machine.leases().toString());
       int _ = status.code();
       return status.out();
     }
