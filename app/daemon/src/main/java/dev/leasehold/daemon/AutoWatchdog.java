@@ -60,13 +60,11 @@ final class AutoWatchdog implements Watchdog {
     return chosen;
   }
 
-  private synchronized Watchdog choose() {
-    Watchdog now = detect();
+  private synchronized void choose(Watchdog now) {
     if (!now.equals(chosen)) {
       tell(now);
       chosen = now;
     }
-    return now;
   }
 
   @Override
@@ -91,16 +89,18 @@ final class AutoWatchdog implements Watchdog {
 
   @Override
   public Test open(String name) throws WatchdogException {
-    Watchdog now = choose();
-    return now.equals(none) ? new LateTest(() -> openIfAny(name)) : now.open(name);
+    return openIfAny(name).orElseGet(() -> new LateTest(() -> openIfAny(name)));
   }
 
   /**
-   * Opens the watchdog test of a lockspace that was joined without a watchdog. Returns empty if
-   * there is still no watchdog.
+   * Opens the watchdog test of a lockspace; empty if there is no watchdog. A watchdog is chosen
+   * only once it has accepted the test, because this host then tells the others that it will be
+   * reset.
    */
   private Optional<Test> openIfAny(String name) throws WatchdogException {
-    Watchdog now = choose();
-    return now.equals(none) ? Optional.empty() : Optional.of(now.open(name));
+    Watchdog now = detect();
+    Optional<Test> test = now.equals(none) ? Optional.empty() : Optional.of(now.open(name));
+    choose(now);
+    return test;
   }
 }

@@ -2,6 +2,7 @@
 package dev.leasehold.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.engine.port.Watchdog;
 import java.util.ArrayList;
@@ -13,6 +14,7 @@ class AutoWatchdogTest {
   private final List<String> said = new ArrayList<>();
   private boolean wdmd;
   private boolean device;
+  private boolean refuses;
 
   /** Writes down what is done to it. */
   private final class Written implements Watchdog {
@@ -33,7 +35,10 @@ class AutoWatchdogTest {
     }
 
     @Override
-    public Watchdog.Test open(String lockspace) {
+    public Watchdog.Test open(String lockspace) throws WatchdogException {
+      if (refuses) {
+        throw new WatchdogException(name + " refuses the timeout");
+      }
       done.add(name + " open " + lockspace);
       return new Watchdog.Test() {
         @Override
@@ -94,5 +99,21 @@ class AutoWatchdogTest {
     assertThat(done)
         .containsExactly(
             "wdmd open A", "wdmd live 101", "wdmd live 121", "wdmd clear", "wdmd close");
+  }
+
+  @Test
+  void aWatchdogThatComesLaterAndRefusesTheTestDoesNotProtect() throws Exception {
+    AutoWatchdog watchdog = watchdog();
+    try (Watchdog.Test test = watchdog.open("A")) {
+      device = true;
+      refuses = true;
+      assertThatThrownBy(() -> test.live(1, 81)).hasMessage("device refuses the timeout");
+      assertThat(watchdog.protects()).isFalse();
+      assertThat(said).singleElement().asString().startsWith("NO WATCHDOG");
+
+      refuses = false;
+      test.live(21, 101);
+      assertThat(watchdog.protects()).isTrue();
+    }
   }
 }

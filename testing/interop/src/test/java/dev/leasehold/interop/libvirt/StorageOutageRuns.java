@@ -151,7 +151,7 @@ class StorageOutageRuns {
         .contains("guests are kept until", "because labb promises to wait");
     for (String command : List.of("guests", "top")) {
       assertThat(lab.leasehold("a", command).succeeded().output())
-          .containsPattern("NOT CURRENT: the storage of \\S+ does not answer; last read at ")
+          .containsPattern("NOT CURRENT: the storage of \\S+ does not answer(; |\n)last read at ")
           .containsPattern("\nmail +(running|active) +laba");
     }
     assertThat(metrics(lab, "b"))
