@@ -59,7 +59,7 @@ final class WarmUpCommand implements Command {
       sanlock client shutdown -f 1 -w 1
       """;
 
-  /** Like the file that "setup" writes. Each command of root parses that file. */
+  /** A sample of leasehold.conf, which most commands parse when root runs them. */
   private static final String CONFIGURATION =
       """
       disk_lease_dir = "/mnt/share/leases"
@@ -95,7 +95,7 @@ final class WarmUpCommand implements Command {
     }
     SampleReport.draw(quiet);
     parseConfiguration();
-    var _ = SystemProgram.REAL.run("true"); // On a host with libvirt, "status" runs systemctl.
+    var _ = SystemProgram.REAL.run("true"); // "check" and "setup" run systemctl.
     daemon.join();
     return ExitCode.OK.number();
   }
