@@ -62,6 +62,16 @@ class OutageSeedsTest {
     assertThat(ClusterRun.run(order).violation()).isEmpty();
   }
 
+  /**
+   * After an announcement the hosts lower their short times at different moments. The host that is
+   * rebooted has the shortest one, so the other hosts ask less often than it does.
+   */
+  @Test
+  void aHostThatLeavesWaitsForTheSlowestAsker() {
+    ClusterRun.Order order = orderOf(722, Fault.HARMLESS, Fault.COMMON_OUTAGE);
+    assertThat(ClusterRun.run(order).violation()).isEmpty();
+  }
+
   /** A daemon is killed while it creates a lease file, which gets its name half a minute later. */
   @Test
   void aLeaseFileThatAppearsAfterARestartIsReleased() {

@@ -84,6 +84,13 @@ final class OutageKeeper {
 
   private record Heard(Verdict verdict, long at) {}
 
+  /**
+   * The last question of a host.
+   *
+   * @param round the pause between that host's questions while its renewal is not overdue
+   */
+  private record Asked(long at, Duration round) {}
+
   private final Lockspace lockspace;
   private final Services services;
   private final LeaseTerm term;
@@ -128,10 +135,10 @@ final class OutageKeeper {
   private volatile long overdueAskerAt = Long.MIN_VALUE;
 
   /**
-   * When each host last sent a question. Such a host relies on this host, even if this host names
-   * no witness.
+   * The last question of each host. Such a host relies on this host, even if this host names no
+   * witness.
    */
-  private final Map<Long, Long> askedAt = new ConcurrentHashMap<>();
+  private final Map<Long, Asked> lastQuestions = new ConcurrentHashMap<>();
 
   /** Whether this host has begun to release its host id, or has abandoned the release. */
   private volatile boolean isGoing;
@@ -279,27 +286,33 @@ final class OutageKeeper {
    * farewells even if the host id is released, because an outage may begin before they have read
    * the released record. During an outage this host stays long enough for two questions of each
    * host. A host that has renewed later than this one is not overdue yet, and still asks at the
-   * slower pace of {@link #calmRound}.
+   * slower pace of {@link #calmRound}. The slowest host sets the wait, because the short times of
+   * the hosts differ while they are lowered in steps, as after an announced outage.
    */
   void sayFarewell(boolean isReleased) {
     isGoing = true;
     boolean hasWitnesses = term.counted().filter(terms -> !terms.witnesses().isEmpty()).isPresent();
-    long lately = services.clock().bootNanos() - MISSED_ROUNDS * calmRound().toNanos();
+    Duration slowest =
+        lastQuestions.values().stream().map(Asked::round).reduce(calmRound(), OutageKeeper::longer);
+    long lately = services.clock().bootNanos() - MISSED_ROUNDS * slowest.toNanos();
     List<Long> askers =
-        askedAt.keySet().stream().filter(id -> askedAt.getOrDefault(id, lately) > lately).toList();
+        lastQuestions.entrySet().stream()
+            .filter(last -> last.getValue().at() > lately)
+            .map(Map.Entry::getKey)
+            .toList();
     if (!mayAnswer()) {
       return;
     }
     if (!isReleased || overdueAskerAt > lately) {
       if (hasWitnesses || !askers.isEmpty()) {
-        boolean _ = stop.sleep(calmRound().multipliedBy(5).dividedBy(2));
+        boolean _ = stop.sleep(slowest.multipliedBy(5).dividedBy(2));
       }
     } else if (!askers.isEmpty()) {
       // The farewells are saved in the notes at once, so that the first answer to each host can be
       // a farewell.
       askers.forEach(witness::partFrom);
       notesDue.raise();
-      boolean _ = stop.sleep(calmRound().multipliedBy(5).dividedBy(4));
+      boolean _ = stop.sleep(slowest.multipliedBy(5).dividedBy(4));
     }
   }
 
@@ -320,6 +333,10 @@ final class OutageKeeper {
 
   private static Duration shorter(Duration one, Duration other) {
     return one.compareTo(other) < 0 ? one : other;
+  }
+
+  private static Duration longer(Duration one, Duration other) {
+    return one.compareTo(other) > 0 ? one : other;
   }
 
   /** Runs one round and logs its exceptions, so that a bug does not end the task. */
@@ -344,7 +361,11 @@ final class OutageKeeper {
   }
 
   private Duration calmRound() {
-    return shorter(term.shortTime().dividedBy(16), CALM_ROUND);
+    return calmRoundOf(term.shortTime());
+  }
+
+  private static Duration calmRoundOf(Duration shortTime) {
+    return shorter(shortTime.dividedBy(16), CALM_ROUND);
   }
 
   /**
@@ -452,7 +473,9 @@ final class OutageKeeper {
       return Optional.empty();
     }
     noticeTrouble();
-    askedAt.put(hostId, services.clock().bootNanos());
+    // A host asks for a promise that is as long as its short time.
+    lastQuestions.put(
+        hostId, new Asked(services.clock().bootNanos(), calmRoundOf(question.length())));
     if (question.isOverdue()) {
       overdueAskerAt = services.clock().bootNanos();
     }

@@ -617,7 +617,7 @@ final class Mutants {
             .patch(
                 "engine",
                 "lockspace.OutageKeeper",
-                "calmRound().multipliedBy(5).dividedBy(2)",
+                "slowest.multipliedBy(5).dividedBy(2)",
                 "round().multipliedBy(2)")
             .inScene(Scenes.EARLY_FAREWELL)
             .causing("stopped"),
