@@ -79,6 +79,9 @@ record OwnerLiveness(
           return refuseUnresponsive(leader, delta, ErrorCode.ACQUIRE_IDLIVE);
         }
         if (ownerNoWait) {
+          if (hasGivenUpUnasked(disks, leader)) {
+            return Verdict.GIVEN_BACK;
+          }
           listener.waiting(watch.wait(leader, delta));
           throw disks.refused(
               ErrorCode.ACQUIRE_OWNED_RETRY,

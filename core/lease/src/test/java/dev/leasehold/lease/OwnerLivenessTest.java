@@ -396,6 +396,23 @@ class OwnerLivenessTest {
     }
   }
 
+  /** Most scans show no renewal of an owner that renews less often than this host. */
+  @Test
+  void believesThatDblockAlsoIfTheLastScanHasShownNoRenewal() throws Exception {
+    bench.hosts.scan(2, 0);
+    bench.world.sleep(SECOND);
+    bench.hosts.sighting(scannedAgain());
+    bench.leader(l -> l.writeId(3));
+    AcquireTerms noWait = TERMS.with(Term.OWNER_NO_WAIT);
+    Dblock accepted = Dblock.phase1(2, 7).phase2(2, 5, 77);
+
+    bench.sector(2, accepted, ModeBlock.NONE);
+    assertThat(refusal(noWait)).isEqualTo(ErrorCode.ACQUIRE_OWNED_RETRY);
+
+    bench.sector(2, accepted.released(), ModeBlock.NONE);
+    assertThat(bench.acquire(bench.host, noWait).lver()).isEqualTo(8);
+  }
+
   private void acquireTwice() throws AcquireException {
     try {
       bench.acquire(bench.host, TERMS);
