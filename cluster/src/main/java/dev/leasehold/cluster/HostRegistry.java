@@ -78,16 +78,19 @@ final class HostRegistry implements HostPublications {
    * missing.
    *
    * @param begun when the reads began, by the boot-time clock
-   * @param members the delta lease of each host id that was in use; a record outlives its host
+   * @param members the owner of each host id that was in use; a record outlives its host
    * @param dead the present records of members that some host has found dead
    * @param longest the longest fire timeout in the records, in seconds
    */
   private record Reading(
       long begun,
       Map<Long, Optional<HostRecord>> records,
-      Map<Long, HostView> members,
+      Map<Long, Owner> members,
       Set<ExpiredRenewal> dead,
       int longest) {}
+
+  /** The generation and the name in a delta lease. A whole {@link HostView} needs more memory. */
+  private record Owner(long generation, Name name) {}
 
   /**
    * What the read of one host's record has found.
@@ -162,12 +165,12 @@ final class HostRegistry implements HostPublications {
     int unpublished =
         Math.max(manager.config().get(Setting.UNPUBLISHED_FIRE_TIMEOUT), reading.longest());
     // No member has the generation 0, so the record of a host id that was not seen does not count.
-    Optional<HostView> member = Optional.ofNullable(reading.members().get(hostId));
+    Optional<Owner> member = Optional.ofNullable(reading.members().get(hostId));
     int ofMember =
         HostRecord.fireTimeoutOf(
             record,
-            member.map(HostView::generation).orElse(0L),
-            member.map(HostView::ownerName).orElse(Name.EMPTY),
+            member.map(Owner::generation).orElse(0L),
+            member.map(Owner::name).orElse(Name.EMPTY),
             unpublished);
     return Math.max(ofMember, clusterFireTimeout.get().orElse(0));
   }
@@ -200,10 +203,10 @@ final class HostRegistry implements HostPublications {
    * and has the present generation. Callers tell former members only by their generations.
    */
   private static boolean isListed(HostRecord record, Reading reading) {
-    HostView host = reading.members().get(record.member().hostId());
-    return host != null
-        && (host.generation() != record.member().generation()
-            || record.isOf(host.generation(), host.ownerName()));
+    Owner owner = reading.members().get(record.member().hostId());
+    return owner != null
+        && (owner.generation() != record.member().generation()
+            || record.isOf(owner.generation(), owner.name()));
   }
 
   /** Whether each member that may be alive, be it a daemon or a run, has a record of its own. */
@@ -220,6 +223,11 @@ final class HostRegistry implements HostPublications {
                     // A record without an owner name may be older than a host with sanlock.
                     .filter(it -> it.owner().isPresent() || HostNames.isOfOurs(host.ownerName()))
                     .isPresent());
+  }
+
+  /** How many host ids were in use at the last read. */
+  int memberCount() {
+    return last.members().size();
   }
 
   /** Why the host records could not be read or written the last time; empty if they could. */
@@ -252,11 +260,11 @@ final class HostRegistry implements HostPublications {
    * @throws LeaseFailure if the storage hangs
    */
   private Optional<String> read() throws LeaseFailure {
-    Map<Long, HostView> members = new TreeMap<>();
+    Map<Long, Owner> members = new TreeMap<>();
     Set<ExpiredRenewal> present = new HashSet<>();
     for (HostView host : seenHosts()) {
       if (host.state() != HostState.FREE) {
-        members.put(host.hostId(), host);
+        members.put(host.hostId(), new Owner(host.generation(), host.ownerName()));
         present.add(ExpiredRenewal.of(host));
       }
     }
@@ -318,10 +326,12 @@ final class HostRegistry implements HostPublications {
    * 2,000 records, which an attacker may have filled.
    */
   private HostRecord kept(HostRecord record) {
+    // A name that is cut here is too long to be the name in any delta lease.
+    Optional<String> owner = record.owner().map(name -> SafeText.start(name, MOST_SHOWN));
     if (store.address().identity().isPresent()) {
       return new HostRecord(
           record.member(),
-          record.owner(),
+          owner,
           "",
           NO_FACTS,
           record.fireTimeout(),
@@ -332,7 +342,7 @@ final class HostRegistry implements HostPublications {
     HostFacts told = record.facts();
     return new HostRecord(
         record.member(),
-        record.owner(),
+        owner,
         shown(record.name()),
         new HostFacts(
             shown(told.version()),

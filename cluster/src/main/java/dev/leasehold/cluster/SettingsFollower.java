@@ -18,7 +18,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
-import java.util.stream.IntStream;
 
 /**
  * Follows the {@link ClusterSettings} for one daemon. New settings take effect when the daemon is
@@ -67,10 +66,9 @@ final class SettingsFollower {
    */
   OptionalInt fireTimeout() {
     Following now = following;
-    return IntStream.of(
-            now.wanted().fireTimeout().orElse(0), now.copy().fireTimeout().orElse(0), pledged)
-        .filter(seconds -> seconds > 0)
-        .max();
+    int set = Math.max(now.wanted().fireTimeout().orElse(0), now.copy().fireTimeout().orElse(0));
+    int longest = Math.max(set, pledged);
+    return longest > 0 ? OptionalInt.of(longest) : OptionalInt.empty();
   }
 
   /** Keeps {@link #fireTimeout} from falling below this many seconds, whatever the cluster sets. */

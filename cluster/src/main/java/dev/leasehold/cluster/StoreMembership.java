@@ -62,6 +62,9 @@ final class StoreMembership implements AutoCloseable {
   /** How often a member checks its membership. A loss is noticed at once. */
   private static final Duration MAINTENANCE = Duration.ofSeconds(5);
 
+  /** A round costs work for each member, so the pauses between rounds grow with so many members. */
+  private static final int MEMBERS_PER_PAUSE = 250;
+
   private static final Duration FIRST_PAUSE = Duration.ofMillis(250);
   private static final int RETIRE_TRIES = 20;
 
@@ -214,9 +217,18 @@ final class StoreMembership implements AutoCloseable {
         pause = Collections.min(List.of(pause.multipliedBy(2), MAINTENANCE));
       } else {
         pause = FIRST_PAUSE;
-        wanted.await(seen, isJoined() || phase() == Phase.RETIRED ? MAINTENANCE : FIRST_PAUSE);
+        boolean isAtRest = isJoined() || phase() == Phase.RETIRED;
+        wanted.await(seen, isAtRest ? forMembers(MAINTENANCE) : FIRST_PAUSE);
       }
     }
+  }
+
+  /**
+   * Lengthens a pause in a store with hundreds of members. Otherwise whoever forges the members of
+   * all stores could keep this daemon too busy to answer.
+   */
+  private Duration forMembers(Duration pause) {
+    return pause.multipliedBy(Math.max(1, registry.memberCount() / MEMBERS_PER_PAUSE));
   }
 
   /** Takes one step. The engine knows whether the lockspace is joined, and the phase follows it. */
@@ -497,7 +509,7 @@ final class StoreMembership implements AutoCloseable {
         outages.refresh();
       }
       if (member.isPresent()) {
-        services.tasks().sleep(services.poll());
+        services.tasks().sleep(forMembers(services.poll()));
       } else {
         // The signal ends this wait, so that the record is published right after the join.
         changed.await(seen, services.poll());

@@ -17,7 +17,6 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 
 /**
  * The settings that must be the same on all hosts. They are kept once, as a record in the primary
@@ -294,6 +293,7 @@ public record ClusterSettings(Map<Key, String> values, OptionalInt fireTimeoutBe
   }
 
   private OptionalInt number(Key key) {
-    return Stream.ofNullable(values.get(key)).mapToInt(Integer::parseInt).findFirst();
+    String value = values.get(key);
+    return value == null ? OptionalInt.empty() : OptionalInt.of(Integer.parseInt(value));
   }
 }

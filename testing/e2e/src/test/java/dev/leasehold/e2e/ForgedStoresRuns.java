@@ -167,6 +167,7 @@ class ForgedStoresRuns {
     Fields fields =
         new Fields()
             .put("generation", 1)
+            .put("owner", LONGEST)
             .put("name", LONGEST)
             .put("version", LONGEST)
             .put("watchdog", true)

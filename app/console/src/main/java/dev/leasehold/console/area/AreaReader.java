@@ -21,6 +21,13 @@ import java.util.Optional;
  * @param timeout the limit for each read
  */
 public record AreaReader(BlockStore store, Duration timeout) implements AutoCloseable {
+  /** Makes a result of something that is valid only during the call. */
+  @FunctionalInterface
+  public interface Inspection<V, T> {
+    /** Returns a result that does not refer to {@code lent}. */
+    T of(V lent) throws Failure;
+  }
+
   /**
    * Opens a file or device read-only.
    *
@@ -44,11 +51,21 @@ public record AreaReader(BlockStore store, Duration timeout) implements AutoClos
    * @throws Failure if the storage fails or does not answer
    */
   public Optional<MemorySegment> read(long offset, int length) throws Failure {
+    return inspect(
+        offset, length, bytes -> MemorySegment.ofArray(bytes.toArray(ValueLayout.JAVA_BYTE)));
+  }
+
+  /**
+   * Like {@link #read}, but lends the bytes instead of copying them to the heap. The daemon reads
+   * all its stores at once, and its heap has no room for an area of 8 MiB from each.
+   */
+  public <T> Optional<T> inspect(long offset, int length, Inspection<MemorySegment, T> inspection)
+      throws Failure {
     try (Block block = store.block(length)) {
       Outcome outcome = store.read(offset, block, timeout);
       // Not a pattern switch: the JVM would generate a class for it, which slows every start.
       if (outcome instanceof Outcome.Done) {
-        return Optional.of(MemorySegment.ofArray(block.bytes().toArray(ValueLayout.JAVA_BYTE)));
+        return Optional.of(inspection.of(block.bytes()));
       }
       if (outcome instanceof Outcome.Failed failed) {
         if (failed.errno() == Outcome.Failed.SHORT) {

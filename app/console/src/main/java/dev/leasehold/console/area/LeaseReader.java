@@ -30,6 +30,7 @@ public record LeaseReader(
     LeaseDirectory directory, Storage storage, Map<String, String> knownDisks) {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
   private static final int PROBE = 4096;
+  private static final String CUT_OFF = "the file was cut off";
 
   /** Reads the lease with this name. A fault of its file is reported in the result, not thrown. */
   public LeaseLine read(String name) {
@@ -42,8 +43,12 @@ public record LeaseReader(
     } catch (Failure e) {
       return damaged(name, e.words());
     } catch (LeaseException e) {
-      return damaged(name, e.detail() + " (" + e.code() + ")");
+      return damaged(name, e);
     }
+  }
+
+  private LeaseLine damaged(String name, LeaseException fault) {
+    return damaged(name, fault.detail() + " (" + fault.code() + ")");
   }
 
   private LeaseLine damaged(String name, String fault) {
@@ -67,16 +72,31 @@ public record LeaseReader(
     }
     leader.verifyPaxos(Name.of(directory.lockspace()), Name.of(name), 0);
     Geometry geometry = Geometry.ofLeader(leader.flags(), leader.sectorSize());
-    Optional<MemorySegment> sectors = reader.read(0, geometry.ballotReadLength(leader.numHosts()));
+    return reader
+        .inspect(
+            0,
+            geometry.ballotReadLength(leader.numHosts()),
+            sectors -> read(name, reader, leader, geometry, sectors))
+        .orElseGet(() -> damaged(name, CUT_OFF));
+  }
+
+  /** Reads the holder notes, and combines them with the sectors of the leader and the dblocks. */
+  private LeaseLine read(
+      String name, AreaReader reader, LeaderRecord leader, Geometry geometry, MemorySegment sectors)
+      throws Failure {
     Optional<MemorySegment> notes = reader.read(geometry.noteOffset(), geometry.noteAreaLength());
-    if (sectors.isEmpty() || notes.isEmpty()) {
-      return damaged(name, "the file was cut off");
+    if (notes.isEmpty()) {
+      return damaged(name, CUT_OFF);
     }
     // Use the leader from the second read, so that it is of the same moment as the dblocks.
-    LeaderRecord now = LeaderRecord.decode(sectors.get(), 0);
-    now.verifyPaxos(Name.of(directory.lockspace()), Name.of(name), 0);
+    LeaderRecord now = LeaderRecord.decode(sectors, 0);
+    try {
+      now.verifyPaxos(Name.of(directory.lockspace()), Name.of(name), 0);
+    } catch (LeaseException e) {
+      return damaged(name, e);
+    }
     BallotArea area =
-        new BallotArea(sectors.get(), geometry, Math.min(now.numHosts(), leader.numHosts()));
+        new BallotArea(sectors, geometry, Math.min(now.numHosts(), leader.numHosts()));
     List<HolderNote> all = notes(geometry, notes.get());
     // Include former holders: a user who asks why a guest does not run gives only its name.
     List<HolderNote> guests =

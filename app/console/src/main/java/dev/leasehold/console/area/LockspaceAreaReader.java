@@ -67,6 +67,16 @@ public record LockspaceAreaReader(AreaReader reader, Geometry geometry, Name nam
     return new LockspaceImage(area, geometry, name);
   }
 
+  /** Like {@link #read}, but {@linkplain AreaReader#inspect lends} the image. */
+  public <T> T inspect(AreaReader.Inspection<LockspaceImage, T> inspection) throws Failure {
+    return reader
+        .inspect(
+            0,
+            geometry.alignSize(),
+            area -> inspection.of(new LockspaceImage(area, geometry, name)))
+        .orElseThrow(() -> truncated(reader));
+  }
+
   @Override
   public void close() {
     reader.close();

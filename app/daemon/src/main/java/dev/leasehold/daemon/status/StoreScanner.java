@@ -341,29 +341,32 @@ final class StoreScanner {
     }
     try (LockspaceAreaReader area = LockspaceAreaReader.open(directory, storage)) {
       long began = clock.bootNanos();
-      LockspaceImage image = area.read();
-      Duration readTime = Duration.ofNanos(clock.bootNanos() - began);
-      List<Slot> used = image.used();
-      if (used.size() > bounds.hosts()) {
-        throw new Failure(
-            ExitCode.BAD_DATA,
-            "%s has %d hosts, which are too many to be shown; to see them: leasehold dump %s"
-                .formatted(
-                    directory.shown(),
-                    used.size(),
-                    ShellWord.of(Printable.line(directory.lockspacePath()))));
-      }
-      List<Slot> shown = image.notRetired(directory.store().records());
-      Set<Long> gone =
-          used.stream().map(Slot::hostId).collect(Collectors.toCollection(HashSet::new));
-      shown.forEach(slot -> gone.remove(slot.hostId()));
-      return new Head(
-          names,
-          Optional.of(image.describe(shown, clock.wallTime())),
-          used,
-          Set.copyOf(gone),
-          readTime);
+      return area.inspect(
+          image -> headOf(image, names, Duration.ofNanos(clock.bootNanos() - began), bounds));
     }
+  }
+
+  private Head headOf(LockspaceImage image, List<String> names, Duration readTime, Limits bounds)
+      throws Failure {
+    List<Slot> used = image.used();
+    if (used.size() > bounds.hosts()) {
+      throw new Failure(
+          ExitCode.BAD_DATA,
+          "%s has %d hosts, which are too many to be shown; to see them: leasehold dump %s"
+              .formatted(
+                  directory.shown(),
+                  used.size(),
+                  ShellWord.of(Printable.line(directory.lockspacePath()))));
+    }
+    List<Slot> shown = image.notRetired(directory.store().records());
+    Set<Long> gone = used.stream().map(Slot::hostId).collect(Collectors.toCollection(HashSet::new));
+    shown.forEach(slot -> gone.remove(slot.hostId()));
+    return new Head(
+        names,
+        Optional.of(image.describe(shown, clock.wallTime())),
+        used,
+        Set.copyOf(gone),
+        readTime);
   }
 
   /** Lists the store. Blocks on its storage. */

@@ -22,6 +22,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 
 /**
  * What has been seen of the hosts of one lockspace (docs/spec/algorithms.md 4.4), updated only from
@@ -202,8 +203,21 @@ final class HostStatusTable {
   }
 
   /** Every host whose record was ever used, by rising id. */
-  synchronized List<HostView> views(long now) {
-    return hosts.values().stream().filter(HostEntry::everUsed).map(h -> view(h, now)).toList();
+  List<HostView> views(long now) {
+    return firstViews(now, _ -> true, Integer.MAX_VALUE);
+  }
+
+  /**
+   * The first hosts of {@link #views} that pass a test. This is much cheaper than all views if the
+   * lockspace has thousands of hosts, and others wait for this table's lock meanwhile.
+   */
+  synchronized List<HostView> firstViews(long now, Predicate<HostView> test, int most) {
+    return hosts.values().stream()
+        .filter(HostEntry::everUsed)
+        .map(host -> view(host, now))
+        .filter(test)
+        .limit(most)
+        .toList();
   }
 
   /** The view of one host, even if it was never seen. */

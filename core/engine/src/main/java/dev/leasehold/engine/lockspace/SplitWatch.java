@@ -154,16 +154,20 @@ final class SplitWatch {
     asked().forEach(hostId -> port.sendRenewalQuestion(new RenewalQuestion(hostId, nonce)));
   }
 
-  /** The hosts that may hold leases. A {@code leasehold run} with its own engine never answers. */
   private Stream<Long> asked() {
+    long now = services.clock().bootNanos();
     return lockspace.seenHosts().stream()
         .filter(_ -> isStarted)
-        .flatMap(hosts -> hosts.views(services.clock().bootNanos()).stream())
-        .filter(host -> host.hostId() != lockspace.spec().hostId())
-        .filter(host -> host.state() != HostState.FREE && !host.declaredDead())
-        .filter(host -> !HostNames.isRun(host.ownerName().toString()))
-        .limit(MOST_PEERS)
+        .flatMap(hosts -> hosts.firstViews(now, this::isToBeAsked, MOST_PEERS).stream())
         .map(HostView::hostId);
+  }
+
+  /** Whether another host may hold leases. A {@code leasehold run} never answers. */
+  private boolean isToBeAsked(HostView host) {
+    return host.hostId() != lockspace.spec().hostId()
+        && host.state() != HostState.FREE
+        && !host.declaredDead()
+        && !HostNames.isRun(host.ownerName().toString());
   }
 
   private void save(SplitNotes notes, Set<StaleRecord> stale) {
