@@ -36,9 +36,11 @@ public final class GuestTable {
    * guests.
    *
    * @param all whether stopped guests are listed, and not only counted
+   * @param leftOut how many guests run well on other hosts, and are missing in the report
    */
-  static String inStatus(Report report, boolean all, Instant now) {
-    if (report.guests().stream().allMatch(guest -> guest.state() == Guest.State.ACTIVE)) {
+  static String inStatus(Report report, boolean all, int leftOut, Instant now) {
+    if (leftOut == 0
+        && report.guests().stream().allMatch(guest -> guest.state() == Guest.State.ACTIVE)) {
       return "";
     }
     List<Guest> shown =
@@ -46,6 +48,9 @@ public final class GuestTable {
     int stopped = report.guests().size() - shown.size();
     return "\n"
         + of(shown, now).orElse("")
+        + (leftOut == 0
+            ? ""
+            : "guests that run well on other hosts: %d; --all lists them\n".formatted(leftOut))
         + (stopped == 0 ? "" : "stopped guests: %d; --all lists them\n".formatted(stopped));
   }
 }

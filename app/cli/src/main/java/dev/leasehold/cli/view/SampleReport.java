@@ -145,7 +145,8 @@ public final class SampleReport {
         verdict,
         List.of(store),
         Optional.of(now),
-        List.of());
+        List.of(),
+        /* guestsLeftOut= */ 0);
   }
 
   private static String diskOf(Report.Guest guest) {

@@ -18,6 +18,7 @@ import dev.leasehold.console.report.OutageText;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.console.report.StoreText;
 import dev.leasehold.daemon.journal.LossReport;
+import dev.leasehold.daemon.status.FullReport;
 import dev.leasehold.daemon.status.StoreReport;
 import dev.leasehold.daemon.verdict.SeenHost;
 import java.time.Instant;
@@ -202,8 +203,9 @@ public final class StatusText {
     long files = view.leaseNames().size();
     boolean isShortened =
         !all
-            && StoreReport.isShortened(
-                files, view.clusterReport().map(Report::guests).orElse(List.of()));
+            && (guestsLeftOut(view) > 0
+                || StoreReport.isShortened(
+                    files, view.clusterReport().map(Report::guests).orElse(List.of())));
     Optional<String> staleness = view.host().staleness();
     // The daemon's watchdog does not protect a "leasehold run" that holds its own leases.
     boolean armed = view.daemon().joined().filter(facts -> facts.watchdog().isSound()).isPresent();
@@ -256,8 +258,18 @@ public final class StatusText {
 
   private static String guests(View view, boolean all) {
     return view.clusterReport()
-        .map(report -> GuestTable.inStatus(report, all, HostPorts.clock().wallTime()))
+        .map(
+            report ->
+                GuestTable.inStatus(report, all, guestsLeftOut(view), HostPorts.clock().wallTime()))
         .orElse("");
+  }
+
+  /** How many guests the daemon has left out of its report; 0 for an additional store. */
+  private static int guestsLeftOut(View view) {
+    return view.clusterReport()
+        .flatMap(_ -> view.host().status())
+        .map(FullReport::guestsLeftOut)
+        .orElse(0);
   }
 
   /**

@@ -247,16 +247,17 @@ public final class View implements AutoCloseable {
   }
 
   /**
-   * Loads the classes for digests and time zones in parallel with those for native calls, because
-   * class loading takes half of a command's time. Nothing depends on this thread.
+   * Loads the classes for time zones, formats and digests while the command waits for something
+   * else, because class loading takes half of a command's time. Nothing depends on this thread.
    */
-  private static void loadMeanwhile() {
+  static void loadMeanwhile() {
     Thread.ofPlatform()
         .daemon()
         .start(
             () -> {
-              Disk.leaseName("");
               ClockTime.of(Instant.EPOCH, Instant.EPOCH);
+              String _ = "%d".formatted(0);
+              Disk.leaseName("");
             });
   }
 

@@ -19,6 +19,8 @@ import java.util.Optional;
  * @param stores the primary store first
  * @param guestsReadAt when the records of the guests were read; empty if the daemon has none
  * @param histories empty unless the command has asked for {@link Detail#GUESTS}
+ * @param guestsLeftOut how many guests run well on other hosts, and are missing in the report. That
+ *     is so only for {@link Detail#STATUS} in a large cluster
  */
 public record FullReport(
     DaemonReport facts,
@@ -26,7 +28,8 @@ public record FullReport(
     StatusVerdict verdict,
     List<StoreReport> stores,
     Optional<Instant> guestsReadAt,
-    List<GuestHistory> histories) {
+    List<GuestHistory> histories,
+    int guestsLeftOut) {
 
   /** Returns the report that scripts get. */
   public Report report() {

@@ -397,15 +397,41 @@ public final class HostStatus {
                             : ownLeases.getOrDefault(store.address(), List.of()),
                         detail == Detail.LIVE ? renewalsIn(store) : List.of()))
             .toList();
+    boolean isShortened =
+        detail == Detail.STATUS
+            && StoreReport.isShortened(stores.getFirst().names().size(), report().guests());
+    Report listed = isShortened ? withoutWellGuestsOfOthers(report()) : report();
     return new FullReport(
-        facts,
+        isShortened ? daemon.facts(state, listed) : facts,
         standing.verdict(now),
         verdict(),
         shown,
         guests
             .flatMap(GuestSource::guestsReadAt)
             .map(at -> now.minusNanos(daemon.clock().bootNanos() - at)),
-        guests.filter(_ -> detail == Detail.GUESTS).map(GuestSource::histories).orElse(List.of()));
+        guests.filter(_ -> detail == Detail.GUESTS).map(GuestSource::histories).orElse(List.of()),
+        report().guests().size() - listed.guests().size());
+  }
+
+  /** Thousands of rows that say the same would hide the first line, and take long to print. */
+  private static Report withoutWellGuestsOfOthers(Report report) {
+    return new Report(
+        report.host(),
+        report.hosts(),
+        report.offline(),
+        report.stores(),
+        report.outages(),
+        report.guests().stream()
+            .filter(guest -> guest.host().equals(report.host().name()) || !runsWell(guest))
+            .toList(),
+        report.problems());
+  }
+
+  private static boolean runsWell(Report.Guest guest) {
+    return guest.state() == Report.Guest.State.RUNNING
+        && guest.isProtected()
+        && guest.ha() != Report.Guest.Ha.BLOCKED
+        && guest.cause().isEmpty();
   }
 
   private List<RenewalRecord> renewalsIn(StoreReport store) {

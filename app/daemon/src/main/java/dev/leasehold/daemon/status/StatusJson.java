@@ -54,7 +54,8 @@ public final class StatusJson {
         .put("verdict", encodeVerdict(status.verdict()))
         .put("stores", status.stores(), StatusJson::encodeStore)
         .put("guests_read_at", status.guestsReadAt().map(Instant::toEpochMilli))
-        .put("histories", status.histories(), StatusJson::encodeHistory);
+        .put("histories", status.histories(), StatusJson::encodeHistory)
+        .put("guests_left_out", status.guestsLeftOut());
   }
 
   /**
@@ -80,7 +81,8 @@ public final class StatusJson {
           parseVerdict(json.get("verdict", Json.class)),
           json.list("stores", StatusJson::parseStore),
           optionalNumber(json, "guests_read_at").map(Instant::ofEpochMilli),
-          json.list("histories", StatusJson::parseHistory));
+          json.list("histories", StatusJson::parseHistory),
+          (int) number(json, "guests_left_out"));
     } catch (IllegalArgumentException | DateTimeException e) {
       throw new IOException(e.getMessage(), e);
     }

@@ -8,6 +8,8 @@ import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.area.LeaseReader;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.json.JsonWriter;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.console.report.Report.Guest.Ha;
 import dev.leasehold.daemon.status.Detail;
 import dev.leasehold.daemon.status.FullReport;
 import dev.leasehold.daemon.status.GuestSource;
@@ -117,6 +119,24 @@ class StatusMakerTest {
         "a first answer to the page that names the guest",
         PATIENCE,
         () -> here.statusMaker().current().verdict().words().startsWith(down));
+  }
+
+  @Test
+  void inALargeClusterStatusOnlyCountsTheGuestsThatRunWellElsewhere() throws Exception {
+    TestHost here = join(1);
+    StatusMaker daemon = here.statusMaker();
+    here.reportsRunning("own", ask(daemon, Detail.HOSTS).report().host().name(), Ha.ON);
+    here.reportsRunning("well", "kvm2", Ha.ON);
+    here.reportsRunning("blocked", "kvm2", Ha.BLOCKED);
+    assertThat(askUntilRead(daemon, Detail.STATUS).report().guests()).hasSize(3);
+
+    createLeaseFiles(201);
+    FullReport status = askUntilRead(daemon, Detail.STATUS);
+    assertThat(status.report().guests())
+        .extracting(Report.Guest::name)
+        .containsExactlyInAnyOrder("own", "blocked");
+    assertThat(status.guestsLeftOut()).isEqualTo(1);
+    assertThat(askUntilRead(daemon, Detail.ALL_LEASES).report().guests()).hasSize(3);
   }
 
   /** A lease counts as free if the host of its holder is not listed. */

@@ -166,6 +166,20 @@ final class TestHost implements AutoCloseable {
             Optional.of(context.clock().bootNanos() - Duration.ofSeconds(1000).toNanos())));
   }
 
+  /** Makes this host report a guest that runs on a host. */
+  void reportsRunning(String guest, String host, Report.Guest.Ha ha) {
+    recorded.add(
+        new Report.Guest(
+            guest,
+            Optional.empty(),
+            Report.Guest.State.RUNNING,
+            host,
+            true,
+            ha,
+            Optional.empty(),
+            ""));
+  }
+
   /** Makes this host report that it cannot join. */
   void cannotJoin(String why) {
     obstacle = Optional.of(new Obstacle(why, /* hangs= */ false));
