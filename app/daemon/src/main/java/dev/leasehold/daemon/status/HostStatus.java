@@ -414,7 +414,8 @@ public final class HostStatus {
   }
 
   /** Thousands of rows that say the same would hide the first line, and take long to print. */
-  private static Report withoutWellGuestsOfOthers(Report report) {
+  private Report withoutWellGuestsOfOthers(Report report) {
+    String ownName = daemon.manager().config().shownHostName();
     return new Report(
         report.host(),
         report.hosts(),
@@ -422,7 +423,7 @@ public final class HostStatus {
         report.stores(),
         report.outages(),
         report.guests().stream()
-            .filter(guest -> guest.host().equals(report.host().name()) || !runsWell(guest))
+            .filter(guest -> guest.host().equals(ownName) || !runsWell(guest))
             .toList(),
         report.problems());
   }

@@ -125,7 +125,7 @@ class StatusMakerTest {
   void inALargeClusterStatusOnlyCountsTheGuestsThatRunWellElsewhere() throws Exception {
     TestHost here = join(1);
     StatusMaker daemon = here.statusMaker();
-    here.reportsRunning("own", ask(daemon, Detail.HOSTS).report().host().name(), Ha.ON);
+    here.reportsRunning("own", "kvm1", Ha.ON);
     here.reportsRunning("well", "kvm2", Ha.ON);
     here.reportsRunning("blocked", "kvm2", Ha.BLOCKED);
     assertThat(askUntilRead(daemon, Detail.STATUS).report().guests()).hasSize(3);
