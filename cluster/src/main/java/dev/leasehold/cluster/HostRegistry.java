@@ -89,7 +89,10 @@ final class HostRegistry implements HostPublications {
       Set<ExpiredRenewal> dead,
       int longest) {}
 
-  /** The generation and the name in a delta lease. A whole {@link HostView} needs more memory. */
+  /**
+   * The generation and the owner name in a delta lease. Keeping a whole {@link HostView} for each
+   * host would need too much memory.
+   */
   private record Owner(long generation, Name name) {}
 
   /**
@@ -220,7 +223,8 @@ final class HostRegistry implements HostPublications {
                     .records()
                     .getOrDefault(host.hostId(), Optional.empty())
                     .filter(it -> it.isOf(host.generation(), host.ownerName()))
-                    // A record without an owner name may be older than a host with sanlock.
+                    // A record of version 0.2.0 has no owner name, so a host with sanlock
+                    // may have taken its host id since.
                     .filter(it -> it.owner().isPresent() || HostNames.isOfOurs(host.ownerName()))
                     .isPresent());
   }
@@ -396,7 +400,9 @@ final class HostRegistry implements HostPublications {
         publish(member);
       }
     } catch (LeaseFailure e) {
-      // Version 0.2.0 believes a stored record of this generation, whoever has left that record.
+      // The record could not be written. That is harmless if other hosts wait long enough by the
+      // stored record. A host with version 0.2.0 obeys any stored record of this generation, even
+      // one that a member of an earlier lockspace has left.
       Optional<HostRecord> stored = own.map(Published::record);
       int assumed = stored.map(HostRecord::fireTimeout).orElse(0);
       if (stored.filter(it -> it.member().equals(memberOf(member))).isEmpty()) {

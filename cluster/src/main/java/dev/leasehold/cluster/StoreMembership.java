@@ -62,7 +62,10 @@ final class StoreMembership implements AutoCloseable {
   /** How often a member checks its membership. A loss is noticed at once. */
   private static final Duration MAINTENANCE = Duration.ofSeconds(5);
 
-  /** A round costs work for each member, so the pauses between rounds grow with so many members. */
+  /**
+   * The pause between two polls of a store grows by its usual length for each further group of this
+   * many members, because a poll reads every member's record.
+   */
   private static final int MEMBERS_PER_PAUSE = 250;
 
   private static final Duration FIRST_PAUSE = Duration.ofMillis(250);

@@ -35,7 +35,10 @@ final class OtherWatchdogClients {
   /** How many clients are named. */
   private static final int MOST_NAMED = 3;
 
-  /** The port to this host. No method waits for storage. */
+  /**
+   * What this class reads of the host: the daemon's lockspaces, wdmd's clients and the mounts. No
+   * method waits for the shared storage.
+   */
   interface Site {
     /** The lockspaces for which this daemon uses the watchdog. */
     List<LockspaceSpec> guardedLockspaces();

@@ -142,7 +142,10 @@ final class OutageReporter implements LeaseListener {
                     .map(hosts -> problem.with(Field.HOST, hosts).because(noAnswerFrom(hosts))));
   }
 
-  /** The limits of the protection that are no problems by themselves. */
+  /**
+   * Returns the note on a store: the hosts that do not answer over the network, and the lockspaces
+   * on other storage whose outage could make the watchdog reset this host.
+   */
   private Optional<String> note(OutageStanding standing) {
     Optional<String> onWatchdog =
         watchdogClients

@@ -64,7 +64,7 @@ public final class SampleReport {
     }
   }
 
-  /** Describes the local host from a sample report. */
+  /** Returns the {@link LocalHost} that a command would get if its daemon sent this report. */
   private static LocalHost hostOf(FullReport report) {
     LeaseDirectory directory = new LeaseDirectory(STORE.path(), LeaseDirectory.Origin.DAEMON);
     return LocalHost.of(directory, Path.of("sanlock.sock"), report, Optional::empty, List.of());

@@ -126,7 +126,10 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
         + (columns < dots.length() ? "" : dots);
   }
 
-  /** Adds why the screen is stale. The age moves to a second line if it would be cut off. */
+  /**
+   * Adds the line NOT CURRENT, which says why the store cannot be read and when it was read last.
+   * That time moves to a second line if the screen is too narrow.
+   */
   private void notCurrent(String fault, List<Line> lines) {
     String text = StatusText.notCurrent(Optional.of(fault)).strip();
     int age = text.lastIndexOf("; ");

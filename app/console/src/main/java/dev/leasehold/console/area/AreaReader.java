@@ -21,7 +21,10 @@ import java.util.Optional;
  * @param timeout the limit for each read
  */
 public record AreaReader(BlockStore store, Duration timeout) implements AutoCloseable {
-  /** Makes a result of something that is valid only during the call. */
+  /**
+   * Computes a result from bytes that were read, or from a view of them. Their memory is reused
+   * after the call.
+   */
   @FunctionalInterface
   public interface Inspection<V, T> {
     /** Returns a result that does not refer to {@code lent}. */

@@ -75,8 +75,8 @@ public record Report(
    * @param failoverTime for how long after the last renewal they are kept without any promise
    * @param witnesses the hosts that must promise this host to wait for it
    * @param announcedUntil the end of the announced outage that is in progress, if there is one
-   * @param note a message that names the live hosts which do not answer over the network, with the
-   *     consequence and the remedy
+   * @param note a message that names the live hosts which do not answer over the network, and the
+   *     lockspaces on other storage whose outage could have this host reset
    */
   public record Outage(
       String store,

@@ -131,7 +131,10 @@ final class StatusPage {
         .toList();
   }
 
-  /** Says of each store that cannot be read how old the facts on the guests of other hosts are. */
+  /**
+   * Returns a line for each store that cannot be read, with the cause and the age of the data that
+   * the page shows instead.
+   */
   private List<String> notCurrent() {
     Optional<Instant> recordsReadAt =
         guests

@@ -413,7 +413,10 @@ public final class HostStatus {
         report().guests().size() - listed.guests().size());
   }
 
-  /** Thousands of rows that say the same would hide the first line, and take long to print. */
+  /**
+   * Returns the report without the guests that run well on other hosts. Thousands of such rows
+   * would push the verdict off the screen, and take long to print.
+   */
   private Report withoutWellGuestsOfOthers(Report report) {
     String ownName = daemon.manager().config().shownHostName();
     return new Report(
