@@ -130,12 +130,11 @@ public final class Main {
   }
 
   private static int carriedOut(List<String> args, Terminal terminal) throws Failure {
-    List<CommandSpec> specs = specs();
-    List<String> known = specs.stream().map(CommandSpec::name).toList();
-    String names = String.join(", ", known);
     if (args.isEmpty()) {
       throw new UsageException(
-          "a command is missing. Give one of " + names + "; \"leasehold --help\" explains them");
+          "a command is missing. Give one of "
+              + String.join(", ", names())
+              + "; \"leasehold --help\" explains them");
     }
     checkEncoding(args);
     String name = args.getFirst();
@@ -164,9 +163,14 @@ public final class Main {
         return Program.run(command, rest, terminal);
       }
     }
-    String guess = Nearest.of(name, known).map(word -> "; did you mean " + word + "?").orElse("");
+    String guess = Nearest.of(name, names()).map(word -> "; did you mean " + word + "?").orElse("");
     throw new UsageException(
-        "there is no command \"%s\"%s\nThe commands are %s.".formatted(name, guess, names));
+        "there is no command \"%s\"%s\nThe commands are %s."
+            .formatted(name, guess, String.join(", ", names())));
+  }
+
+  private static List<String> names() {
+    return specs().stream().map(CommandSpec::name).toList();
   }
 
   /**

@@ -11,6 +11,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * The merged contents of {@code leasehold.conf} and {@code qemu-sanlock.conf}: a key that the first
@@ -86,11 +87,14 @@ public final class ConfigFiles {
     }
   }
 
-  private ConfigFiles(ConfFile ours, ConfFile original) throws ConfException {
+  /** Merges the files. The {@code ignored} keys have their defaults in {@link #config}. */
+  private ConfigFiles(ConfFile ours, ConfFile original, Set<Key> ignored) throws ConfException {
     alone = Optional.empty();
     take(ours, false);
     take(original, true);
-    config = new ConfigValues(found).config();
+    Map<Key, Found> used = new HashMap<>(found);
+    used.keySet().removeAll(ignored);
+    config = new ConfigValues(used).config();
   }
 
   /**
@@ -115,9 +119,21 @@ public final class ConfigFiles {
     return read(LEASEHOLD, QEMU_SANLOCK);
   }
 
+  /**
+   * Like {@link #readUsual}, but {@link #config} lacks the {@code user} and {@code group} of new
+   * files. A command that creates no file need not wait for a name service, which may hang in an
+   * incident.
+   */
+  public static ConfigFiles readUsualWithoutOwner() throws ConfException {
+    return new ConfigFiles(
+        ConfFile.readOrEmpty(LEASEHOLD),
+        ConfFile.readOrEmpty(QEMU_SANLOCK),
+        Set.of(Key.USER, Key.GROUP));
+  }
+
   /** Merges files that were already parsed. */
   public static ConfigFiles of(ConfFile ours, ConfFile original) throws ConfException {
-    return new ConfigFiles(ours, original);
+    return new ConfigFiles(ours, original, Set.of());
   }
 
   /**

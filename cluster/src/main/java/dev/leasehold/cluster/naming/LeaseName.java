@@ -57,8 +57,16 @@ public final class LeaseName {
 
   /** Whether a file of this name in a lease directory is the lease of a disk, or a named lease. */
   public static boolean is(String file) {
-    return isNamed(file)
-        || (file.length() == LENGTH
-            && file.chars().allMatch(c -> (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f')));
+    return isNamed(file) || isDigest(file);
+  }
+
+  private static boolean isDigest(String file) {
+    for (int i = 0; i < file.length(); i++) {
+      char digit = file.charAt(i);
+      if ((digit < '0' || digit > '9') && (digit < 'a' || digit > 'f')) {
+        return false;
+      }
+    }
+    return file.length() == LENGTH;
   }
 }

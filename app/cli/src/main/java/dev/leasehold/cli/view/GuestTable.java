@@ -50,7 +50,7 @@ public final class GuestTable {
         + of(shown, now).orElse("")
         + (leftOut == 0
             ? ""
-            : "guests that run well on other hosts: %d; --all lists them\n".formatted(leftOut))
-        + (stopped == 0 ? "" : "stopped guests: %d; --all lists them\n".formatted(stopped));
+            : "guests that run well on other hosts: %s; --all lists them\n".formatted(leftOut))
+        + (stopped == 0 ? "" : "stopped guests: %s; --all lists them\n".formatted(stopped));
   }
 }

@@ -91,7 +91,6 @@ public final class SampleReport {
       HostAge age = HostAge.of(Duration.ofSeconds(3), HostAge.Known.SEEN, 10, 60, now);
       hosts.add(new SeenHost(id, "kvm" + id, 1, 1000, 10, Liveness.ALIVE, age, Optional.empty()));
     }
-    List<String> names = new ArrayList<>();
     List<LeaseLine> own = new ArrayList<>();
     for (int i = 0; i < guestCount; i++) {
       int hostId = i % hostCount + 1;
@@ -106,7 +105,6 @@ public final class SampleReport {
               Optional.empty(),
               "");
       report.addGuest(guest);
-      names.add(LeaseName.ofPath(diskOf(guest)));
       if (hostId == 1) {
         own.add(leaseOf(guest, now));
       }
@@ -134,7 +132,8 @@ public final class SampleReport {
             Set.of(),
             Optional.of(now),
             Optional.of(Duration.ZERO),
-            names,
+            guestCount,
+            List.of(),
             own,
             List.of(),
             Optional.empty());

@@ -167,7 +167,7 @@ public final class StatusText {
   private static void others(StringBuilder text, DaemonReport facts, LeaseDirectory directory) {
     List<String> well = new ArrayList<>();
     for (DaemonSpace space : facts.lockspaces()) {
-      if (facts.here().filter(space::equals).isPresent()
+      if (facts.here().map(DaemonSpace::name).equals(Optional.of(space.name()))
           || isIn(space, directory)
           || (StoreAddress.isAdditional(space.name())
               && directory.origin() == LeaseDirectory.Origin.DAEMON)) {
@@ -200,7 +200,7 @@ public final class StatusText {
       return "\n" + allLeases(view, all);
     }
     String guests = guests(view, all);
-    long files = view.leaseNames().size();
+    long files = view.leaseCount();
     boolean isShortened =
         !all
             && (guestsLeftOut(view) > 0
@@ -226,10 +226,9 @@ public final class StatusText {
   private static String allLeases(View view, boolean all) {
     long free =
         view.leases(true).stream().filter(one -> view.state(one) == LeaseState.FREE).count();
-    long unread =
-        view.host().reported().map(it -> it.names().size() - it.leases().size()).orElse(0);
+    long unread = view.host().reported().map(it -> it.leaseCount() - it.leases().size()).orElse(0);
     String summary =
-        "leases: %d, of these free: %d%s%n"
+        "leases: %s, of these free: %s%s%n"
             .formatted(
                 view.leases(true).size(),
                 free,
@@ -251,7 +250,7 @@ public final class StatusText {
                 .sorted(Comparator.comparing(LeaseLine::title))
                 .toList();
     String summary =
-        "leases: %d, of these on this host: %d; --all lists the others too%n"
+        "leases: %s, of these on this host: %s; --all lists the others too%n"
             .formatted(files, own.size());
     return leaseTable(view, own, summary);
   }

@@ -14,7 +14,6 @@ import dev.leasehold.console.area.LeaseReader;
 import dev.leasehold.console.area.LockspaceAreaReader;
 import dev.leasehold.console.area.LockspaceImage;
 import dev.leasehold.console.area.LockspaceImage.Slot;
-import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonAnswer;
@@ -33,13 +32,13 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -247,18 +246,11 @@ public final class View implements AutoCloseable {
   }
 
   /**
-   * Loads the classes for time zones, formats and digests while the command waits for something
-   * else, because class loading takes half of a command's time. Nothing depends on this thread.
+   * Loads the time zone, which takes tens of milliseconds, while the command waits for the daemon
+   * or the storage. Nothing depends on this thread.
    */
   static void loadMeanwhile() {
-    Thread.ofPlatform()
-        .daemon()
-        .start(
-            () -> {
-              ClockTime.of(Instant.EPOCH, Instant.EPOCH);
-              String _ = "%d".formatted(0);
-              Disk.leaseName("");
-            });
+    Thread.ofPlatform().daemon().start(() -> ClockTime.of(Instant.EPOCH, Instant.EPOCH));
   }
 
   public LeaseDirectory directory() {
@@ -293,11 +285,14 @@ public final class View implements AutoCloseable {
     return readTime;
   }
 
-  /** The names of all leases in the directory, whether they were read or not. */
+  /** The names of the directory's lease files; none if the view is that of the daemon's report. */
   List<String> leaseNames() {
-    return host.reported()
-        .map(StoreReport::names)
-        .orElseGet(() -> files.stream().filter(LeaseName::is).toList());
+    return files.stream().filter(LeaseName::is).toList();
+  }
+
+  /** How many leases the directory has, whether they were read or not. */
+  int leaseCount() {
+    return host.reported().map(StoreReport::leaseCount).orElseGet(() -> leaseNames().size());
   }
 
   /** Reads the lease in a file of the directory. */
@@ -323,7 +318,8 @@ public final class View implements AutoCloseable {
    * have leases ({@link SeenHost#byHost}). With {@code all}, each record gets a row of its own.
    */
   SequencedMap<SeenHost, List<SeenHost>> rows(boolean all) {
-    SequencedMap<SeenHost, List<SeenHost>> rows = new LinkedHashMap<>();
+    SequencedMap<SeenHost, List<SeenHost>> rows =
+        new TreeMap<>(Comparator.comparingLong(SeenHost::hostId));
     Map<SeenHost, List<SeenHost>> byHost = SeenHost.byHost(hosts(true));
     for (SeenHost seen : hosts(all)) {
       if (all || byHost.containsKey(seen) || host.isDaemons(seen.member())) {

@@ -26,23 +26,22 @@ public record LeaseLine(
     Optional<String> fault,
     boolean forwarded) {
 
-  /**
-   * Orders notes from oldest to newest. A conversion to shared keeps the lver, and a conversion to
-   * exclusive raises it, so with equal lvers the shared note is newer.
-   */
-  private static final Comparator<HolderNote> LAST =
-      Comparator.comparingLong(HolderNote::acquiredAt)
-          .thenComparingLong(HolderNote::lver)
-          .thenComparing(HolderNote::shared);
-
   /** Creates the line of an intact lease, without notes of guests. */
   public LeaseLine(String name, Optional<String> disk, List<HolderLine> holders) {
     this(name, disk, List.of(), holders, false, Optional.empty(), false);
   }
 
-  /** Returns the newest note of the guest with this name. */
+  /**
+   * Returns the newest note of the guest with this name. A conversion to shared keeps the lver, and
+   * a conversion to exclusive raises it, so with equal lvers the shared note is newer.
+   */
   public Optional<HolderNote> lastNoteOf(String guest) {
-    return guests.stream().filter(note -> note.holderName().equals(guest)).max(LAST);
+    return guests.stream()
+        .filter(note -> note.holderName().equals(guest))
+        .max(
+            Comparator.comparingLong(HolderNote::acquiredAt)
+                .thenComparingLong(HolderNote::lver)
+                .thenComparing(HolderNote::shared));
   }
 
   /** Returns the path of the disk if it is known, else the name of the lease. */

@@ -154,7 +154,7 @@ public final class LeaseDirectories {
   private static Optional<LeaseDirectory> ofDaemon(Predicate<LeaseDirectory> daemon)
       throws Failure {
     try {
-      ConfigFiles files = ConfigFiles.readUsual();
+      ConfigFiles files = ConfigFiles.readUsualWithoutOwner();
       LeaseDirectory found =
           new LeaseDirectory(files.config().diskLeaseDir(), LeaseDirectory.Origin.DAEMON);
       return files.setAnything()

@@ -143,6 +143,8 @@ public record DaemonReport(
 
   /** Whether a member of the queried lockspace is the daemon itself. */
   public boolean isOwn(Member member) {
-    return here.filter(space -> space.member().equals(member)).isPresent();
+    return here.filter(
+            it -> it.hostId() == member.hostId() && it.generation() == member.generation())
+        .isPresent();
   }
 }

@@ -70,7 +70,11 @@ public final class DaemonSocket {
 
   private static Path configured() {
     try {
-      return ConfigFiles.readUsual().config().sanlockSocket().map(Path::of).orElse(USUAL);
+      return ConfigFiles.readUsualWithoutOwner()
+          .config()
+          .sanlockSocket()
+          .map(Path::of)
+          .orElse(USUAL);
     } catch (ConfException e) {
       return USUAL; // no daemon can have started with an invalid configuration
     }

@@ -19,7 +19,7 @@ public final class OutageText {
    */
   public static String outlook(Report.Outage outage) {
     if (outage.obstacle().isPresent()) {
-      return "stops the guests after %d s: %s"
+      return "stops the guests after %s s: %s"
           .formatted(outage.failoverTime().toSeconds(), Printable.line(outage.obstacle().get()));
     }
     String unpromised = "; without a promise for " + outage.failoverTime().toSeconds() + " s";

@@ -171,6 +171,7 @@ public final class HostStatus {
                     .stream(),
                 about.here().map(space -> now.minus(space.unrenewed())).stream())
             .max(Comparator.naturalOrder());
+    List<String> names = scan.head().map(Head::names).orElse(List.of());
     return new StoreReport(
         address,
         scan.head().flatMap(Head::lockspace),
@@ -178,7 +179,8 @@ public final class HostStatus {
         retired,
         readAt,
         scan.head().map(Head::readTime),
-        scan.head().map(Head::names).orElse(List.of()),
+        names.size(),
+        names,
         List.copyOf(leases.values()),
         List.of(),
         about.storageHangs() ? Optional.of(Fault.hanging(address.path())) : scan.fault());
@@ -392,6 +394,7 @@ public final class HostStatus {
             .map(
                 store ->
                     store.with(
+                        detail == Detail.LIVE ? store.names() : List.of(),
                         store.fault().isEmpty() && areLeasesRead.test(store)
                             ? store.leases()
                             : ownLeases.getOrDefault(store.address(), List.of()),
@@ -399,7 +402,7 @@ public final class HostStatus {
             .toList();
     boolean isShortened =
         detail == Detail.STATUS
-            && StoreReport.isShortened(stores.getFirst().names().size(), report().guests());
+            && StoreReport.isShortened(stores.getFirst().leaseCount(), report().guests());
     Report listed = isShortened ? withoutWellGuestsOfOthers(report()) : report();
     return new FullReport(
         isShortened ? daemon.facts(state, listed) : facts,

@@ -175,6 +175,7 @@ public final class StatusJson {
         .put("retired", List.copyOf(store.retired()))
         .put("read_at", store.readAt().map(Instant::toEpochMilli))
         .put("read_time", store.readTime().map(Duration::toNanos))
+        .put("lease_count", store.leaseCount())
         .put("names", store.names())
         .put("leases", store.leases(), StatusJson::encodeLease)
         .put("renewals", store.renewals(), StatusJson::encodeRenewal)
@@ -200,6 +201,7 @@ public final class StatusJson {
             .collect(Collectors.toSet()),
         optionalNumber(json, "read_at").map(Instant::ofEpochMilli),
         optionalNumber(json, "read_time").map(Duration::ofNanos),
+        json.get("lease_count", Number.class).intValue(),
         json.values("names", String.class),
         json.list("leases", StatusJson::parseLease),
         json.list("renewals", StatusJson::parseRenewal),

@@ -222,7 +222,7 @@ public final class StatusMaker {
       case STATUS ->
           store ->
               !report.isPrimary(store.address().lockspacePath())
-                  || !StoreReport.isShortened(store.names().size(), report.guests());
+                  || !StoreReport.isShortened(store.leaseCount(), report.guests());
     };
   }
 

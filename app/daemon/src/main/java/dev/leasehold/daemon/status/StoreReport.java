@@ -25,7 +25,8 @@ import java.util.Set;
  * @param retired the host ids of retired hosts
  * @param readAt when the daemon last read the hosts; empty if it never has
  * @param readTime how long the last read of the lockspace took
- * @param names the names of all leases
+ * @param leaseCount how many leases the store has
+ * @param names the names of all leases; a command gets them only with {@link Detail#LIVE}
  * @param leases this host's leases, and the other leases that were read lately
  * @param renewals this host's last renewals, oldest first
  * @param fault why the store cannot be read now
@@ -37,6 +38,7 @@ public record StoreReport(
     Set<Long> retired,
     Optional<Instant> readAt,
     Optional<Duration> readTime,
+    int leaseCount,
     List<String> names,
     List<LeaseLine> leases,
     List<RenewalRecord> renewals,
@@ -104,8 +106,9 @@ public record StoreReport(
     return new StoreLeases(hosts, leases);
   }
 
-  /** Returns this report with other leases and renewals. */
-  StoreReport with(List<LeaseLine> otherLeases, List<RenewalRecord> otherRenewals) {
+  /** Returns this report with other names, leases and renewals. */
+  StoreReport with(
+      List<String> otherNames, List<LeaseLine> otherLeases, List<RenewalRecord> otherRenewals) {
     return new StoreReport(
         address,
         lockspace,
@@ -113,7 +116,8 @@ public record StoreReport(
         retired,
         readAt,
         readTime,
-        names,
+        leaseCount,
+        otherNames,
         otherLeases,
         otherRenewals,
         fault);

@@ -34,7 +34,6 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.SequencedMap;
 import java.util.TreeMap;
-import java.util.function.BinaryOperator;
 import java.util.function.Function;
 import java.util.function.Predicate;
 
@@ -64,16 +63,6 @@ public record SeenHost(
   /** All values of {@link #stateText}, in the order in which a summary names them. */
   public static final List<String> STATE_TEXTS =
       List.of("alive", "unknown", "silent", "dead", "damaged", "left");
-
-  /**
-   * Orders the records that have the same host name, so that the record which the host has used
-   * last comes first. Among dead or released records, the highest host id is usually the newest.
-   */
-  private static final Comparator<SeenHost> NEWEST_FIRST =
-      Comparator.comparing((SeenHost host) -> host.liveness != Liveness.ALIVE)
-          .thenComparing(host -> host.liveness.isGone())
-          .thenComparingLong(host -> host.liveness.isGone() ? 0 : host.age.age())
-          .thenComparingLong(host -> -host.hostId);
 
   /**
    * Describes a host from a direct read of the lockspace.
@@ -353,7 +342,7 @@ public record SeenHost(
     Map<String, SeenHost> newest = new HashMap<>();
     hosts.stream()
         .filter(SeenHost::identifiesHost)
-        .forEach(host -> newest.merge(host.name(), host, BinaryOperator.minBy(NEWEST_FIRST)));
+        .forEach(host -> newest.merge(host.name(), host, SeenHost::usedLast));
     SequencedMap<SeenHost, List<SeenHost>> rows =
         new TreeMap<>(Comparator.comparingLong(SeenHost::hostId));
     for (SeenHost host : hosts) {
@@ -369,6 +358,19 @@ public record SeenHost(
       }
     }
     return rows;
+  }
+
+  /**
+   * Of two records with the same host name, returns the record that the host has used last. Among
+   * dead or released records, the highest host id is usually the newest.
+   */
+  private static SeenHost usedLast(SeenHost first, SeenHost second) {
+    Comparator<SeenHost> newestFirst =
+        Comparator.comparing((SeenHost host) -> host.liveness != Liveness.ALIVE)
+            .thenComparing(host -> host.liveness.isGone())
+            .thenComparingLong(host -> host.liveness.isGone() ? 0 : host.age.age())
+            .thenComparingLong(host -> -host.hostId);
+    return newestFirst.compare(first, second) <= 0 ? first : second;
   }
 
   private boolean identifiesHost() {

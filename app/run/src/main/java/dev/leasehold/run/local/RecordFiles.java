@@ -3,7 +3,6 @@ package dev.leasehold.run.local;
 
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
-import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.disk.OwnDirectory;
 import dev.leasehold.linux.process.InheritedLock;
 import dev.leasehold.storage.Reason;
@@ -65,7 +64,7 @@ final class RecordFiles {
 
   private final List<Path> directories;
   private final Duration limit;
-  private final long begin = HostPorts.clock().bootNanos();
+  private final long begin = System.nanoTime();
   private final int self = OwnDirectory.userId();
 
   /** The quota that each stranger has used, by user id. */
@@ -186,7 +185,7 @@ final class RecordFiles {
 
   /** Fails if the time of this scan is over. */
   void requireTime() throws Failure {
-    if (HostPorts.clock().bootNanos() - begin > limit.toNanos()) {
+    if (System.nanoTime() - begin > limit.toNanos()) {
       throw tooMuch("it takes more than " + limit.toSeconds() + " s to scan the files");
     }
   }

@@ -25,15 +25,7 @@ public final class IoCounts {
    */
   public record Key(String kind, String operation, String outcome) {}
 
-  IoCounts() {
-    for (String kind : List.of("file", "device")) {
-      for (String operation : List.of("read", "write")) {
-        for (String outcome : List.of("done", "failed", "unknown")) {
-          counts.put(new Key(kind, operation, outcome), new LongAdder());
-        }
-      }
-    }
-  }
+  IoCounts() {}
 
   void add(boolean device, boolean write, Outcome outcome) {
     // Not a switch: the JVM would make a class for it at the first transfer of every short command.
@@ -42,11 +34,22 @@ public final class IoCounts {
             ? "done"
             : outcome instanceof Outcome.Failed ? "failed" : "unknown";
     Key key = new Key(device ? "device" : "file", write ? "write" : "read", result);
-    counts.computeIfAbsent(key, _ -> new LongAdder()).increment();
+    counter(key).increment();
   }
 
   /** Passes every counter to {@code reader}, including those that are zero. */
   public void forEach(ObjLongConsumer<Key> reader) {
-    counts.forEach((key, count) -> reader.accept(key, count.sum()));
+    for (String kind : List.of("file", "device")) {
+      for (String operation : List.of("read", "write")) {
+        for (String outcome : List.of("done", "failed", "unknown")) {
+          Key key = new Key(kind, operation, outcome);
+          reader.accept(key, counter(key).sum());
+        }
+      }
+    }
+  }
+
+  private LongAdder counter(Key key) {
+    return counts.computeIfAbsent(key, _ -> new LongAdder());
   }
 }
