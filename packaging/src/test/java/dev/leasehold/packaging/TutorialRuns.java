@@ -95,6 +95,7 @@ class TutorialRuns {
       byHand(kvm1, kvm2);
       String watch = commands("not run, it changes the host");
       kvm1.ok("set -e\n" + watch);
+      failsWithoutTheKey(kvm2, setup);
     }
     assertThat(next).isEqualTo(blocks.size());
   }
@@ -122,6 +123,14 @@ class TutorialRuns {
     }
     assertThat(host.type(state).out()).isEqualTo(before);
     assertThat(host.ok("echo y" + typed)).containsPattern("(?m)(^|\\[K)protected");
+  }
+
+  /** A playbook must not take a host for finished that has not got the cluster key. */
+  private static void failsWithoutTheKey(DebianHost host, String setup) throws Exception {
+    host.ok("rm /etc/leasehold/cluster.key && ln -sf /bin/false /usr/local/bin/ssh");
+    Tool.Result result = host.type(setup + " --accept shared --yes");
+    assertThat(result.code()).as(result.out()).isEqualTo(1);
+    assertThat(result.out()).contains("Still to do: this host lacks the cluster key");
   }
 
   private void verifyStorage(DebianHost kvm1, DebianHost kvm2) throws Exception {

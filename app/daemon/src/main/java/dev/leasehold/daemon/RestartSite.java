@@ -10,6 +10,7 @@ import dev.leasehold.daemon.journal.ArmedTimeout;
 import dev.leasehold.daemon.journal.ResetKind;
 import dev.leasehold.engine.LockspaceState;
 import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.Lockspaces;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.port.Watchdog.WatchdogException;
 import java.io.IOException;
@@ -115,7 +116,11 @@ final class RestartSite implements SelfRestart.Site {
     return files
         .presentMistake()
         .map(mistake -> "the configuration has a mistake: " + mistake)
-        .or(this::unsettledLockspace)
+        .or(this::undecidedResumption)
+        .or(
+            () ->
+                unsettledLockspace(
+                    context.manager().lockspaces(), context.clock().monotonicSeconds()))
         .or(() -> services.get().stream().flatMap(it -> it.restartObstacle().stream()).findFirst())
         .or(this::runningCommand)
         .or(this::hangingThread);
@@ -127,12 +132,19 @@ final class RestartSite implements SelfRestart.Site {
         : Optional.empty();
   }
 
-  private Optional<String> unsettledLockspace() {
-    if (!context.restart().isDecided()) {
-      return Optional.of("the leases of the previous daemon are being resumed");
-    }
-    long now = context.clock().monotonicSeconds();
-    for (LockspaceView space : lockspaces()) {
+  private Optional<String> undecidedResumption() {
+    return context.restart().isDecided()
+        ? Optional.empty()
+        : Optional.of("the leases of the previous daemon are being resumed");
+  }
+
+  /**
+   * Says which lockspace a restart has to wait for, and why, as a clause.
+   *
+   * @param now CLOCK_MONOTONIC in seconds
+   */
+  static Optional<String> unsettledLockspace(Lockspaces lockspaces, long now) {
+    for (LockspaceView space : lockspaces.all()) {
       String path = space.spec().path();
       if (space.state() != LockspaceState.JOINED || space.dead()) {
         return Optional.of("this host is joining or leaving " + path);
@@ -144,7 +156,7 @@ final class RestartSite implements SelfRestart.Site {
       }
       // Before its first renewal, a new daemon would overlook hosts that run sanlock or are
       // overdue.
-      if (context.manager().lockspaces().hostsIfKnown(space.spec().name()).isEmpty()) {
+      if (lockspaces.hostsIfKnown(space.spec().name()).isEmpty()) {
         return Optional.of("this host has not read the heartbeats in " + path + " yet");
       }
     }
