@@ -30,9 +30,18 @@ import java.util.stream.Stream;
  * against mistakes only.
  */
 final class KeyPart {
-  /** A host name or an IP address. It cannot be an option of ssh, and has no user name. */
-  private static final Pattern HOST =
-      Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,252}|[0-9a-f]{1,4}(:[0-9a-f]{0,4}){2,7}");
+  /**
+   * A host name. It cannot be an option of ssh, and has no user name. Nor is it a bare decimal or
+   * hexadecimal number, which ssh would take for an IPv4 address.
+   */
+  private static final Pattern NAME =
+      Pattern.compile("(?i)(?!([0-9]+|0x[0-9a-f]+)$)[a-z0-9][a-z0-9._-]{0,252}");
+
+  private static final String OCTET = "(25[0-5]|(2[0-4]|1[0-9]|[1-9])?[0-9])";
+
+  /** An IP address as a daemon publishes it, so that a person reads it as ssh does. */
+  private static final Pattern ADDRESS =
+      Pattern.compile("(" + OCTET + "\\.){3}" + OCTET + "|[0-9a-f]{1,4}(:[0-9a-f]{1,4}){7}");
 
   /** The most hosts that are asked. */
   private static final int MOST_HOSTS = 3;
@@ -171,8 +180,10 @@ final class KeyPart {
     }
     if (isAttended) {
       plan.note(
-          ("the lease store names the hosts to ask for the cluster key, and whoever gives this host"
-                  + " its key becomes root here. Answer no unless all of these are your hosts: %s.")
+          ("whoever can write to the lease store can forge the hosts that are asked for the cluster"
+               + " key. Any machine that is asked can become root here, and learns a password that"
+               + " you type for ssh. Answer no unless you know that each of these is a host of this"
+               + " cluster: %s. With --key-file, no host is asked.")
               .formatted(String.join(", ", hosts)));
     }
     plan.step(
@@ -232,7 +243,7 @@ final class KeyPart {
   /** The hosts that a person can judge in the plan. */
   private static List<String> namesAndAddresses(Site site) {
     return site.others().stream()
-        .filter(host -> HOST.matcher(host.name()).matches())
+        .filter(host -> NAME.matcher(host.name()).matches())
         .filter(host -> isInDomainOf(site.machine().name(), host.name()))
         .limit(MOST_HOSTS)
         .flatMap(host -> Stream.concat(Stream.of(host.name()), addressIfUnresolved(site, host)))
@@ -260,7 +271,7 @@ final class KeyPart {
         : host.facts().addresses().stream()
             .limit(1)
             .map(address -> address.replaceAll("^\\[|]?:[0-9]+$", ""))
-            .filter(HOST.asMatchPredicate());
+            .filter(ADDRESS.asMatchPredicate());
   }
 
   /** The hosts whose names differ from this host's only in their numbers, as kvm1 and kvm2 do. */
@@ -268,7 +279,7 @@ final class KeyPart {
     String own = withoutNumbers(site.machine().name());
     return site.others().stream()
         .map(HostRecord::name)
-        .filter(HOST.asMatchPredicate())
+        .filter(NAME.asMatchPredicate())
         .filter(name -> withoutNumbers(name).equals(own))
         .distinct()
         .limit(MOST_HOSTS)
@@ -281,7 +292,7 @@ final class KeyPart {
     return (first.replaceAll("[0-9]+", "#") + domainOf(name)).toLowerCase(Locale.ROOT);
   }
 
-  /** People paste this line, so it names only a host that the setup would ask without a person. */
+  /** People paste this line, so it names only a host that is named like this one. */
   private static String fetchLine(Site site) {
     return ClusterKey.FETCH.replace(
         "HOST", namesLikeOurs(site).stream().findFirst().orElse("HOST"));

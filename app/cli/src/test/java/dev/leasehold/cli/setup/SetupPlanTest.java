@@ -194,6 +194,20 @@ class SetupPlanTest {
         .contains("fetched with ssh from alpha.Example.org or beta\n");
   }
 
+  /** ssh takes a bare number for an IPv4 address, and reads a leading zero as octal. */
+  @Test
+  void neitherANameNorAnAddressPassesForTheOther() throws Exception {
+    kvm1.setUp();
+    kvm1.publish(1, "3405803842");
+    kvm1.publish(2, "0xCB007142");
+    kvm1.publish(3, "2001:db8::66");
+    kvm1.publish(4, "kvm1", "kvm1.examp1e.org:7655");
+    kvm1.publish(5, "kvm3", "010.0.0.1:7655");
+    kvm1.publish(6, "4kvm", "192.168.255.4:7655");
+    assertThat(kvm2.plan().text())
+        .contains("fetched with ssh from kvm1 or kvm3 or 4kvm or 192.168.255.4\n");
+  }
+
   @Test
   void onCephFsThePlanLengthensTheIoTimeoutAndNamesThePriceOfTheFormat() throws Exception {
     kvm1.mountAs("ceph");
@@ -263,7 +277,10 @@ class SetupPlanTest {
     Plan plan = kvm2.setUp();
     assertThat(kvm2.machine.keyFile()).doesNotExist();
     assertThat(sshOf(kvm2)).hasSize(1);
-    assertThat(plan.text()).contains("Answer no unless all of these are your hosts");
+    assertThat(plan.text())
+        .contains(
+            "Answer no unless you know that each of these is a host of this cluster: kvm1,"
+                + " 10.0.0.66.");
   }
 
   @Test
