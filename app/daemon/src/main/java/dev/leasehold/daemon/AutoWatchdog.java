@@ -67,9 +67,10 @@ final class AutoWatchdog implements Watchdog {
     }
   }
 
+  /** Resumed lockspaces may still rely on the device although wdmd is chosen. */
   @Override
   public boolean protects() {
-    return chosen.protects();
+    return chosen.protects() && device.protects();
   }
 
   @Override

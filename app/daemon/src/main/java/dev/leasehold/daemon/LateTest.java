@@ -7,8 +7,8 @@ import java.util.Optional;
 /** A watchdog test that cannot be opened yet, so that each renewal tries again. Thread-safe. */
 public final class LateTest implements Watchdog.Test {
   private final Opener opener;
-  private Optional<Watchdog.Test> test = Optional.empty();
-  private boolean closed;
+  private volatile Optional<Watchdog.Test> test = Optional.empty();
+  private volatile boolean closed;
 
   /** Opens the test. */
   @FunctionalInterface
@@ -22,10 +22,15 @@ public final class LateTest implements Watchdog.Test {
     this.opener = opener;
   }
 
+  /** Whether the test is needed, and has not been opened yet. Never blocks. */
+  public boolean isPending() {
+    return test.isEmpty() && !closed;
+  }
+
   @Override
   public synchronized void live(long renewalSeconds, long expireSeconds)
       throws Watchdog.WatchdogException {
-    if (test.isEmpty() && !closed) {
+    if (isPending()) {
       test = opener.open();
     }
     if (test.isPresent()) {

@@ -15,6 +15,7 @@ class AutoWatchdogTest {
   private boolean wdmd;
   private boolean device;
   private boolean refuses;
+  private boolean hasLostDevice;
 
   /** Writes down what is done to it. */
   private final class Written implements Watchdog {
@@ -26,7 +27,7 @@ class AutoWatchdogTest {
 
     @Override
     public boolean protects() {
-      return true;
+      return !(hasLostDevice && name.equals("device"));
     }
 
     @Override
@@ -99,6 +100,15 @@ class AutoWatchdogTest {
     assertThat(done)
         .containsExactly(
             "wdmd open A", "wdmd live 101", "wdmd live 121", "wdmd clear", "wdmd close");
+  }
+
+  /** The resumed tests of the device guard nothing, and wdmd does not know them. */
+  @Test
+  void wdmdThatHasTakenTheDeviceFromResumedLockspacesDoesNotProtect() {
+    wdmd = true;
+    AutoWatchdog watchdog = watchdog();
+    hasLostDevice = true;
+    assertThat(watchdog.protects()).isFalse();
   }
 
   @Test

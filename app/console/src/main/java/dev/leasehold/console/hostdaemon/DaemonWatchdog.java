@@ -55,7 +55,7 @@ public record DaemonWatchdog(
       return number > 0
           ? "ARMED BUT DOES NOT PROTECT: nothing resets this host in time"
           : "NONE ("
-              + off.orElse("no wdmd, and no watchdog device")
+              + off.orElse("no usable wdmd or watchdog device")
               + "): nothing resets this host";
     }
     return number > 0

@@ -97,7 +97,7 @@ class DaemonWordsTest {
         .startsWith("ARMED BUT DOES NOT PROTECT");
     DaemonWatchdog none = words(leasehold(0, 0), two).watchdog(Optional.empty());
     assertThat(none.isSound()).isFalse();
-    assertThat(none.words()).startsWith("NONE (no wdmd, and no watchdog device)");
+    assertThat(none.words()).startsWith("NONE (no usable wdmd or watchdog device)");
     Map<String, String> unwanted = new HashMap<>(leasehold(0, 0));
     unwanted.put("use_watchdog", "0");
     assertThat(words(unwanted, two).watchdog(Optional.empty()).words())

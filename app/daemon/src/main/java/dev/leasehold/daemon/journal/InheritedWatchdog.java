@@ -10,7 +10,8 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.function.Consumer;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 
 /**
@@ -26,22 +27,27 @@ final class InheritedWatchdog implements Watchdog {
   private final Watchdog watchdog;
   private final Supplier<ResetKind> guard;
   private final Clock clock;
-  private final Consumer<String> unguarded;
+  private final BiConsumer<Boolean, String> told;
   private final Map<String, ResetKind> guards = new HashMap<>();
   private final Map<String, Test> former = new HashMap<>();
   private final Map<String, FileRights> rights = new HashMap<>();
+
+  /** The watchdog tests that could not be opened at first, by their names. */
+  private final Map<String, LateTest> late = new ConcurrentHashMap<>();
+
   private OptionalLong reset = OptionalLong.empty();
 
   /**
    * @param guard tells which kind of watchdog is in use now
-   * @param unguarded receives a message when no watchdog can be used
+   * @param told receives false and a message when a lockspace is resumed without a watchdog, and
+   *     true and a message when the watchdog has accepted that lockspace after all
    */
   InheritedWatchdog(
-      Watchdog watchdog, Supplier<ResetKind> guard, Clock clock, Consumer<String> unguarded) {
+      Watchdog watchdog, Supplier<ResetKind> guard, Clock clock, BiConsumer<Boolean, String> told) {
     this.guard = guard;
     this.watchdog = watchdog;
     this.clock = clock;
-    this.unguarded = unguarded;
+    this.told = told;
   }
 
   /** Keeps a running watchdog test of the previous daemon for its lockspace. */
@@ -67,10 +73,14 @@ final class InheritedWatchdog implements Watchdog {
   }
 
   /**
-   * Returns the kind of watchdog that guards a lockspace. For a lockspace that was joined without a
-   * watchdog, it returns the kind that is in use now.
+   * Returns the kind of watchdog that guards a lockspace. If the lockspace has got its watchdog
+   * test late, that is the kind that is in use now.
    */
   synchronized ResetKind guard(LockspaceSpec lockspace) {
+    LateTest test = late.get(lockspace.watchdogTest());
+    if (test != null && test.isPending()) {
+      return ResetKind.NONE;
+    }
     ResetKind known = guards.getOrDefault(lockspace.watchdogTest(), ResetKind.NONE);
     return known == ResetKind.NONE ? guard.get() : known;
   }
@@ -82,9 +92,13 @@ final class InheritedWatchdog implements Watchdog {
     return Optional.ofNullable(rights.get(lockspace.watchdogTest()));
   }
 
+  /**
+   * False while any lockspace lacks its watchdog test, because other hosts restart this host's
+   * guests without fencing if it claims to have a watchdog.
+   */
   @Override
   public boolean protects() {
-    return watchdog.protects();
+    return watchdog.protects() && late.values().stream().noneMatch(LateTest::isPending);
   }
 
   @Override
@@ -110,6 +124,11 @@ final class InheritedWatchdog implements Watchdog {
   public Test open(String name) throws WatchdogException {
     remember(name);
     Test test = watchdog.open(name);
+    if (test instanceof LateTest unopened) {
+      late.put(name, unopened);
+    } else {
+      late.remove(name);
+    }
     synchronized (this) {
       guards.put(name, guard.get());
     }
@@ -127,14 +146,20 @@ final class InheritedWatchdog implements Watchdog {
       return new FormerTest(name, test.isPresent() ? test.get() : open(name));
     } catch (WatchdogException e) {
       // Resume without a watchdog: otherwise the running guests would lose their leases.
-      unguarded.accept("NO WATCHDOG, since the configured one cannot be used: " + e.getMessage());
-      return new LateTest(() -> openIfPossible(name));
+      told.accept(false, "NO WATCHDOG, since the configured one cannot be used: " + e.getMessage());
+      LateTest unopened = new LateTest(() -> openIfPossible(name));
+      late.put(name, unopened);
+      return unopened;
     }
   }
 
   private Optional<Test> openIfPossible(String name) {
     try {
-      return Optional.of(open(name));
+      Test test = open(name);
+      if (watchdog.protects()) {
+        told.accept(true, "this host has a watchdog: " + watchdog.description());
+      }
+      return Optional.of(test);
     } catch (WatchdogException e) {
       return Optional.empty(); // the failure is already reported
     }

@@ -118,8 +118,7 @@ public final class Restart {
    */
   public Watchdog gate(Watchdog watchdog, FormerTests tests, int fireTimeout) {
     InheritedWatchdog made =
-        new InheritedWatchdog(
-            watchdog, tests::guard, ports.clock(), words -> events.watchdog(false, words));
+        new InheritedWatchdog(watchdog, tests::guard, ports.clock(), events::watchdog);
     journal = Optional.of(new DaemonJournal(file, ports.processes().self(), made, said));
     for (Resumption.Joined space : joined()) {
       ResetKind guard = before.orElseThrow().guards().getOrDefault(name(space), ResetKind.NONE);

@@ -35,7 +35,8 @@ class DaemonJournalTest {
         new DaemonJournal(
             file,
             ports.processes().self(),
-            new InheritedWatchdog(new NoWatchdog(), () -> ResetKind.NONE, ports.clock(), _ -> {}),
+            new InheritedWatchdog(
+                new NoWatchdog(), () -> ResetKind.NONE, ports.clock(), (_, _) -> {}),
             faults::add);
     try (LeaseManager manager =
         ports.engine(EngineConfig.of(Name.of("kvm1")), new NoWatchdog(), journal)) {

@@ -45,6 +45,12 @@ public final class DirectWatchdog implements Watchdog {
   private boolean leftRunning;
 
   /**
+   * Whether there are tests, but the device could not be opened for them. Another program may have
+   * opened the device since the previous process exited, and would keep it from resetting the host.
+   */
+  private volatile boolean lacksDevice;
+
+  /**
    * @param opener opens the device
    * @param clock CLOCK_MONOTONIC decides, as in wdmd
    * @param fireTimeout the seconds without a ping after which the device resets the host; the
@@ -61,7 +67,7 @@ public final class DirectWatchdog implements Watchdog {
 
   @Override
   public boolean protects() {
-    return true;
+    return !lacksDevice;
   }
 
   @Override
@@ -180,6 +186,7 @@ public final class DirectWatchdog implements Watchdog {
     try {
       set(made, fireTimeout);
       made.ping();
+      lacksDevice = false;
       return made;
     } catch (IOException | RuntimeException e) {
       letGo(made);
@@ -308,6 +315,7 @@ public final class DirectWatchdog implements Watchdog {
         failing = false;
       }
     } catch (IOException e) {
+      lacksDevice = device.isEmpty() && !tests.isEmpty();
       notPinged(e);
     }
   }
@@ -315,6 +323,7 @@ public final class DirectWatchdog implements Watchdog {
   private synchronized void closed(DirectTest test) {
     if (test.expire == 0) {
       tests.remove(test);
+      lacksDevice = lacksDevice && !tests.isEmpty();
     }
     // An armed test stays, and fails at its expiry, like a test of wdmd whose client has died.
   }

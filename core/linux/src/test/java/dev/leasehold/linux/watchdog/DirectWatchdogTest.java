@@ -148,6 +148,22 @@ class DirectWatchdogTest {
     assertThat(done).endsWith("open", "disarm");
   }
 
+  /** Another program has opened the device between the two daemons, and keeps feeding it. */
+  @Test
+  void aDeviceThatCannotBeTakenOverDoesNotProtect() throws Exception {
+    openable = false;
+    DirectWatchdog watchdog = watchdog();
+    Watchdog.Test former = watchdog.resume("sanlock_A:1", now.get() + FAIL);
+    watchdog.takeOver();
+    assertThat(watchdog.protects()).isFalse();
+
+    openable = true;
+    assertThat(watchdog.step()).isTrue();
+    assertThat(watchdog.protects()).isTrue();
+    former.clear();
+    former.close();
+  }
+
   @Test
   void oneThatHasExpiredIsNotPutOff() throws Exception {
     DirectWatchdog watchdog = watchdog();

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.journal;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.daemon.LateTest;
+import dev.leasehold.engine.LockspaceSpec;
+import dev.leasehold.engine.port.Watchdog;
+import dev.leasehold.linux.NoWatchdog;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+
+/**
+ * A host must not claim a watchdog while one of its lockspaces has no watchdog test. Other hosts
+ * would restart its guests without fencing, although nothing resets it.
+ */
+class InheritedWatchdogTest {
+  private static final LockspaceSpec FIRST = LockspaceSpec.of("A", 1, "/a");
+  private static final LockspaceSpec SECOND = LockspaceSpec.of("B", 1, "/b");
+
+  private final List<Boolean> told = new ArrayList<>();
+  private boolean exists = true;
+  private boolean refuses;
+
+  /** Like {@code watchdog = "auto"}, this watchdog protects as soon as its device exists. */
+  private final class Device implements Watchdog {
+    @Override
+    public boolean protects() {
+      return exists;
+    }
+
+    @Override
+    public String description() {
+      return "device";
+    }
+
+    @Override
+    public Watchdog.Test open(String name) throws WatchdogException {
+      if (refuses) {
+        throw new WatchdogException("the device is busy");
+      }
+      Watchdog.Test test = new NoWatchdog().open(name);
+      return exists ? test : new LateTest(() -> Optional.of(test).filter(_ -> exists));
+    }
+  }
+
+  private final InheritedWatchdog watchdog =
+      new InheritedWatchdog(
+          new Device(),
+          () -> exists ? ResetKind.DEVICE : ResetKind.NONE,
+          HostPorts.clock(),
+          (protects, _) -> told.add(protects));
+
+  @Test
+  void aWatchdogThatRefusesAResumedLockspaceProtectsOnlyOnceItAcceptsIt() throws Exception {
+    refuses = true;
+    try (Watchdog.Test test = watchdog.resume(FIRST.watchdogTest())) {
+      test.live(1, 81);
+      assertThat(watchdog.protects()).isFalse();
+      assertThat(watchdog.guard(FIRST)).as("for the next daemon").isEqualTo(ResetKind.NONE);
+
+      refuses = false;
+      test.live(21, 101);
+      assertThat(watchdog.protects()).isTrue();
+      assertThat(watchdog.guard(FIRST)).isEqualTo(ResetKind.DEVICE);
+      assertThat(told).containsExactly(false, true);
+    }
+  }
+
+  /** The storage of the second lockspace hangs, so no renewal opens its watchdog test. */
+  @Test
+  void aLateWatchdogProtectsOnlyOnceItGuardsEveryLockspace() throws Exception {
+    exists = false;
+    try (Watchdog.Test first = watchdog.open(FIRST.watchdogTest())) {
+      try (Watchdog.Test _ = watchdog.open(SECOND.watchdogTest())) {
+        exists = true;
+        first.live(1, 81);
+        assertThat(watchdog.protects()).isFalse();
+        assertThat(watchdog.guard(FIRST)).isEqualTo(ResetKind.DEVICE);
+        assertThat(watchdog.guard(SECOND)).isEqualTo(ResetKind.NONE);
+      }
+      assertThat(watchdog.protects()).as("the second lockspace is left").isTrue();
+    }
+  }
+}
