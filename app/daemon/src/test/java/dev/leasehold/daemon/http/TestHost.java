@@ -138,7 +138,7 @@ final class TestHost implements AutoCloseable {
   }
 
   private Report report() {
-    Report.Builder report = new Report.Builder("");
+    Report.Builder report = new Report.Builder("kvm" + hostId);
     obstacle.ifPresent(report::obstacle);
     recorded.forEach(report::addGuest);
     return report.build();
@@ -147,16 +147,7 @@ final class TestHost implements AutoCloseable {
   /** Makes this host report a guest of another host, and returns the source of its record. */
   GuestSource readsRecordOf(String name, String disk) {
     UUID uuid = UUID.randomUUID();
-    recorded.add(
-        new Report.Guest(
-            name,
-            Optional.of(uuid),
-            Report.Guest.State.UNKNOWN,
-            "kvm2",
-            true,
-            Report.Guest.Ha.ON,
-            Optional.empty(),
-            ""));
+    addGuest(name, uuid, Report.Guest.State.UNKNOWN, "kvm2", Report.Guest.Ha.ON);
     return answering(
         GuestSource.class,
         Map.of(
@@ -168,16 +159,11 @@ final class TestHost implements AutoCloseable {
 
   /** Makes this host report a guest that runs on a host. */
   void reportsRunning(String guest, String host, Report.Guest.Ha ha) {
-    recorded.add(
-        new Report.Guest(
-            guest,
-            Optional.empty(),
-            Report.Guest.State.RUNNING,
-            host,
-            true,
-            ha,
-            Optional.empty(),
-            ""));
+    addGuest(guest, UUID.randomUUID(), Report.Guest.State.RUNNING, host, ha);
+  }
+
+  private void addGuest(String name, UUID uuid, Report.Guest.State state, String host, Report.Guest.Ha ha) {
+    recorded.add(new Report.Guest(name, Optional.of(uuid), state, host, true, ha, Optional.empty(), ""));
   }
 
   /** Makes this host report that it cannot join. */

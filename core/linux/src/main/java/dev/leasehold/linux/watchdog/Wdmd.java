@@ -173,16 +173,8 @@ public final class Wdmd implements Watchdog {
   public static OptionalInt fireTimeout(UnixSockets sockets, Path socket) throws IOException {
     try (StreamConnection connection = sockets.connect(socket, PATIENCE)) {
       connection.write(WdmdMessage.of(WdmdMessage.STATUS).encode(), 0, WdmdMessage.SIZE, PATIENCE);
-      byte[] answer = new byte[WdmdMessage.SIZE];
-      int filled = 0;
-      while (filled < answer.length) {
-        int count = connection.read(answer, filled, answer.length - filled, PATIENCE);
-        if (count < 0) {
-          throw new IOException("wdmd has closed the connection");
-        }
-        filled += count;
-      }
-      return IntStream.of(WdmdMessage.decode(answer).fireTimeout()).filter(it -> it > 0).findAny();
+      WdmdMessage answer = new Answers(connection).next(PATIENCE);
+      return IntStream.of(answer.fireTimeout()).filter(it -> it > 0).findAny();
     }
   }
 
@@ -228,8 +220,7 @@ public final class Wdmd implements Watchdog {
     private final StreamConnection connection;
     private final String name;
     private final String kept;
-    private final byte[] answer = new byte[WdmdMessage.SIZE];
-    private int filled;
+    private final Answers answers;
     private int unanswered;
     private int unread;
     private boolean registered;
@@ -239,6 +230,7 @@ public final class Wdmd implements Watchdog {
     WdmdTest(StreamConnection connection, String name, String kept) {
       this.kept = kept;
       this.connection = connection;
+      this.answers = new Answers(connection);
       this.name = name;
     }
 
@@ -251,10 +243,10 @@ public final class Wdmd implements Watchdog {
       try {
         send(WdmdMessage.open(fireTimeout));
         ask();
-        WdmdMessage first = receive();
+        WdmdMessage first = answers.next(patience);
         if (first.command() == WdmdMessage.OPEN) {
           requireOurs(first);
-          first = receive();
+          first = answers.next(patience);
         }
         unanswered = 0;
         requireOurs(first);
@@ -359,10 +351,7 @@ public final class Wdmd implements Watchdog {
      */
     private void closeOnceHeard() {
       try {
-        for (int left = unanswered * WdmdMessage.SIZE - filled; left > 0; ) {
-          int count = connection.read(answer, 0, Math.min(left, answer.length));
-          left = count < 0 ? 0 : left - count;
-        }
+        answers.skip(unanswered);
       } catch (IOException e) {
         // wdmd is gone, and with it the test.
       } finally {
@@ -391,26 +380,42 @@ public final class Wdmd implements Watchdog {
      * that was sent before the last STATUS.
      */
     private WdmdMessage lastAnswer() throws IOException {
-      WdmdMessage last = receive();
+      WdmdMessage last = answers.next(patience);
       for (unanswered--; unanswered > 0; unanswered--) {
-        last = receive();
+        last = answers.next(patience);
       }
       return last;
     }
+  }
 
-    private WdmdMessage receive() throws IOException {
+  /** Reads wdmd's answers from one connection. A read that times out loses no part of an answer. */
+  private static final class Answers {
+    private final StreamConnection connection;
+    private final byte[] answer = new byte[WdmdMessage.SIZE];
+    private int filled;
+
+    Answers(StreamConnection connection) {
+      this.connection = connection;
+    }
+
+    WdmdMessage next(Duration patience) throws IOException {
       while (filled < answer.length) {
-        heard(connection.read(answer, filled, answer.length - filled, patience));
+        int count = connection.read(answer, filled, answer.length - filled, patience);
+        if (count < 0) {
+          throw new IOException("it closed the connection");
+        }
+        filled += count;
       }
       filled = 0;
       return WdmdMessage.decode(answer);
     }
 
-    private void heard(int count) throws IOException {
-      if (count < 0) {
-        throw new IOException("it closed the connection");
+    /** Waits without a time limit for this many answers, or for the end of the connection. */
+    void skip(int messages) throws IOException {
+      for (int left = messages * WdmdMessage.SIZE - filled; left > 0; ) {
+        int count = connection.read(answer, 0, Math.min(left, answer.length));
+        left = count < 0 ? 0 : left - count;
       }
-      filled += count;
     }
   }
 }
