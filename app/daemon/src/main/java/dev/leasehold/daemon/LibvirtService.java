@@ -258,6 +258,7 @@ public final class LibvirtService implements Service {
 
   @Override
   public void report(Report.Builder report) {
+    config.hostName().ifPresent(report::hostName);
     cluster.stores().forEach(store -> report.addStore(store.address()));
     cluster.hosts().forEach(host -> report.addHost(hostOf(host)));
     outages.report(report);

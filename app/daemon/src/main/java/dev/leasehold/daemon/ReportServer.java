@@ -6,7 +6,6 @@ import dev.leasehold.console.json.Json;
 import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.console.report.ReportJson;
-import dev.leasehold.daemon.status.Detail;
 import dev.leasehold.daemon.status.FullReport;
 import dev.leasehold.daemon.status.StatusJson;
 import dev.leasehold.daemon.status.StatusMaker;
@@ -49,8 +48,8 @@ final class ReportServer implements AutoCloseable {
    */
   private static final int MAX_COMMANDS = 8;
 
-  /** The most bytes of a question, which has one word and one path. */
-  private static final int LONGEST_QUESTION = 4200;
+  /** The most bytes of a question, which has one path and the leases of one guest. */
+  private static final int LONGEST_QUESTION = 16 * 1024;
 
   private static final int CLIENTS_PER_SECOND = 100;
   private static final int BACKLOG = 128;
@@ -127,15 +126,11 @@ final class ReportServer implements AutoCloseable {
     byte[] bytes = new byte[LONGEST_QUESTION];
     // A command sends its question with one write, so a client cannot hold its thread for long.
     int length = Math.max(0, client.read(bytes, 0, bytes.length, WRITE_LIMIT));
-    String question = new String(bytes, 0, length, StandardCharsets.UTF_8);
-    for (Detail detail : Detail.values()) {
-      if (question.startsWith(detail.name() + " ") && question.endsWith("\n")) {
-        String store = question.substring(detail.name().length() + 1, question.length() - 1);
-        return status.answer(
-            store, detail, () -> client.write(new byte[] {' '}, 0, 1, WRITE_LIMIT));
-      }
-    }
-    return Optional.empty();
+    Optional<StatusSocket.Question> question =
+        StatusSocket.Question.parse(new String(bytes, 0, length, StandardCharsets.UTF_8));
+    return question.isEmpty()
+        ? Optional.empty()
+        : status.answer(question.get(), () -> client.write(new byte[] {' '}, 0, 1, WRITE_LIMIT));
   }
 
   private static Optional<ReportServer> start(

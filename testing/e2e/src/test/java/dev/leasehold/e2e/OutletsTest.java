@@ -63,7 +63,8 @@ class OutletsTest {
     try (Sandbox box = Sandbox.create()) {
       GuestHost host = GuestHost.of(box, ALONE, "host_name = \"kvm1\"");
       host.daemon();
-      assertThat(host.start("web1", host.process(), box.disk("a.img"))).isEmpty();
+      Path disk = box.disk("a.img");
+      assertThat(host.start("web1", host.process(), disk)).isEmpty();
       Sandbox blind = box.mounting("mount -t tmpfs none " + box.leases());
       for (String command : List.of("status", "top", "hosts")) {
         String out =
@@ -76,6 +77,21 @@ class OutletsTest {
             .contains(command.equals("hosts") ? "kvm1 (here)" : "a.img")
             .doesNotContain("__LIBVIRT__DISKS__", "GEN");
       }
+      String link =
+          Files.createSymbolicLink(box.directory().resolve("link"), box.leases()).toString();
+      blind.pollUntil(
+          it -> it.contains("in use by guest web1"), "who", "" + disk, "--lease-dir", link);
+      blind.pollUntil(
+          it -> it.startsWith("guest web1 runs"), "why", "web1", "--lease-dir", host.leases());
+      blind.pollUntil(
+          it -> it.contains("\nkvm1 "), "settings", "--config", "" + host.configuration());
+      // The report has the name that the records of this host's guests have.
+      blind.pollUntil(
+          it -> it.matches("(?s).*\"host\": \\{\\s*\"name\": \"kvm1\".*"),
+          "status",
+          "--json",
+          "--lease-dir",
+          link);
     }
   }
 

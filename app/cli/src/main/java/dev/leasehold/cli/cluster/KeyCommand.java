@@ -5,6 +5,7 @@ import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cli.view.Table;
 import dev.leasehold.cli.view.VisibleEffect;
+import dev.leasehold.cli.view.WatchedRead;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.key.ClusterKey;
@@ -24,6 +25,7 @@ import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.json.Json;
+import dev.leasehold.daemon.status.Detail;
 import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.guests.record.GuestStore.Offer;
 import dev.leasehold.lease.Member;
@@ -162,7 +164,8 @@ public final class KeyCommand implements Command {
   }
 
   private static void show(Arguments arguments, Terminal terminal) throws Failure, IOException {
-    Optional<String> outage = LocalHost.outage(Configuration.read(arguments).config());
+    LocalHost host = LocalHost.ask(Configuration.read(arguments).config(), Detail.HOSTS);
+    Optional<String> outage = WatchedRead.of(host, () -> readAndShow(arguments, terminal));
     if (outage.isPresent()) {
       List<String> ids = ClusterKey.read(ClusterKey.FILE).ids();
       terminal.say(StatusText.notCurrent(outage) + "The keys of the other hosts cannot be read.");
@@ -176,8 +179,15 @@ public final class KeyCommand implements Command {
       } else {
         terminal.print("This host has " + inWords(ids) + ".\n");
       }
-      return;
     }
+  }
+
+  /**
+   * Opens the sealed records with this host's key. The daemon cannot say whether that key fits: a
+   * host with a wrong key refuses the setting that switches HA on, and then opens no such record.
+   */
+  private static void readAndShow(Arguments arguments, Terminal terminal)
+      throws Failure, IOException {
     GuestStore store = store(arguments);
     List<String> own = store.keyIds();
     GuestStore.Survey survey = store.survey();

@@ -3,6 +3,7 @@ package dev.leasehold.cli.cluster;
 
 import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.cli.view.StatusText;
+import dev.leasehold.cli.view.WatchedRead;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.config.ClusterSettings;
@@ -33,7 +34,11 @@ import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.console.report.OutageText;
+import dev.leasehold.daemon.status.ClusterRecords;
+import dev.leasehold.daemon.status.Detail;
+import dev.leasehold.daemon.status.FullReport;
 import dev.leasehold.guests.record.SealedHaRecord;
+import dev.leasehold.lease.Member;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -96,7 +101,13 @@ public final class SettingsCommand implements Command {
       }
       return ExitCode.OK.number();
     }
-    Optional<String> outage = LocalHost.outage(config);
+    LocalHost host = LocalHost.ask(config, Detail.RECORDS);
+    Optional<ClusterRecords> reported = host.status().flatMap(FullReport::records);
+    if (reported.isPresent()) {
+      show(reported.get().settings(), reported.get().hosts(), arguments, terminal);
+      return ExitCode.OK.number();
+    }
+    Optional<String> outage = WatchedRead.of(host, () -> readAndShow(config, arguments, terminal));
     if (outage.isPresent()) {
       terminal.say(
           StatusText.notCurrent(outage)
@@ -104,19 +115,27 @@ public final class SettingsCommand implements Command {
       Records memory =
           RecordDirectory.readableByAll(StateDirectory.path().resolve(ClusterSettings.MEMORY));
       show(
-          ClusterSettings.remembered(memory, config.diskLeaseDir()), Map.of(), arguments, terminal);
-      return ExitCode.OK.number();
+          ClusterSettings.remembered(memory, config.diskLeaseDir()).values(),
+          Map.of(),
+          arguments,
+          terminal);
     }
-    return inCluster(
-        config,
-        (primary, lockspace) -> {
-          show(
-              ClusterSettings.read(primary.records()),
-              hosts(primary, lockspace),
-              arguments,
-              terminal);
-          return ExitCode.OK.number();
-        });
+    return ExitCode.OK.number();
+  }
+
+  private static void readAndShow(LeaseholdConfig config, Arguments arguments, Terminal terminal)
+      throws Failure {
+    boolean _ =
+        inCluster(
+            config,
+            (primary, lockspace) -> {
+              show(
+                  ClusterSettings.read(primary.records()).values(),
+                  hosts(primary, lockspace),
+                  arguments,
+                  terminal);
+              return true;
+            });
   }
 
   /** Changes one setting of the cluster, and waits until the hosts have taken its new value. */
@@ -395,18 +414,20 @@ public final class SettingsCommand implements Command {
       LeaseStore primary, LockspaceSnapshot lockspace) throws IOException {
     Map<String, Map<Key, String>> hosts = new TreeMap<>();
     for (LeaderRecord member : lockspace.members()) {
-      Map<Key, String> values = new TreeMap<>();
-      recordOf(primary, member).ifPresent(record -> values.putAll(record.settings().values()));
-      values.put(Key.IO_TIMEOUT, Integer.toString(member.ioTimeout()));
       if (!HostNames.isRun(member.resourceName().toString())) {
-        hosts.put(HostNames.shown(member.resourceName()), values);
+        hosts.put(
+            HostNames.shown(member.resourceName()),
+            ClusterRecords.inEffectOn(
+                new Member(member.ownerId(), member.ownerGeneration()),
+                member.ioTimeout(),
+                primary.records()));
       }
     }
     return hosts;
   }
 
   private static void show(
-      ClusterSettings cluster,
+      Map<Key, String> cluster,
       Map<String, Map<Key, String>> hosts,
       Arguments arguments,
       Terminal terminal) {
@@ -415,12 +436,12 @@ public final class SettingsCommand implements Command {
           hosts.entrySet().stream()
               .map(it -> json(it.getValue()).put("host", it.getKey()))
               .toList();
-      terminal.print(new Json().put("cluster", json(cluster.values())).put("hosts", all));
+      terminal.print(new Json().put("cluster", json(cluster)).put("hosts", all));
       return;
     }
     int width = Math.max(9, hosts.keySet().stream().mapToInt(String::length).max().orElse(0));
     terminal.print(row("", width, Key::text));
-    terminal.print(row("(cluster)", width, key -> cluster.values().getOrDefault(key, UNSET)));
+    terminal.print(row("(cluster)", width, key -> cluster.getOrDefault(key, UNSET)));
     hosts.forEach(
         (host, values) -> terminal.print(row(host, width, key -> values.getOrDefault(key, "?"))));
   }

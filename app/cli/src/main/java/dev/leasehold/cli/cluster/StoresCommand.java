@@ -4,6 +4,7 @@ package dev.leasehold.cli.cluster;
 import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cli.view.VisibleEffect;
+import dev.leasehold.cli.view.WatchedRead;
 import dev.leasehold.cluster.OutagePreparation;
 import dev.leasehold.cluster.StoreChange;
 import dev.leasehold.cluster.StoreFormat;
@@ -29,6 +30,9 @@ import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.report.OutageText;
 import dev.leasehold.console.report.Report;
+import dev.leasehold.daemon.status.ClusterRecords;
+import dev.leasehold.daemon.status.Detail;
+import dev.leasehold.daemon.status.FullReport;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -37,6 +41,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.Consumer;
 
 /** {@code leasehold stores}: lists, adds, removes and converts the lease stores of the cluster. */
 public final class StoresCommand implements Command {
@@ -104,13 +109,7 @@ public final class StoresCommand implements Command {
         new LeaseDirectory(config.diskLeaseDir(), LeaseDirectory.Origin.DAEMON);
     if (action.isEmpty()) {
       terminal.print(primary.shown() + "\n");
-      Optional<String> outage = LocalHost.outage(config);
-      LeaseDirectories.additional(primary, outage.isEmpty())
-          .forEach(store -> terminal.print(store.shown() + "\n"));
-      if (outage.isPresent()) {
-        terminal.say(
-            StatusText.notCurrent(outage) + "This is the copy of the list that this host keeps.");
-      }
+      showAdditional(LocalHost.ask(primary, Detail.RECORDS), terminal);
       return ExitCode.OK.number();
     }
     if (converts) {
@@ -161,6 +160,24 @@ public final class StoresCommand implements Command {
           terminal);
     }
     return ExitCode.OK.number();
+  }
+
+  private static void showAdditional(LocalHost host, Terminal terminal) throws Failure {
+    Optional<ClusterRecords> reported = host.status().flatMap(FullReport::records);
+    if (reported.isPresent()) {
+      reported.get().stores().forEach(path -> terminal.print(Printable.line(path) + "\n"));
+      return;
+    }
+    Consumer<Boolean> print =
+        mayRead ->
+            LeaseDirectories.additional(host.directory(), mayRead)
+                .forEach(store -> terminal.print(store.shown() + "\n"));
+    Optional<String> outage = WatchedRead.of(host, () -> print.accept(true));
+    if (outage.isPresent()) {
+      print.accept(false);
+      terminal.say(
+          StatusText.notCurrent(outage) + "This is the copy of the list that this host keeps.");
+    }
   }
 
   private static boolean isListed(String path, Report report) {

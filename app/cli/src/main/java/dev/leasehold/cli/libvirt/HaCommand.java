@@ -8,6 +8,7 @@ import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cli.view.Table;
 import dev.leasehold.cli.view.VisibleEffect;
+import dev.leasehold.cli.view.WatchedRead;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.RestartPolicy.Which;
@@ -21,6 +22,7 @@ import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
+import dev.leasehold.daemon.status.Detail;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.guests.record.Policy;
@@ -168,13 +170,18 @@ public final class HaCommand implements Command {
 
   private static void show(LeaseholdConfig config, GuestStore store, Terminal terminal)
       throws Failure, IOException {
-    Optional<String> outage = LocalHost.outage(config);
+    Optional<String> outage =
+        WatchedRead.of(
+            LocalHost.ask(config, Detail.HOSTS), () -> readAndShow(config, store, terminal));
     if (outage.isPresent()) {
       terminal.print(SettingsCommand.haDefaultInWords(config.restarts().guests()));
       terminal.say(
           StatusText.notCurrent(outage) + "\"leasehold guests\" shows which guests have HA.");
-      return;
     }
+  }
+
+  private static void readAndShow(LeaseholdConfig config, GuestStore store, Terminal terminal)
+      throws Failure, IOException {
     terminal.print(SettingsCommand.haDefaultInWords(SettingsCommand.restartGuests(config)));
     Map<String, Policy> policies = store.policies();
     Table table = new Table("GUEST", "HA", "KEPT APART IN GROUP");

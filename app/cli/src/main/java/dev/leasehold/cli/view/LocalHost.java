@@ -2,6 +2,7 @@
 package dev.leasehold.cli.view;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.HostPorts;
@@ -14,11 +15,13 @@ import dev.leasehold.console.hostdaemon.DaemonInquiry.Answering;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSocket;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
+import dev.leasehold.console.hostdaemon.ReportSocket;
 import dev.leasehold.daemon.journal.LossBook;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.journal.NotedHolders;
 import dev.leasehold.daemon.status.Detail;
 import dev.leasehold.daemon.status.FullReport;
+import dev.leasehold.daemon.status.Sought;
 import dev.leasehold.daemon.status.StatusSocket;
 import dev.leasehold.daemon.status.StoreReport;
 import dev.leasehold.daemon.verdict.DaemonStanding;
@@ -33,6 +36,7 @@ import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.guests.RunningGuest;
 import dev.leasehold.lease.Member;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -68,14 +72,65 @@ public record LocalHost(
    * report, this method falls back to {@link #ask(LeaseDirectory)}.
    */
   public static LocalHost ask(LeaseDirectory directory, Detail detail) {
+    return ask(directory, detail, Sought.NOTHING);
+  }
+
+  /** Like {@link #ask(LeaseDirectory, Detail)}, about the configured primary store. */
+  public static LocalHost ask(LeaseholdConfig config, Detail detail) {
+    return ask(new LeaseDirectory(config.diskLeaseDir(), LeaseDirectory.Origin.DAEMON), detail);
+  }
+
+  /** Like {@link #ask(LeaseDirectory, Detail)}, with the leases that are sought. */
+  static LocalHost ask(LeaseDirectory directory, Sought sought) {
+    return ask(directory, Detail.SOUGHT, sought);
+  }
+
+  private static LocalHost ask(LeaseDirectory directory, Detail detail, Sought sought) {
+    if (directory.isDefault()) {
+      return ask(directory);
+    }
     Path socket = DaemonSocket.of(System.getenv());
-    Optional<FullReport> status =
-        directory.isDefault()
-            ? Optional.empty()
-            : StatusSocket.ask(socket, directory.path(), detail, DaemonInquiry.LIMIT);
-    return status.isEmpty()
+    long began = System.nanoTime();
+    String path = directory.path();
+    Optional<FullReport> status = fullReport(socket, path, detail, sought);
+    Optional<StoreReport> store = status.flatMap(it -> it.store(path));
+    boolean hasDeclined =
+        status.isEmpty()
+            && System.nanoTime() - began < DaemonInquiry.LIMIT.toNanos()
+            && Files.isWritable(StatusSocket.beside(socket));
+    if (hasDeclined && directory.origin() == LeaseDirectory.Origin.NAMED) {
+      List<String> stores =
+          ReportSocket.read(ReportSocket.beside(socket), DaemonInquiry.LIMIT).stores().stream()
+              .map(StoreAddress::path)
+              .toList();
+      Optional<String> other = StoreLinks.storeAt(path, stores);
+      status =
+          other
+              .or(() -> stores.stream().findFirst())
+              .filter(it -> !it.equals(path))
+              .flatMap(it -> fullReport(socket, it, detail, sought));
+      // If the links lead onto storage that hangs, the user is told about the store that hangs.
+      store =
+          status.flatMap(
+              it ->
+                  other.isPresent()
+                      ? it.store(other.get())
+                      : it.stores().stream().filter(StoreReport::hangs).findFirst());
+    }
+    return store.isEmpty()
         ? ask(directory)
-        : of(directory, socket, status.get(), new JournalOnDemand(socket), LossBook.read(socket));
+        : of(
+            directory.at(store.get().address()),
+            socket,
+            status.orElseThrow(),
+            new JournalOnDemand(socket),
+            LossBook.read(socket));
+  }
+
+  private static Optional<FullReport> fullReport(
+      Path socket, String store, Detail detail, Sought sought) {
+    return StatusSocket.ask(
+        socket, new StatusSocket.Question(store, detail, sought), DaemonInquiry.LIMIT);
   }
 
   /**
@@ -156,16 +211,12 @@ public record LocalHost(
   }
 
   /**
-   * Says that the storage of the configured primary store does not answer the daemon, and since
-   * when; empty if the storage answers, or if no daemon knows. A command that would hang on that
-   * storage calls this method first.
+   * Says that the directory's storage does not answer the daemon, and since when; empty if the
+   * storage answers, or if no daemon knows.
    */
-  public static Optional<String> outage(LeaseholdConfig config) {
-    LocalHost host =
-        ask(new LeaseDirectory(config.diskLeaseDir(), LeaseDirectory.Origin.DAEMON), Detail.HOSTS);
-    return host.storageHangs()
-        ? host.staleness()
-            .or(() -> Optional.of(StoreReport.Fault.hanging(config.diskLeaseDir()).words()))
+  Optional<String> outage() {
+    return storageHangs()
+        ? staleness().or(() -> Optional.of(StoreReport.Fault.hanging(directory.path()).words()))
         : Optional.empty();
   }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.console.Briefly;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.area.LeaseLine;
@@ -55,7 +56,7 @@ final class NewerImage {
     return leases.stream()
         .flatMap(lease -> lease.lastNoteOf(below.holderName()).stream())
         .filter(note -> !note.shared() && !paths.contains(note.diskPath()))
-        .filter(note -> DomainDisk.mayExist(note.diskPath()))
+        .filter(note -> Briefly.call(() -> DomainDisk.mayExist(note.diskPath()), true))
         .min(Comparator.comparingLong(note -> Math.abs(note.acquiredAt() - below.acquiredAt())));
   }
 

@@ -145,7 +145,8 @@ public final class SampleReport {
         List.of(store),
         Optional.of(now),
         List.of(),
-        /* guestsLeftOut= */ 0);
+        /* guestsLeftOut= */ 0,
+        Optional.empty());
   }
 
   private static String diskOf(Report.Guest guest) {

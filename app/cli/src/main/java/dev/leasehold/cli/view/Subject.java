@@ -5,6 +5,7 @@ import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.console.Briefly;
 import dev.leasehold.console.ClockTime;
+import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
@@ -19,6 +20,9 @@ import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.daemon.status.FullReport;
+import dev.leasehold.daemon.status.Sought;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.domain.DomainDisk;
@@ -36,8 +40,10 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -79,7 +85,8 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     int slash = path.lastIndexOf('/');
     String file = path.substring(slash + 1);
     String directory = path.substring(0, Math.max(1, slash));
-    if (LeaseName.is(file) && hasLockspace(directory)) {
+    if (LeaseName.is(file)
+        && ((!named.isDefault() && named.path().equals(directory)) || hasLockspace(directory))) {
       return List.of(new Subject(in(directory, named), operand, file, Optional.empty()));
     }
     Optional<String> target = Briefly.call(() -> Disk.fileAt(path), Optional.empty());
@@ -134,7 +141,8 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     }
     List<Subject> found = new ArrayList<>();
     List<Failure> failures = new ArrayList<>();
-    for (LeaseDirectory store : Stream.concat(Stream.of(directory), additional.stream()).toList()) {
+    for (LeaseDirectory store :
+        Stream.concat(Stream.of(host.directory()), additional.stream()).toList()) {
       Subject there = new Subject(store, operand, lease, disk);
       try (View view = View.ofStore(host.in(store), terminal)) {
         Optional<LeaseLine> line = view.lease(lease).filter(it -> !it.forwarded());
@@ -150,6 +158,16 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     }
     failures.forEach(unread);
     return found.isEmpty() ? List.of(this) : found;
+  }
+
+  /** Asks this host's daemon about the leases of this subject. */
+  LocalHost askDaemon() {
+    List<String> leases = new ArrayList<>(List.of(lease));
+    if (!isPath()) {
+      definedLeases().ifPresent(leases::addAll);
+    }
+    return LocalHost.ask(
+        directory, new Sought(leases, Optional.of(operand).filter(_ -> !isPath())));
   }
 
   private static Subject ofDisk(LeaseDirectory directory, String operand, String disk) {
@@ -171,7 +189,9 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
 
   /** Whether the subject is a disk that does not exist. */
   boolean isMissing() {
-    return disk.filter(it -> !NetworkDisks.is(it) && Files.notExists(Path.of(it))).isPresent();
+    return disk.filter(
+            it -> !NetworkDisks.is(it) && Briefly.call(() -> Files.notExists(Path.of(it)), false))
+        .isPresent();
   }
 
   private static boolean hasLockspace(String directory) {
@@ -212,44 +232,91 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
   }
 
   /**
-   * The guest's failover record, which exists with {@code restart_guests}. Only root may read it.
+   * Reads the guest's failover record, which exists with {@code restart_guests}. The daemon's
+   * report lacks that record, because it is sealed, and only root may see it.
+   *
+   * @throws Failure if the storage does not answer
    */
-  private Optional<GuestRecord> lastRun() {
-    if (isPath() || directory.isDefault()) {
-      return Optional.empty();
+  Optional<GuestRecord> lastRun(LocalHost host) throws Failure {
+    AtomicReference<Optional<GuestRecord>> record = new AtomicReference<>(Optional.empty());
+    if (!isPath() && !directory.isDefault()) {
+      try {
+        read(host, () -> record.set(readRecord(host)));
+      } catch (IOException e) {
+        // This user or this host has no key, so no record can be compared.
+      }
     }
-    try {
-      Optional<UUID> uuid = GuestFiles.uuidOf(operand);
-      GuestStore store = GuestStore.of(HostPorts.system(), StateDirectory.path(), directory.path());
-      return uuid.isPresent()
-          ? store.record(uuid.get())
-          : GuestRecord.called(operand, store.records()).stream().findFirst();
-    } catch (IOException e) {
-      return Optional.empty();
+    return Objects.requireNonNull(record.get());
+  }
+
+  /** Reads from the store, and fails if its storage does not answer. */
+  static <E extends Exception> void read(LocalHost host, WatchedRead.Read<E> read)
+      throws Failure, E {
+    Optional<String> outage = WatchedRead.of(host, read);
+    if (outage.isPresent()) {
+      throw new Failure(ExitCode.IO_ERROR, outage.get() + "\nCheck that storage.");
     }
+  }
+
+  private Optional<GuestRecord> readRecord(LocalHost host) throws IOException {
+    Optional<UUID> uuid =
+        GuestFiles.uuidOf(operand).or(() -> reported(host).flatMap(Report.Guest::uuid));
+    GuestStore store =
+        GuestStore.of(HostPorts.system(), StateDirectory.path(), host.directory().path());
+    return uuid.isPresent()
+        ? store.record(uuid.get())
+        : GuestRecord.called(operand, store.records()).stream().findFirst();
+  }
+
+  /** The guest in the daemon's report, if the daemon has a record of it. */
+  private Optional<Report.Guest> reported(LocalHost host) {
+    Optional<UUID> defined = GuestFiles.uuidOf(operand);
+    return host.status().stream()
+        .flatMap(status -> status.report().guests().stream())
+        .filter(guest -> guest.name().equals(operand) && guest.uuid().isPresent())
+        .filter(guest -> defined.isEmpty() || defined.equals(guest.uuid()))
+        .findFirst();
   }
 
   /**
    * A clause that says on which host the guest ran last, after a semicolon; empty if that is not
-   * known.
+   * known. The guest's record is read only if the daemon reads no records.
    */
-  String home(Instant now) {
-    return lastRun()
+  String home(LocalHost host, Instant now) throws Failure {
+    if (host.status().flatMap(FullReport::guestsReadAt).isEmpty()) {
+      return home(lastRun(host), now);
+    }
+    return reported(host)
+        .flatMap(
+            guest ->
+                host.status().orElseThrow().histories().stream()
+                    .filter(history -> guest.uuid().equals(Optional.of(history.uuid())))
+                    .map(history -> home(guest.host(), history.since(), now))
+                    .findFirst())
+        .orElse("");
+  }
+
+  /** Like {@link #home(LocalHost, Instant)}, from a record that was read already. */
+  static String home(Optional<GuestRecord> lastRun, Instant now) {
+    return lastRun
         .filter(GuestRecord::isListed)
         .map(GuestRecord::run)
         .map(
             run ->
-                "; it has been on host %s since %s%s"
-                    .formatted(
-                        Printable.line(run.host()),
-                        ClockTime.of(run.since(), now),
-                        run.end() == GuestRecord.End.CRASHED ? ", where its QEMU has crashed" : ""))
+                home(run.host(), run.since(), now)
+                    + (run.end() == GuestRecord.End.CRASHED ? ", where its QEMU has crashed" : ""))
         .orElse("");
   }
 
+  private static String home(String host, Instant since, Instant now) {
+    return "; it has been on host %s since %s"
+        .formatted(Printable.line(host), ClockTime.of(since, now));
+  }
+
   /** A verdict if the guest's definition on this host is older than its last run or its data. */
-  Optional<StatusVerdict> outdated(List<LeaseLine> leases, Instant now) {
-    return lastRun()
+  Optional<StatusVerdict> outdated(
+      Optional<GuestRecord> lastRun, List<LeaseLine> leases, Instant now) {
+    return lastRun
         .flatMap(
             last ->
                 GuestFiles.definitionOf(operand)
@@ -263,8 +330,8 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
   }
 
   /** A verdict if the guest depends on another host, for example by a local disk. */
-  Optional<StatusVerdict> boundElsewhere(String thisHost) {
-    return lastRun()
+  Optional<StatusVerdict> boundElsewhere(Optional<GuestRecord> lastRun, String thisHost) {
+    return lastRun
         .filter(last -> !last.guest().bound().isEmpty() && !last.run().host().equals(thisHost))
         .map(
             last ->

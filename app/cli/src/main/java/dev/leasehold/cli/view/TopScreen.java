@@ -314,11 +314,18 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
   private static void row(Table table, SeenHost host, TopSnapshot snapshot, int bar) {
     HostAge age = host.age();
     boolean damaged = host.isDamaged();
+    // Another host may renew, or get promises, while this host cannot read the storage.
+    boolean isUnseen =
+        snapshot.fault().isPresent()
+            && !host.isUnresponsive()
+            && snapshot.daemon().filter(own -> own.hostId() == host.hostId()).isEmpty();
     table.row(
         Long.toString(host.hostId()),
         host.stateWords(),
         damaged ? "-" : (age.known() == Known.AT_LEAST ? "≥ " : "") + age.age() + " s",
-        damaged ? "cannot be taken" : bar(age, bar) + age.words(snapshot.at()),
+        damaged
+            ? "cannot be taken"
+            : isUnseen ? "not known" : bar(age, bar) + age.words(snapshot.at()),
         host.name()
             + View.run(host.signed(), snapshot.runs())
                 .map(run -> " (" + run.commandLine() + ")")

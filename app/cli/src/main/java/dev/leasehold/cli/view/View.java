@@ -21,6 +21,7 @@ import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.status.Detail;
+import dev.leasehold.daemon.status.Sought;
 import dev.leasehold.daemon.status.StoreReport;
 import dev.leasehold.daemon.verdict.HostWatch;
 import dev.leasehold.daemon.verdict.SeenHost;
@@ -44,9 +45,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * A lease directory, together with what is known of this host. The hosts come from the daemon's
- * report if there is one, and else from the storage. So do the leases, unless a command {@linkplain
- * #open opens} the directory to read them itself.
+ * A lease directory, together with what is known of this host. The hosts and the leases come from
+ * the daemon's report if there is one, and else from the storage.
  */
 public final class View implements AutoCloseable {
   private static final long POLL_MILLIS = 500;
@@ -100,7 +100,7 @@ public final class View implements AutoCloseable {
     runs.forEach(run -> run.disks().forEach(disk -> disks.put(disk.leaseName(), disk.path())));
     this.leases = new LeaseReader(host.directory(), HostPorts.storage(), disks);
     this.lockspace =
-        host.reported().isEmpty() && files.contains(LeaseDirectory.LOCKSPACE)
+        files.contains(LeaseDirectory.LOCKSPACE)
             ? Optional.of(LockspaceAreaReader.open(host.directory(), HostPorts.storage()))
             : Optional.empty();
   }
@@ -116,12 +116,25 @@ public final class View implements AutoCloseable {
     StoreReport store = host.reported().get();
     List<LeaseLine> leases = new ArrayList<>(runsBeside(host.directory()));
     leases.addAll(store.leases());
-    // Runs are found by the directory's real path, and resolving that path would hang.
-    List<RunRecord> runs =
-        store.fault().isPresent() ? List.of() : LocalRuns.HERE.in(host.directory());
-    View view = new View(host, terminal, leases, List.of(), runs, new HostWatch(HostPorts.clock()));
+    View view =
+        new View(
+            host,
+            terminal,
+            leases,
+            List.of(),
+            LocalRuns.HERE.own(),
+            new HostWatch(HostPorts.clock()));
     view.take(store);
     return view;
+  }
+
+  /** Like {@link #of}, but fails if the daemon cannot read the store, instead of being stale. */
+  static View current(LocalHost host, Terminal terminal) throws Failure {
+    Optional<StoreReport.Fault> fault = host.reported().flatMap(StoreReport::fault);
+    if (fault.isPresent()) {
+      throw fault.get().failure();
+    }
+    return of(host, terminal);
   }
 
   private static List<LeaseLine> runsBeside(LeaseDirectory directory) throws Failure {
@@ -156,7 +169,7 @@ public final class View implements AutoCloseable {
   /**
    * Opens the lease directory and reads the hosts once.
    *
-   * @param host what is known of this host without asking the storage
+   * @param host what is known of this host without the daemon's full report
    * @throws Failure if the directory or its lockspace cannot be read
    */
   public static View open(LocalHost host, Terminal terminal) throws Failure {
@@ -176,17 +189,12 @@ public final class View implements AutoCloseable {
               + " without it.");
     }
     loadMeanwhile();
-    Optional<StoreReport.Fault> fault = host.reported().flatMap(StoreReport::fault);
-    if (fault.isPresent()) {
-      throw fault.get().failure();
-    }
     List<LeaseLine> locals = runsBeside(directory);
     List<String> files =
         directory.isDefault() ? List.of() : LeaseDirectories.list(directory, HostPorts.storage());
-    List<RunRecord> runs = directory.isDefault() ? List.of() : LocalRuns.HERE.in(directory);
+    List<RunRecord> runs = directory.isDefault() ? List.of() : LocalRuns.HERE.own();
     View view = new View(host, terminal, locals, files, runs, watch);
     try {
-      host.reported().ifPresent(view::take);
       view.scan();
       return view;
     } catch (Failure e) {
@@ -195,13 +203,16 @@ public final class View implements AutoCloseable {
     }
   }
 
-  /** Opens an additional store, and fails instead of waiting if its storage answers late. */
+  /**
+   * Returns the view of an additional store, and fails instead of waiting if its storage answers
+   * late.
+   */
   static View ofStore(LocalHost host, Terminal terminal) throws Failure {
     LeaseDirectory store = host.directory();
     if (host.storage() != DaemonInquiry.Answering.SOON) {
       throw new Failure(ExitCode.IO_ERROR, "the storage of " + store.shown() + " does not answer");
     }
-    View view = open(host, terminal);
+    View view = current(host, terminal);
     if (view.description.isEmpty()) {
       throw LeaseDirectories.notMounted(store);
     }
@@ -240,7 +251,7 @@ public final class View implements AutoCloseable {
     return run(seen.signed(), runs);
   }
 
-  /** This user's {@code leasehold run} records for the directory, since the boot. */
+  /** This user's {@code leasehold run} records since the boot. */
   List<RunRecord> runs() {
     return runs;
   }
@@ -421,13 +432,27 @@ public final class View implements AutoCloseable {
    */
   List<Holding> stuckGuard() {
     String guard = directory().store().creationLease().orElse("");
-    List<Holding> before = guard.isEmpty() ? List.of() : holders(read(guard));
+    List<Holding> before = guard.isEmpty() ? List.of() : holdersNow(guard);
     if (before.isEmpty() || !HostPorts.pause().sleep(GUARD_STUCK)) {
       return List.of();
     }
-    return holders(read(guard)).stream()
+    return holdersNow(guard).stream()
         .filter(one -> before.getFirst().holder().acquired() == one.holder().acquired())
         .filter(one -> one.host().filter(seen -> seen.liveness() == Liveness.DEAD).isEmpty())
+        .toList();
+  }
+
+  /** Reads a lease anew, through the daemon if this view is that of its report. */
+  private List<Holding> holdersNow(String name) {
+    if (host.reported().isEmpty()) {
+      return holders(read(name));
+    }
+    return LocalHost.ask(directory(), new Sought(List.of(name), Optional.empty()))
+        .reported()
+        .stream()
+        .flatMap(store -> store.leases().stream())
+        .filter(line -> line.name().equals(name))
+        .flatMap(line -> holders(line).stream())
         .toList();
   }
 

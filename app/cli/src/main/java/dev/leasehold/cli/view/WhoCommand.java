@@ -14,7 +14,6 @@ import dev.leasehold.console.args.Option;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.json.Json;
 import dev.leasehold.console.json.JsonWriter;
-import dev.leasehold.daemon.status.Detail;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.ondisk.ShellWord;
 import java.util.ArrayList;
@@ -63,7 +62,7 @@ public final class WhoCommand implements Command {
 
   private static Answer inAllStores(Subject asked, Arguments arguments, Terminal terminal)
       throws Failure {
-    LocalHost first = LocalHost.ask(asked.directory(), Detail.HOSTS);
+    LocalHost first = asked.askDaemon();
     List<Failure> unread = new ArrayList<>();
     List<Answer> answers = new ArrayList<>();
     for (Subject subject : asked.inStores(first, terminal, unread::add)) {
@@ -93,7 +92,7 @@ public final class WhoCommand implements Command {
     if (host.storageHangs() && host.status().isPresent()) {
       return inOutage(subject, host, arguments.flag("json"), terminal);
     }
-    try (View view = View.open(host, terminal)) {
+    try (View view = View.current(host, terminal)) {
       List<LeaseLine> guests = subject.ofGuest(view);
       Optional<LeaseLine> lease = view.lease(subject.lease());
       if (!arguments.flag("no-wait")) {
@@ -144,7 +143,8 @@ public final class WhoCommand implements Command {
   }
 
   /** The answer for a guest, which lists each disk that it holds. */
-  private static Answer guest(Subject subject, List<LeaseLine> leases, View view, boolean json) {
+  private static Answer guest(Subject subject, List<LeaseLine> leases, View view, boolean json)
+      throws Failure {
     String name = subject.operand();
     List<LeaseLine> held =
         leases.stream()
@@ -158,7 +158,7 @@ public final class WhoCommand implements Command {
     return new Answer(
         code,
         held.isEmpty()
-            ? idle(subject)
+            ? idle(subject, view)
             : held.stream()
                 .map(lease -> holders("disk " + Printable.line(lease.title()), lease, view))
                 .collect(Collectors.joining()));
@@ -173,13 +173,15 @@ public final class WhoCommand implements Command {
     return JsonWriter.render(members) + "\n";
   }
 
-  private static String idle(Subject subject) {
+  private static String idle(Subject subject, View view) throws Failure {
     String guest = Printable.line(subject.operand());
     return "guest %s has no disk in use%s; \"leasehold why %s\" says why%n"
-        .formatted(guest, subject.home(HostPorts.clock().wallTime()), ShellWord.of(guest));
+        .formatted(
+            guest, subject.home(view.host(), HostPorts.clock().wallTime()), ShellWord.of(guest));
   }
 
-  private static Answer disk(Subject subject, Optional<LeaseLine> lease, View view, boolean json) {
+  private static Answer disk(Subject subject, Optional<LeaseLine> lease, View view, boolean json)
+      throws Failure {
     ExitCode code =
         switch (lease.map(view::state).orElse(LeaseState.FREE)) {
           case EXCLUSIVE, SHARED -> ExitCode.OK;
@@ -201,7 +203,7 @@ public final class WhoCommand implements Command {
     return JsonWriter.render(answer) + "\n";
   }
 
-  private static String text(Subject subject, Optional<LeaseLine> lease, View view) {
+  private static String text(Subject subject, Optional<LeaseLine> lease, View view) throws Failure {
     String what = subject.words();
     if (lease.isEmpty()) {
       String name = Printable.line(subject.operand());
@@ -211,7 +213,7 @@ public final class WhoCommand implements Command {
       return subject.isPath()
           ? what + " does not exist here, and " + subject.nobody() + "\n"
           : subject.isDefinedGuest()
-              ? idle(subject)
+              ? idle(subject, view)
               : "no guest and no disk here is called " + name + ": " + subject.nobody() + "\n";
     }
     return switch (view.state(lease.get())) {

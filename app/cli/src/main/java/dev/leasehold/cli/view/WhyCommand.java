@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
@@ -14,19 +15,20 @@ import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.daemon.journal.LossReport;
-import dev.leasehold.daemon.status.Detail;
 import dev.leasehold.daemon.verdict.HostStanding;
 import dev.leasehold.daemon.verdict.RecordedGuests;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.daemon.verdict.StopOutcome;
 import dev.leasehold.guests.host.GuestFiles;
+import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.ondisk.ShellWord;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
 
 /** {@code leasehold why GUEST}: explains why a guest does not start, or why it was stopped. */
@@ -64,7 +66,7 @@ public final class WhyCommand implements Command {
   /** The worst verdict of all stores. A store that shows the guest as running takes precedence. */
   private static StatusVerdict inAllStores(Subject asked, Arguments arguments, Terminal terminal)
       throws Failure {
-    LocalHost first = LocalHost.ask(asked.directory(), Detail.HOSTS);
+    LocalHost first = asked.askDaemon();
     List<Failure> unread = new ArrayList<>();
     List<StatusVerdict> all = new ArrayList<>();
     for (Subject subject : asked.inStores(first, terminal, unread::add)) {
@@ -110,7 +112,7 @@ public final class WhyCommand implements Command {
           .map(words -> known.amid(List.of(StatusVerdict.warning(words + then, ""))))
           .orElse(known);
     }
-    try (View view = View.open(host, terminal)) {
+    try (View view = View.current(host, terminal)) {
       List<LeaseLine> guests = subject.ofGuest(view);
       List<LeaseLine> leases =
           guests.isEmpty() ? view.lease(subject.lease()).stream().toList() : guests;
@@ -169,9 +171,8 @@ public final class WhyCommand implements Command {
 
   /** The verdict in one store: the most important reason, followed by the others. */
   private static StatusVerdict of(
-      Subject subject, List<LeaseLine> leases, boolean isGuest, View view) {
+      Subject subject, List<LeaseLine> leases, boolean isGuest, View view) throws Failure {
     Instant now = HostPorts.clock().wallTime();
-    Optional<StatusVerdict> newer = isGuest ? subject.outdated(leases, now) : Optional.empty();
     Optional<StatusVerdict> down = view.host().recordedGuests().why(subject.operand(), now);
     Optional<Holding> running =
         leases.stream()
@@ -179,13 +180,15 @@ public final class WhyCommand implements Command {
             .filter(holding -> isGuest && holding.isGuest(subject.operand()))
             .filter(holding -> holding.host().filter(SeenHost::isUnresponsive).isEmpty())
             .findFirst();
+    boolean isIdleGuest = isGuest && running.isEmpty();
+    Optional<GuestRecord> lastRun = isIdleGuest ? subject.lastRun(view.host()) : Optional.empty();
+    Optional<StatusVerdict> newer =
+        isIdleGuest ? subject.outdated(lastRun, leases, now) : Optional.empty();
     // If the guest runs, or its recorded state explains why it is down, then its leftover leases on
     // a host that is gone are no reason to advise a start.
     boolean isExplained = running.isPresent() || down.isPresent();
     Optional<StatusVerdict> bound =
-        view.clusterReport()
-            .filter(_ -> isGuest)
-            .flatMap(it -> subject.boundElsewhere(it.host().name()));
+        view.clusterReport().flatMap(it -> subject.boundElsewhere(lastRun, it.host().name()));
     boolean mayStart = isGuest && !isExplained && newer.isEmpty() && bound.isEmpty();
     String start = mayStart ? start(subject, view.host()) : "";
     StatusVerdict here = HostVerdict.of(view.host());
@@ -215,10 +218,9 @@ public final class WhyCommand implements Command {
           .with(reasons);
     }
     if (!view.directory().isDefault() && subject.needsNewLease(leases)) {
-      view.directory()
-          .store()
-          .full()
-          .ifPresent(full -> reasons.add(StatusVerdict.critical(full.words(), full.remedy())));
+      List<Finding> full = new CopyOnWriteArrayList<>();
+      Subject.read(view.host(), () -> view.directory().store().full().ifPresent(full::add));
+      full.forEach(it -> reasons.add(StatusVerdict.critical(it.words(), it.remedy())));
       for (Holding guard : view.stuckGuard()) {
         String index = guard.use("the index of " + view.directory().shown(), view);
         reasons.add(
@@ -243,7 +245,8 @@ public final class WhyCommand implements Command {
     }
     if (isGuest) {
       return StatusVerdict.ok(
-              subject.guest() + " can start: its disks are free" + subject.home(now), start)
+              subject.guest() + " can start: its disks are free" + Subject.home(lastRun, now),
+              start)
           .with(here.isOk() ? List.of() : List.of(here));
     }
     return StatusVerdict.ok(

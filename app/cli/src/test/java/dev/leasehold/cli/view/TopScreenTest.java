@@ -91,6 +91,21 @@ class TopScreenTest {
   }
 
   @Test
+  void inAnOutageOnlyThisHostHasADeadline() {
+    TopSnapshot snapshot =
+        snapshot(
+            List.of(
+                host(1, Liveness.ALIVE, 60, true),
+                host(2, Liveness.UNKNOWN, 95, true),
+                host(3, Liveness.ALIVE, 60, true)),
+            List.of(new Renewal(1, 0, 0, 0)));
+    assertThat(plain(snapshot.failed(NOW, "the storage does not answer"), List.of(), 30, 100))
+        .anyMatch(line -> line.matches("1 +alive +60 s +not known +kvm1"))
+        .anyMatch(line -> line.matches("2 +unknown +95 s +not known +kvm2"))
+        .anyMatch(line -> line.matches("3 +alive .* leases end in 20 s +kvm3"));
+  }
+
+  @Test
   void everyHostHasItsAgeAgainstItsDeadline() {
     TopSnapshot snapshot =
         snapshot(

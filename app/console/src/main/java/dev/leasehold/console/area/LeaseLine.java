@@ -31,6 +31,11 @@ public record LeaseLine(
     this(name, disk, List.of(), holders, false, Optional.empty(), false);
   }
 
+  /** Returns this lease with other notes of guests. */
+  public LeaseLine withGuests(List<HolderNote> notes) {
+    return new LeaseLine(name, disk, notes, holders, cleared, fault, forwarded);
+  }
+
   /**
    * Returns the newest note of the guest with this name. A conversion to shared keeps the lver, and
    * a conversion to exclusive raises it, so with equal lvers the shared note is newer.

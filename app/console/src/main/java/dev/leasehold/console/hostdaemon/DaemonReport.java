@@ -91,13 +91,19 @@ public record DaemonReport(
     return here.filter(space -> space.hangs() && space.health() != DaemonSpace.Health.WELL)
             .isPresent()
         || obstacle().filter(Obstacle::hangs).isPresent()
-        || problems().stream()
-            .filter(problem -> problem.kind() == ProblemKind.STORAGE_OUTAGE)
-            .anyMatch(
-                outage ->
-                    StoreAddress.primary(outage.get(Problem.Field.STORE))
-                        .lockspacePath()
-                        .equals(askedPath));
+        || outage().isPresent();
+  }
+
+  /** Returns the outage of the queried store, while promises keep this host's leases valid. */
+  public Optional<Problem> outage() {
+    return problems().stream()
+        .filter(problem -> problem.kind() == ProblemKind.STORAGE_OUTAGE)
+        .filter(
+            outage ->
+                StoreAddress.primary(outage.get(Problem.Field.STORE))
+                    .lockspacePath()
+                    .equals(askedPath))
+        .findFirst();
   }
 
   /** Returns what keeps the daemon from joining the store that it was asked about. */

@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.report;
 
+import dev.leasehold.cluster.state.StoredTime;
+import java.time.Instant;
+import java.time.format.DateTimeParseException;
 import java.util.EnumMap;
 import java.util.Map;
+import java.util.Optional;
 
 /**
  * One thing that is wrong on a host. {@link ProblemKind#problem} creates a problem, and {@link
@@ -78,6 +82,15 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
   /** Returns this problem with another severity than the usual one of its kind. */
   public Problem withSeverity(Severity other) {
     return new Problem(kind, other, fields);
+  }
+
+  /** Returns the time in a field; empty if the problem has no valid time there. */
+  public Optional<Instant> time(Field field) {
+    try {
+      return Optional.of(StoredTime.parse(get(field)));
+    } catch (DateTimeParseException e) {
+      return Optional.empty();
+    }
   }
 
   /** Returns the value of a field, or an empty text if the problem does not have the field. */

@@ -1,19 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.report;
 
-import dev.leasehold.cluster.state.StoredTime;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.report.Problem.Field;
 import dev.leasehold.console.report.Problem.Severity;
 import dev.leasehold.ondisk.ShellWord;
-import java.time.Instant;
-import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Optional;
 
 /**
  * Makes sentences of problems, for the terminal, the status page, events and the log. No other
@@ -132,7 +128,7 @@ public final class ProblemText {
           "host %s is offline since %s; bring it back, or if it is gone for good: leasehold retire %s"
               .formatted(
                   problem.get(Field.HOST),
-                  stored(problem, Field.SINCE).map(ClockTime::withDate).orElse(UNKNOWN_TIME),
+                  problem.time(Field.SINCE).map(ClockTime::withDate).orElse(UNKNOWN_TIME),
                   ShellWord.of(problem.get(Field.HOST)));
       case DEFINITION_NOT_KEPT ->
           "guest %s would not fail over if this host died: its definition cannot be saved in %s: %s"
@@ -256,14 +252,6 @@ public final class ProblemText {
   }
 
   private static String time(Problem problem, Field field) {
-    return stored(problem, field).map(time -> ClockTime.of(time, time)).orElse(UNKNOWN_TIME);
-  }
-
-  private static Optional<Instant> stored(Problem problem, Field field) {
-    try {
-      return Optional.of(StoredTime.parse(problem.get(field)));
-    } catch (DateTimeParseException e) {
-      return Optional.empty();
-    }
+    return problem.time(field).map(time -> ClockTime.of(time, time)).orElse(UNKNOWN_TIME);
   }
 }

@@ -190,7 +190,7 @@ public record Report(
 
   /** Collects the parts of a report from the services of a daemon. Not thread-safe. */
   public static final class Builder {
-    private final String hostName;
+    private String hostName;
     private final List<OfflineHost> offline = new ArrayList<>();
     private final Set<String> active = new HashSet<>();
     private final List<Host> hosts = new ArrayList<>();
@@ -205,6 +205,11 @@ public record Report(
     /** Begins the report of the host that has this name. */
     public Builder(String hostName) {
       this.hostName = hostName;
+    }
+
+    /** Replaces the host's name by the configured one, which the records of its guests have. */
+    public void hostName(String configured) {
+      hostName = configured;
     }
 
     /** Sets {@link ThisHost#obstacle}. */

@@ -17,5 +17,9 @@ public enum Detail {
   /** Like {@link #VERDICT}, and all leases unless there are too many to be listed. */
   STATUS,
   /** All leases. */
-  ALL_LEASES
+  ALL_LEASES,
+  /** The leases that are {@link Sought}, and the record of the guest that is sought. */
+  SOUGHT,
+  /** The {@link ClusterRecords}. */
+  RECORDS
 }

@@ -18,9 +18,11 @@ import java.util.Optional;
  *     the guests that are down, and the stores that cannot be read
  * @param stores the primary store first
  * @param guestsReadAt when the records of the guests were read; empty if the daemon has none
- * @param histories empty unless the command has asked for {@link Detail#GUESTS}
+ * @param histories empty unless the command has asked for {@link Detail#GUESTS}, or seeks a guest
  * @param guestsLeftOut how many guests run well on other hosts, and are missing in the report. That
  *     is so only for {@link Detail#STATUS} in a large cluster
+ * @param records empty unless the command has asked for {@link Detail#RECORDS}, and the daemon has
+ *     read them without a fault
  */
 public record FullReport(
     DaemonReport facts,
@@ -29,11 +31,28 @@ public record FullReport(
     List<StoreReport> stores,
     Optional<Instant> guestsReadAt,
     List<GuestHistory> histories,
-    int guestsLeftOut) {
+    int guestsLeftOut,
+    Optional<ClusterRecords> records) {
 
   /** Returns the report that scripts get. */
   public Report report() {
     return facts.report().orElseThrow();
+  }
+
+  /** Returns this report with what was read for one command only. */
+  FullReport with(
+      List<StoreReport> otherStores,
+      List<GuestHistory> otherHistories,
+      Optional<ClusterRecords> otherRecords) {
+    return new FullReport(
+        facts,
+        own,
+        verdict,
+        otherStores,
+        guestsReadAt,
+        otherHistories,
+        guestsLeftOut,
+        otherRecords);
   }
 
   /** Returns what the daemon knows of the store at a path. */

@@ -413,15 +413,16 @@ public final class HostStatus {
             .flatMap(GuestSource::guestsReadAt)
             .map(at -> now.minusNanos(daemon.clock().bootNanos() - at)),
         guests.filter(_ -> detail == Detail.GUESTS).map(GuestSource::histories).orElse(List.of()),
-        report().guests().size() - listed.guests().size());
+        report().guests().size() - listed.guests().size(),
+        Optional.empty());
   }
 
   /**
    * Returns the report without the guests that run well on other hosts. Thousands of such rows
    * would push the verdict off the screen, and take long to print.
    */
-  private Report withoutWellGuestsOfOthers(Report report) {
-    String ownName = daemon.manager().config().shownHostName();
+  private static Report withoutWellGuestsOfOthers(Report report) {
+    String ownName = report.host().name();
     return new Report(
         report.host(),
         report.hosts(),

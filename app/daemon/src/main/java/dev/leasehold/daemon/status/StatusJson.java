@@ -3,6 +3,8 @@ package dev.leasehold.daemon.status;
 
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.Liveness;
+import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.state.StoredTime;
 import dev.leasehold.console.ExitCode;
@@ -24,8 +26,11 @@ import java.io.IOException;
 import java.time.DateTimeException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.UUID;
 import java.util.stream.Collectors;
 
@@ -55,7 +60,8 @@ public final class StatusJson {
         .put("stores", status.stores(), StatusJson::encodeStore)
         .put("guests_read_at", status.guestsReadAt().map(Instant::toEpochMilli))
         .put("histories", status.histories(), StatusJson::encodeHistory)
-        .put("guests_left_out", status.guestsLeftOut());
+        .put("guests_left_out", status.guestsLeftOut())
+        .put("records", status.records().map(StatusJson::encodeRecords));
   }
 
   /**
@@ -82,7 +88,8 @@ public final class StatusJson {
           json.list("stores", StatusJson::parseStore),
           optionalNumber(json, "guests_read_at").map(Instant::ofEpochMilli),
           json.list("histories", StatusJson::parseHistory),
-          (int) number(json, "guests_left_out"));
+          (int) number(json, "guests_left_out"),
+          json.find("records", Json.class).map(StatusJson::parseRecords));
     } catch (IllegalArgumentException | DateTimeException e) {
       throw new IOException(e.getMessage(), e);
     }
@@ -257,12 +264,16 @@ public final class StatusJson {
         json.find("fault", String.class));
   }
 
-  /** Encodes a lease without the notes of its former holders, which no table shows. */
   private static Json encodeLease(LeaseLine lease) {
+    List<HolderNote> former = new ArrayList<>(lease.guests());
+    for (HolderLine holder : lease.holders()) {
+      holder.note().ifPresent(former::remove);
+    }
     return new Json()
         .put("name", lease.name())
         .put("disk", lease.disk())
         .put("holders", lease.holders(), StatusJson::encodeHolder)
+        .put("former", former, StatusJson::encodeFormer)
         .put("cleared", lease.cleared())
         .put("fault", lease.fault())
         .put("forwarded", lease.forwarded());
@@ -270,10 +281,15 @@ public final class StatusJson {
 
   private static LeaseLine parseLease(Json json) {
     List<HolderLine> holders = json.list("holders", StatusJson::parseHolder);
+    List<HolderNote> guests = new ArrayList<>(json.list("former", StatusJson::parseFormer));
+    holders.stream()
+        .flatMap(it -> it.note().stream())
+        .filter(HolderNote::guest)
+        .forEach(guests::add);
     return new LeaseLine(
         json.get("name", String.class),
         json.find("disk", String.class),
-        holders.stream().flatMap(it -> it.note().stream()).filter(HolderNote::guest).toList(),
+        List.copyOf(guests),
         holders,
         json.get("cleared", Boolean.class),
         json.find("fault", String.class),
@@ -299,6 +315,22 @@ public final class StatusJson {
         shared,
         number(json, "acquired"),
         json.find("note", Json.class).map(note -> parseNote(note, shared, hostId, generation)));
+  }
+
+  /** Encodes the note of a guest that no longer holds the lease. */
+  private static Json encodeFormer(HolderNote note) {
+    return encodeNote(note)
+        .put("shared", note.shared())
+        .put("host_id", note.hostId())
+        .put("generation", note.generation());
+  }
+
+  private static HolderNote parseFormer(Json json) {
+    return parseNote(
+        json,
+        json.get("shared", Boolean.class),
+        number(json, "host_id"),
+        number(json, "generation"));
   }
 
   private static Json encodeNote(HolderNote note) {
@@ -346,6 +378,41 @@ public final class StatusJson {
         Duration.ofNanos(number(json, "write")),
         (int) number(json, "timeouts"),
         (int) number(json, "errors"));
+  }
+
+  private static Json encodeRecords(ClusterRecords records) {
+    return new Json()
+        .put("settings", encodeSettings(records.settings()))
+        .put(
+            "hosts",
+            List.copyOf(records.hosts().entrySet()),
+            host -> encodeSettings(host.getValue()).put("host", host.getKey()))
+        .put("stores", records.stores());
+  }
+
+  private static ClusterRecords parseRecords(Json json) {
+    Map<String, Map<Key, String>> hosts = new TreeMap<>();
+    for (Json host : json.values("hosts", Json.class)) {
+      hosts.put(host.get("host", String.class), parseSettings(host));
+    }
+    return new ClusterRecords(
+        parseSettings(json.get("settings", Json.class)),
+        hosts,
+        json.values("stores", String.class));
+  }
+
+  private static Json encodeSettings(Map<Key, String> values) {
+    Json json = new Json();
+    values.forEach((key, value) -> json.put(key.text(), value));
+    return json;
+  }
+
+  private static Map<Key, String> parseSettings(Json json) {
+    Map<Key, String> values = new TreeMap<>();
+    for (Key key : ClusterSettings.KEYS) {
+      json.find(key.text(), String.class).ifPresent(value -> values.put(key, value));
+    }
+    return values;
   }
 
   private static Json encodeHistory(GuestHistory history) {

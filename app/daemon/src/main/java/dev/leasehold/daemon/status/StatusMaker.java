@@ -2,7 +2,9 @@
 package dev.leasehold.daemon.status;
 
 import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.hostdaemon.DaemonReport;
+import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.engine.EngineSnapshot;
 import dev.leasehold.lease.HoldMode;
@@ -10,6 +12,7 @@ import dev.leasehold.ondisk.Name;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -17,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -153,12 +157,13 @@ public final class StatusMaker {
    * Answers a command from reads that begin after its request, and waits for them while the storage
    * answers. For a store whose storage does not answer, the result has the last known state.
    *
-   * @param store the path of the store that the command is about
-   * @return empty if the daemon does not use that store
+   * @return empty if the daemon does not use the store, or cannot keep all leases that are sought
    * @throws IOException if the command has gone
    */
-  public Optional<FullReport> answer(String store, Detail detail, Client client)
+  public Optional<FullReport> answer(StatusSocket.Question question, Client client)
       throws IOException {
+    String store = question.store();
+    Detail detail = question.detail();
     long askedAt = daemon.clock().bootNanos();
     Report report = daemon.context().report().get();
     Map<StoreAddress, StoreScanner> stores = scannersOf(report);
@@ -169,11 +174,11 @@ public final class StatusMaker {
     }
     Optional<GuestSource> source = guests.get();
     Map<StoreAddress, StoreScanner> read = readHosts(stores, report, askedAt);
-    if (detail == Detail.GUESTS) {
+    if (detail == Detail.GUESTS || question.sought().guest().isPresent()) {
       source.ifPresent(GuestSource::readGuestsSoon);
     }
-    Question question = new Question(client, askedAt, stores.values());
-    question.awaitReads(read.values(), /* withLeases= */ false);
+    Wait wait = new Wait(client, askedAt, stores.values());
+    wait.awaitReads(read.values(), /* withLeases= */ false);
     HostStatus status = new HostStatus(daemon, report, stores);
 
     Predicate<StoreReport> isListed = listing(detail, report);
@@ -191,33 +196,81 @@ public final class StatusMaker {
         scanner.wantAllLeases(askedAt);
       }
     }
-    question.awaitReads(withLeases, /* withLeases= */ true);
-    if (!withLeases.isEmpty() && hasPassed(LONG_SCAN, askedAt)) {
+    wait.awaitReads(withLeases, /* withLeases= */ true);
+    Sought sought =
+        question
+            .sought()
+            .given(
+                status.stores().stream()
+                    .filter(it -> it.address().path().equals(store))
+                    .findFirst()
+                    .orElseThrow()
+                    .names());
+    Map<StoreAddress, List<LeaseLine>> found =
+        detail == Detail.SOUGHT ? wait.search(sought, status, read) : Map.of();
+    Optional<ClusterRecords> records =
+        detail == Detail.RECORDS ? wait.readRecords(status, read) : Optional.empty();
+    boolean hasRead = !withLeases.isEmpty() || detail == Detail.SOUGHT || detail == Detail.RECORDS;
+    if (hasRead && hasPassed(LONG_SCAN, askedAt)) {
       // Hosts that were read long ago are not listed, and their leases would then seem free.
       long now = daemon.clock().bootNanos();
       read.values().forEach(scanner -> scanner.wantHostsAgain(now));
-      new Question(client, now, stores.values()).awaitReads(read.values(), /* withLeases= */ false);
+      new Wait(client, now, stores.values()).awaitReads(read.values(), /* withLeases= */ false);
     }
     boolean readsGuests =
-        detail == Detail.GUESTS
+        (detail == Detail.GUESTS || sought.guest().isPresent())
             && source.isPresent()
             && status.stores().getFirst().fault().isEmpty();
     if (readsGuests) {
-      question.awaitGuests(source.get());
+      wait.awaitGuests(source.get());
     }
     // In a large cluster a report is costly, so it is made again only if it may have changed.
     if (readsGuests || hasPassed(KEEP_ALIVE, askedAt)) {
       status = new HostStatus(daemon, daemon.context().report().get(), stores);
-    } else if (!withLeases.isEmpty()) {
+    } else if (hasRead) {
       status = new HostStatus(daemon, report, stores);
     }
-    return Optional.of(status.answer(detail, isListed, source));
+    FullReport answer = status.answer(detail, isListed, source);
+    return switch (detail) {
+      case SOUGHT -> withFound(answer, found, historiesOf(sought, answer.report(), source));
+      case RECORDS -> Optional.of(answer.with(answer.stores(), List.of(), records));
+      default -> Optional.of(answer);
+    };
+  }
+
+  /**
+   * Adds the leases that a search has found. The result is empty if a store has neither a fault nor
+   * the result of a search, because the command would take the missing leases for free ones.
+   */
+  private static Optional<FullReport> withFound(
+      FullReport answer, Map<StoreAddress, List<LeaseLine>> found, List<GuestHistory> histories) {
+    List<StoreReport> stores = new ArrayList<>();
+    for (StoreReport store : answer.stores()) {
+      List<LeaseLine> leases = store.fault().isPresent() ? List.of() : found.get(store.address());
+      if (leases == null) {
+        return Optional.empty();
+      }
+      stores.add(store.with(leases));
+    }
+    return Optional.of(answer.with(stores, histories, Optional.empty()));
+  }
+
+  private static List<GuestHistory> historiesOf(
+      Sought sought, Report report, Optional<GuestSource> source) {
+    List<UUID> named =
+        report.guests().stream()
+            .filter(guest -> sought.guest().filter(guest.name()::equals).isPresent())
+            .flatMap(guest -> guest.uuid().stream())
+            .toList();
+    return named.isEmpty() || source.isEmpty()
+        ? List.of()
+        : source.get().histories().stream().filter(it -> named.contains(it.uuid())).toList();
   }
 
   /** Selects the stores for which a command lists the leases of all hosts. */
   private static Predicate<StoreReport> listing(Detail detail, Report report) {
     return switch (detail) {
-      case HOSTS, GUESTS, VERDICT -> _ -> false;
+      case HOSTS, GUESTS, VERDICT, SOUGHT, RECORDS -> _ -> false;
       case LIVE, ALL_LEASES -> _ -> true;
       case STATUS ->
           store ->
@@ -273,13 +326,13 @@ public final class StatusMaker {
   }
 
   /** The wait of one command for the reads that it needs. */
-  private final class Question {
+  private final class Wait {
     private final Client client;
     private final long askedAt;
     private final Collection<StoreScanner> all;
     private long toldAt;
 
-    Question(Client client, long askedAt, Collection<StoreScanner> all) {
+    Wait(Client client, long askedAt, Collection<StoreScanner> all) {
       this.client = client;
       this.askedAt = askedAt;
       this.all = all;
@@ -299,6 +352,59 @@ public final class StatusMaker {
         throw new InterruptedIOException("interrupted while a store was read");
       }
       continueWaiting();
+    }
+
+    /** Returns the sought leases of each store in which the search has come to its end. */
+    Map<StoreAddress, List<LeaseLine>> search(
+        Sought sought, HostStatus status, Map<StoreAddress, StoreScanner> reading)
+        throws IOException {
+      Map<StoreAddress, List<LeaseLine>> found = new HashMap<>();
+      for (StoreReport store : status.stores()) {
+        StoreScanner scanner = reading.get(store.address());
+        if (scanner != null && store.fault().isEmpty()) {
+          Optional<Errand<List<LeaseLine>>> search = scanner.search(sought);
+          if (search.isPresent()) {
+            resultOf(search.get(), scanner).ifPresent(leases -> found.put(store.address(), leases));
+          }
+        }
+      }
+      return found;
+    }
+
+    /**
+     * Reads the cluster's records. The result is empty unless this host renews its lease in the
+     * primary store, because the mount point may show the records of another cluster otherwise.
+     */
+    Optional<ClusterRecords> readRecords(HostStatus status, Map<StoreAddress, StoreScanner> reading)
+        throws IOException {
+      StoreReport store = status.stores().getFirst();
+      StoreScanner scanner = reading.get(store.address());
+      boolean isMember =
+          status
+              .standing()
+              .disks()
+              .here()
+              .filter(it -> it.health() == DaemonSpace.Health.WELL)
+              .isPresent();
+      return scanner != null && isMember && store.fault().isEmpty() && store.lockspace().isPresent()
+          ? resultOf(scanner.readRecords(store.hosts()), scanner)
+          : Optional.empty();
+    }
+
+    private <T> Optional<T> resultOf(Errand<T> errand, StoreScanner scanner) throws IOException {
+      try {
+        while (!scanner.await(errand, KEEP_ALIVE.dividedBy(4))
+            && !hasPassed(LONGEST_WAIT, askedAt)) {
+          continueWaiting();
+        }
+        continueWaiting();
+        return errand.result();
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+        throw new InterruptedIOException("interrupted while a store was read");
+      } finally {
+        errand.giveUp();
+      }
     }
 
     /** Waits briefly until the guests' states are derived from records read after the request. */

@@ -7,17 +7,57 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * The client's side of the socket at which a daemon serves its {@link FullReport}. The client sends
- * one line with a {@link Detail} and the path of a store. The daemon sends spaces while it reads
- * the storage, and then one line of JSON, or nothing if it does not use that store.
+ * one line with a {@link Detail}, the path of a store, and what is {@link Sought}. The daemon sends
+ * spaces while it reads the storage, and then one line of JSON, or nothing if it does not use that
+ * store.
  */
 public final class StatusSocket {
   /** The socket's file name, which is no longer than "sanlock.sock", and so fits beside it. */
   private static final String NAME = "status.sock";
 
+  /** Separates the fields of a question. No path and no name can contain this character. */
+  private static final String SEPARATOR = "\0";
+
   private StatusSocket() {}
+
+  /**
+   * What a command asks of the daemon.
+   *
+   * @param store the path of the store that the command is about
+   */
+  public record Question(String store, Detail detail, Sought sought) {
+    /** Returns the line that the command sends. */
+    public String line() {
+      return String.join(
+              SEPARATOR,
+              detail.name(),
+              store,
+              String.join(" ", sought.leases()),
+              sought.guest().orElse(""))
+          + SEPARATOR
+          + "\n";
+    }
+
+    /** Parses a {@link #line}; empty if the text is no whole question. */
+    public static Optional<Question> parse(String line) {
+      String[] fields = line.split(SEPARATOR, -1);
+      if (fields.length != 5 || !fields[4].equals("\n")) {
+        return Optional.empty();
+      }
+      Sought sought =
+          new Sought(
+              Stream.of(fields[2].split(" ", -1)).filter(name -> !name.isEmpty()).toList(),
+              Optional.of(fields[3]).filter(name -> !name.isEmpty()));
+      return Stream.of(Detail.values())
+          .filter(detail -> detail.name().equals(fields[0]))
+          .map(detail -> new Question(fields[1], detail, sought))
+          .findFirst();
+    }
+  }
 
   /** Returns the path of the status socket of the daemon that has this sanlock socket. */
   public static Path beside(Path sanlockSocket) {
@@ -34,14 +74,17 @@ public final class StatusSocket {
    */
   public static Optional<FullReport> ask(
       Path sanlockSocket, String store, Detail detail, Duration limit) {
+    return ask(sanlockSocket, new Question(store, detail, Sought.NOTHING), limit);
+  }
+
+  /** Like {@link #ask(Path, String, Detail, Duration)}, for any question. */
+  public static Optional<FullReport> ask(Path sanlockSocket, Question question, Duration limit) {
     Path socket = beside(sanlockSocket);
     if (!Files.isWritable(socket)) {
       return Optional.empty();
     }
     try {
-      return Optional.of(
-          StatusJson.parse(
-              ReportSocket.exchange(socket, detail.name() + " " + store + "\n", limit)));
+      return Optional.of(StatusJson.parse(ReportSocket.exchange(socket, question.line(), limit)));
 
     } catch (IOException e) {
       return Optional.empty();

@@ -14,8 +14,11 @@ import dev.leasehold.engine.RenewalRecord;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /**
  * What the daemon knows of one lease store.
@@ -104,6 +107,13 @@ public record StoreReport(
   /** Returns the hosts and the leases, for the verdict on guests that are down. */
   public StoreLeases content() {
     return new StoreLeases(hosts, leases);
+  }
+
+  /** Returns this report with further leases, which replace those of the same names. */
+  StoreReport with(List<LeaseLine> found) {
+    Map<String, LeaseLine> all = new TreeMap<>();
+    Stream.concat(leases.stream(), found.stream()).forEach(line -> all.put(line.name(), line));
+    return with(names, List.copyOf(all.values()), renewals);
   }
 
   /** Returns this report with other names, leases and renewals. */

@@ -27,6 +27,8 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -34,6 +36,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.SequencedMap;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -59,6 +62,9 @@ final class StoreScanner {
 
   private static final int MOST_THREADS = 8;
 
+  /** This many searches together keep no more records than the {@link Limits} allow one scan. */
+  private static final int SEARCHES = 8;
+
   private final LeaseDirectory directory;
   private final Storage storage;
   private final Clock clock;
@@ -68,6 +74,10 @@ final class StoreScanner {
   /** The leases that need a read, the least recently read first. */
   private final SequencedMap<String, Lease> leases = new LinkedHashMap<>();
 
+  /** The errands of waiting commands, which take turns. */
+  private final Deque<Errand<?>> errands = new ArrayDeque<>();
+
+  private boolean isErrandsTurn;
   private Optional<Head> head = Optional.empty();
   private Optional<Fault> fault = Optional.empty();
   private Optional<Long> lastSuccess = Optional.empty();
@@ -99,10 +109,12 @@ final class StoreScanner {
   /**
    * One read of the store's listing and of its lockspace.
    *
+   * @param hasAllNames false if the listing has ended at {@link #MOST_NAMES}
    * @param lockspace describes the lockspace; empty if it was not created yet
    */
   record Head(
       List<String> names,
+      boolean hasAllNames,
       Optional<String> lockspace,
       List<Slot> slots,
       Set<Long> retired,
@@ -183,6 +195,40 @@ final class StoreScanner {
   }
 
   /**
+   * Starts the search for the leases that a command seeks.
+   *
+   * @return empty if the listing is missing or cut off, so that a lease could wrongly seem absent
+   */
+  synchronized Optional<Errand<List<LeaseLine>>> search(Sought sought) {
+    LeaseReader files = new LeaseReader(directory, storage, Map.of());
+    Stream<String> guard = directory.store().creationLease().stream();
+    return head.filter(Head::hasAllNames)
+        .map(it -> Stream.concat(it.names().stream(), guard).toList())
+        .map(names -> begin(sought.among(names, files::read, limits.records() / SEARCHES)));
+  }
+
+  /** Starts the reads of the cluster's records. This scanner must be that of the primary store. */
+  Errand<ClusterRecords> readRecords(List<SeenHost> hosts) {
+    return begin(ClusterRecords.errand(directory.store(), hosts));
+  }
+
+  private synchronized <T> Errand<T> begin(Errand<T> errand) {
+    errands.removeIf(Errand::isOver);
+    errands.add(errand);
+    start();
+    return errand;
+  }
+
+  /**
+   * Waits at most for {@code limit} until the reads of an errand have ended or hang.
+   *
+   * @return false if the storage answers, and reads are left to be made
+   */
+  synchronized boolean await(Errand<?> errand, Duration limit) throws InterruptedException {
+    return await(() -> errand.isOver() || reader.isEmpty() || isStuck(PATIENCE), limit);
+  }
+
+  /**
    * Waits at most for {@code limit} until the reads requested up to {@code askedAt} have ended or
    * hang.
    *
@@ -191,11 +237,16 @@ final class StoreScanner {
    */
   synchronized boolean await(long askedAt, boolean withLeases, Duration limit)
       throws InterruptedException {
+    return await(() -> isDone(askedAt, withLeases), limit);
+  }
+
+  private synchronized boolean await(BooleanSupplier isDone, Duration limit)
+      throws InterruptedException {
     long end = clock.bootNanos() + limit.toNanos();
-    while (!isDone(askedAt, withLeases) && clock.bootNanos() < end) {
+    while (!isDone.getAsBoolean() && clock.bootNanos() < end) {
       wait(limit.toMillis());
     }
-    return isDone(askedAt, withLeases);
+    return isDone.getAsBoolean();
   }
 
   /** Keeps the results from being forgotten, while a command waits for this store or another. */
@@ -312,7 +363,15 @@ final class StoreScanner {
       return Optional.of(() -> readHead(now, bounds));
     }
     furtherLeases = Math.min(furtherLeases, leases.size());
-    if (fault.isEmpty() && (furtherLeases > 0 || hasLeaseOlderThan(leasesWantedAt))) {
+    boolean isLeaseWanted = furtherLeases > 0 || hasLeaseOlderThan(leasesWantedAt);
+    errands.removeIf(Errand::isOver);
+    isErrandsTurn = !isErrandsTurn || !isLeaseWanted;
+    if (fault.isEmpty() && isErrandsTurn && !errands.isEmpty()) {
+      Errand<?> errand = errands.remove();
+      errands.add(errand);
+      return Optional.of(errand::readNext);
+    }
+    if (fault.isEmpty() && isLeaseWanted) {
       String name = leases.firstEntry().getKey();
       return Optional.of(() -> keep(new LeaseReader(directory, storage, Map.of()).read(name), now));
     }
@@ -333,20 +392,27 @@ final class StoreScanner {
   private Head readHead(Limits bounds) throws Failure {
     List<String> files = list();
     List<String> names = files.stream().filter(LeaseName::is).limit(MOST_NAMES).sorted().toList();
-    if (!files.contains(LeaseDirectory.LOCKSPACE) && files.size() < MOST_NAMES) {
+    boolean isWhole = files.size() < MOST_NAMES;
+    if (!files.contains(LeaseDirectory.LOCKSPACE) && isWhole) {
       if (StoreAddress.isAdditional(directory.lockspace())) {
         throw LeaseDirectories.notMounted(directory);
       }
-      return new Head(names, Optional.empty(), List.of(), Set.of(), Duration.ZERO);
+      return new Head(names, isWhole, Optional.empty(), List.of(), Set.of(), Duration.ZERO);
     }
     try (LockspaceAreaReader area = LockspaceAreaReader.open(directory, storage)) {
       long began = clock.bootNanos();
       return area.inspect(
-          image -> headOf(image, names, Duration.ofNanos(clock.bootNanos() - began), bounds));
+          image ->
+              headOf(image, names, isWhole, Duration.ofNanos(clock.bootNanos() - began), bounds));
     }
   }
 
-  private Head headOf(LockspaceImage image, List<String> names, Duration readTime, Limits bounds)
+  private Head headOf(
+      LockspaceImage image,
+      List<String> names,
+      boolean hasAllNames,
+      Duration readTime,
+      Limits bounds)
       throws Failure {
     List<Slot> used = image.used();
     if (used.size() > bounds.hosts()) {
@@ -363,6 +429,7 @@ final class StoreScanner {
     shown.forEach(slot -> gone.remove(slot.hostId()));
     return new Head(
         names,
+        hasAllNames,
         Optional.of(image.describe(shown, clock.wallTime())),
         used,
         Set.copyOf(gone),

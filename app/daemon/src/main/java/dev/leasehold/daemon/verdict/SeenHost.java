@@ -9,6 +9,7 @@ import dev.leasehold.console.area.LockspaceImage.Slot;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.json.Json;
+import dev.leasehold.console.report.Problem;
 import dev.leasehold.daemon.verdict.HostAge.Known;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
@@ -157,11 +158,19 @@ public record SeenHost(
 
   /**
    * Describes the local host as its daemon knows it. That daemon must have joined the lockspace.
+   * While it survives an outage, the host is alive, and its leases end when the tolerance does: the
+   * present promise lasts only seconds, but each promise is followed by the next.
    */
   public static SeenHost ofDaemon(DaemonReport facts, Clock clock) {
     DaemonSpace here = facts.here().orElseThrow();
+    Optional<Duration> kept =
+        facts
+            .outage()
+            .filter(_ -> here.health() == DaemonSpace.Health.OUTAGE)
+            .flatMap(outage -> outage.time(Problem.Field.UNTIL))
+            .map(until -> Duration.between(clock.wallTime(), until));
     Duration respite =
-        here.remaining()
+        kept.or(here::remaining)
             .map(left -> here.unrenewed().plus(left).minusSeconds(8L * here.ioTimeout()))
             .orElse(Duration.ZERO);
     HostAge age =
@@ -179,7 +188,9 @@ public record SeenHost(
         here.generation(),
         clock.monotonicSeconds() - here.unrenewed().toSeconds(),
         here.ioTimeout(),
-        age.isUnresponsive() ? Liveness.UNRESPONSIVE : Liveness.ALIVE,
+        age.isUnresponsive() && here.health() != DaemonSpace.Health.OUTAGE
+            ? Liveness.UNRESPONSIVE
+            : Liveness.ALIVE,
         age,
         Optional.empty());
   }

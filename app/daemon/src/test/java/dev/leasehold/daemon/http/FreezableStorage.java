@@ -12,10 +12,13 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 
 /** Storage that can stop answering: whoever asks then waits until his deadline. */
 final class FreezableStorage {
   private final Storage storage;
+  final List<String> openedLeases = new CopyOnWriteArrayList<>();
   private volatile boolean frozen;
   private volatile Duration perLease = Duration.ZERO;
 
@@ -80,6 +83,7 @@ final class FreezableStorage {
       if (method.getName().startsWith("open")
           && given[0] instanceof String path
           && LeaseName.is(path.substring(path.lastIndexOf('/') + 1))) {
+        openedLeases.add(path.substring(path.lastIndexOf('/') + 1));
         Thread.sleep(perLease);
       }
       try {

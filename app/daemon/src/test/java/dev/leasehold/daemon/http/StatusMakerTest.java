@@ -3,18 +3,25 @@ package dev.leasehold.daemon.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.state.Records;
 import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.area.LeaseReader;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.json.JsonWriter;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.console.report.Report.Guest.Ha;
+import dev.leasehold.daemon.status.ClusterRecords;
 import dev.leasehold.daemon.status.Detail;
 import dev.leasehold.daemon.status.FullReport;
 import dev.leasehold.daemon.status.GuestSource;
+import dev.leasehold.daemon.status.Sought;
 import dev.leasehold.daemon.status.StatusJson;
 import dev.leasehold.daemon.status.StatusMaker;
+import dev.leasehold.daemon.status.StatusSocket.Question;
 import dev.leasehold.daemon.status.StoreReport;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.engine.EngineConfig;
@@ -62,17 +69,28 @@ class StatusMakerTest {
 
   /** Returns the answer as a command has it after its way through the socket. */
   private FullReport ask(StatusMaker daemon, Detail detail) throws IOException {
-    FullReport answer = daemon.answer(dir.toString(), detail, () -> {}).orElseThrow();
+    return ask(daemon, detail, Sought.NOTHING);
+  }
+
+  private FullReport ask(StatusMaker daemon, Detail detail, Sought sought) throws IOException {
+    String line = new Question(dir.toString(), detail, sought).line();
+    FullReport answer = daemon.answer(Question.parse(line).orElseThrow(), () -> {}).orElseThrow();
     return StatusJson.parse(JsonWriter.line(StatusJson.encode(answer)));
   }
 
   /** Asks again if a busy machine has made the storage seem to hang. */
   private FullReport askUntilRead(StatusMaker daemon, Detail detail) {
+    return askUntilRead(daemon, detail, Sought.NOTHING);
+  }
+
+  private FullReport askUntilRead(StatusMaker daemon, Detail detail, Sought sought) {
     List<FullReport> answers = new ArrayList<>();
     Waiting.until(
         "a read",
         PATIENCE,
-        () -> answers.add(ask(daemon, detail)) && !answers.getLast().stores().getFirst().hangs());
+        () ->
+            answers.add(ask(daemon, detail, sought))
+                && !answers.getLast().stores().getFirst().hangs());
     return answers.getLast();
   }
 
@@ -102,7 +120,8 @@ class StatusMakerTest {
     assertThat(holders(askUntilRead(daemon, Detail.STATUS)))
         .containsExactlyInAnyOrder("/srv/db 1 db", "/srv/web 2 web");
     assertThat(holders(askUntilRead(daemon, Detail.HOSTS))).containsExactly("/srv/db 1 db");
-    assertThat(daemon.answer("/elsewhere", Detail.STATUS, () -> {})).isEmpty();
+    assertThat(daemon.answer(new Question("/elsewhere", Detail.STATUS, Sought.NOTHING), () -> {}))
+        .isEmpty();
 
     other.freeze(true);
     String down = "GUESTS DOWN: host kvm2 is dead; the disks of guest web are free since ";
@@ -137,6 +156,59 @@ class StatusMakerTest {
         .containsExactlyInAnyOrder("own", "blocked");
     assertThat(status.guestsLeftOut()).isEqualTo(1);
     assertThat(askUntilRead(daemon, Detail.ALL_LEASES).report().guests()).hasSize(3);
+  }
+
+  private List<LeaseLine> search(StatusMaker daemon, String lease, Optional<String> guest) {
+    return askUntilRead(daemon, Detail.SOUGHT, new Sought(List.of(lease), guest))
+        .stores()
+        .getFirst()
+        .leases();
+  }
+
+  @Test
+  void aSearchReadsOnlyListedLeasesAndAllOfThemOnlyForAGuest() throws Exception {
+    TestHost here = join(1);
+    StatusMaker daemon = here.statusMaker();
+    String web = LeaseName.ofPath("/srv/web");
+    var _ = here.guest("web", "/srv/web");
+    Waiting.until("the note of the holder", PATIENCE, () -> hasNote("/srv/web"));
+    here.endGuest();
+    createLeaseFiles(20);
+    here.openedLeases().clear();
+
+    assertThat(search(daemon, web, Optional.of("a.img")))
+        .singleElement()
+        .matches(lease -> lease.name().equals(web));
+    Files.createDirectory(dir.resolve("below"));
+    Files.createFile(dir.resolve("below").resolve(LeaseName.ofPath("/secret")));
+    assertThat(search(daemon, "below/" + LeaseName.ofPath("/secret"), Optional.empty())).isEmpty();
+    assertThat(here.openedLeases()).containsOnly(web);
+
+    assertThat(search(daemon, LeaseName.ofPath("/root/web"), Optional.of("web")))
+        .singleElement()
+        .matches(lease -> lease.holders().isEmpty() && lease.lastNoteOf("web").isPresent());
+
+    // The storage hangs after the hosts were read. The lease must not seem absent, and so free.
+    here.slowDown(Duration.ofSeconds(10));
+    StoreReport stuck =
+        ask(daemon, Detail.SOUGHT, new Sought(List.of(web), Optional.empty())).stores().getFirst();
+    assertThat(stuck.hangs()).isTrue();
+  }
+
+  @Test
+  void theClustersRecordsAreAsNewAsTheQuestion() throws Exception {
+    StatusMaker daemon = join(1).statusMaker();
+    Records records = new LeaseDirectory(dir.toString(), false).store().records();
+    Files.createDirectories(dir.resolve(".leasehold"));
+    for (String seconds : List.of("100", "200")) {
+      new ClusterSettings(Map.of(Key.REBOOT_WAIT, seconds)).write(records);
+      assertThat(askUntilRead(daemon, Detail.RECORDS).records())
+          .hasValue(
+              new ClusterRecords(
+                  Map.of(Key.REBOOT_WAIT, seconds),
+                  Map.of("kvm1", Map.of(Key.IO_TIMEOUT, "3")),
+                  List.of()));
+    }
   }
 
   /** A lease counts as free if the host of its holder is not listed. */

@@ -43,6 +43,7 @@ import dev.leasehold.lease.Member;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.testkit.Waiting;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.nio.file.Files;
@@ -162,13 +163,27 @@ final class TestHost implements AutoCloseable {
     addGuest(guest, UUID.randomUUID(), Report.Guest.State.RUNNING, host, ha);
   }
 
-  private void addGuest(String name, UUID uuid, Report.Guest.State state, String host, Report.Guest.Ha ha) {
-    recorded.add(new Report.Guest(name, Optional.of(uuid), state, host, true, ha, Optional.empty(), ""));
+  private void addGuest(
+      String name, UUID uuid, Report.Guest.State state, String host, Report.Guest.Ha ha) {
+    recorded.add(
+        new Report.Guest(name, Optional.of(uuid), state, host, true, ha, Optional.empty(), ""));
   }
 
   /** Makes this host report that it cannot join. */
   void cannotJoin(String why) {
     obstacle = Optional.of(new Obstacle(why, /* hangs= */ false));
+  }
+
+  /** The names of the leases whose files this host has opened. A test may clear this list. */
+  List<String> openedLeases() {
+    return storage.openedLeases;
+  }
+
+  /** Ends the only guest, and waits until its leases are released. */
+  void endGuest() {
+    guests.getFirst().destroyForcibly();
+    Waiting.until(
+        "the release", Duration.ofMinutes(5), () -> manager.leases().snapshot().leases().isEmpty());
   }
 
   /** Makes it take this long to open the file of a lease. */

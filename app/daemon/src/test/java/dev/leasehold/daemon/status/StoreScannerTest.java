@@ -75,6 +75,22 @@ class StoreScannerTest {
   }
 
   @Test
+  void aSearchThatFindsTooMuchHasNoResult() throws Exception {
+    StoreScanner scanner = scannerOf(3, new StoreScanner.Limits(1, 16, Set::of));
+    var _ = await(scanner, scan -> scan.head().isPresent());
+
+    assertThat(search(scanner, name(0), name(2)).orElseThrow()).hasSize(2);
+    assertThat(search(scanner, name(0), name(1), name(2))).isEmpty();
+  }
+
+  private static Optional<List<LeaseLine>> search(StoreScanner scanner, String... names) {
+    Errand<List<LeaseLine>> errand =
+        scanner.search(new Sought(List.of(names), Optional.empty())).orElseThrow();
+    Waiting.until("the search", Duration.ofMinutes(2), errand::isOver);
+    return errand.result();
+  }
+
+  @Test
   void aLiveScreenReadsTheLeasesInTurnButNotThoseOfThisHost() throws Exception {
     StoreScanner scanner = scannerOf(5, new StoreScanner.Limits(1, 100, () -> Set.of(name(1))));
     scanner.wantLeases(2);

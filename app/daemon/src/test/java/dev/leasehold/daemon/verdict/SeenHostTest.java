@@ -4,6 +4,14 @@ package dev.leasehold.daemon.verdict;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.Liveness;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.hostdaemon.DaemonReport;
+import dev.leasehold.console.hostdaemon.DaemonSpace;
+import dev.leasehold.console.hostdaemon.DaemonWatchdog;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.verdict.HostAge.Known;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
@@ -48,6 +56,42 @@ class SeenHostTest {
         .containsExactly("2 []", "3 [1]");
     assertThat(rows(host(1, "kvm1", Liveness.DEAD, 200), other, back))
         .containsExactly("2 []", "3 []");
+  }
+
+  /** The present promise ends in 20 s, and the tolerance in 15 minutes. */
+  @Test
+  void aHostThatSurvivesAnOutageIsAliveUntilTheToleranceEnds() {
+    for (StoreAddress store :
+        List.of(StoreAddress.primary("/leases"), new StoreAddress("/far", "ADDITIONAL"))) {
+      Report.Builder report = new Report.Builder("kvm1");
+      report.addProblem(
+          ProblemKind.STORAGE_OUTAGE
+              .problem()
+              .with(Problem.Field.STORE, store.path())
+              .with(Problem.Field.UNTIL, HostPorts.clock().wallTime().plusSeconds(900)));
+      DaemonSpace space =
+          new DaemonSpace(
+              store.lockspace(),
+              store.lockspacePath(),
+              1,
+              1,
+              10,
+              DaemonSpace.Health.OUTAGE,
+              /* hangs= */ true,
+              Duration.ofSeconds(100),
+              Optional.of(Duration.ofSeconds(20)));
+      DaemonWatchdog watchdog =
+          new DaemonWatchdog(Optional.empty(), true, Optional.empty(), 1, 60, Optional.empty());
+      SeenHost own =
+          SeenHost.ofDaemon(
+              DaemonReport.of(
+                  "kvm1", watchdog, List.of(space), "", store.lockspacePath(), report.build()),
+              HostPorts.clock());
+
+      assertThat(own.stateWords()).isEqualTo("alive");
+      assertThat(own.free(NOW)).isEmpty();
+      assertThat(own.age().lostAfter()).isBetween(500L, 1000L);
+    }
   }
 
   @Test

@@ -131,19 +131,14 @@ public final class LocalRuns {
     return runs;
   }
 
-  /** Returns this user's runs in a lease directory, alive or not. */
-  public List<RunRecord> in(LeaseDirectory directory) throws Failure {
-    List<RunRecord> all = List.copyOf(ownIn(_ -> true).values());
-    // The real path is asked for only if it matters, because the storage may hang.
-    if (all.stream().allMatch(run -> run.leaseDirectory().equals(directory.path()))) {
-      return all;
-    }
-    String real = realPath(directory);
-    return all.stream().filter(run -> run.leaseDirectory().equals(real)).toList();
+  /** Returns this user's runs in all lease directories, alive or not. Touches no shared storage. */
+  public List<RunRecord> own() throws Failure {
+    return ownIn(_ -> true).values().stream().filter(run -> !run.isLocal()).toList();
   }
 
   /**
-   * Like {@link #in}, keyed by the record files, which only this user can have written.
+   * Like {@link #own()}, for one directory, and keyed by the record files, which only this user can
+   * have written.
    *
    * @param leaseDirectory the directory's {@link #realPath}
    */

@@ -245,7 +245,7 @@ class ReaperTest {
     RunRecord alive = dead().running(HostPorts.processes().self(), Peer.NOTHING);
     Files.writeString(journal.resolve("leasehold-run.1"), RunRecordText.encode(alive));
     assertThat(runs.all()).containsExactly(alive);
-    assertThat(runs.in(leases)).isEmpty();
+    assertThat(runs.own()).isEmpty();
   }
 
   @Test
@@ -282,8 +282,8 @@ class ReaperTest {
     String last = RunRecordText.encode(dead());
     Path file = journal.resolve("leasehold-run.1");
     Files.writeString(file, first + last + first.substring(0, first.length() / 2));
-    assertThat(runs.in(leases)).containsExactly(dead());
+    assertThat(runs.own()).containsExactly(dead());
     Files.writeString(file, last.substring(0, last.length() / 2));
-    assertThat(runs.in(leases)).isEmpty();
+    assertThat(runs.own()).isEmpty();
   }
 }

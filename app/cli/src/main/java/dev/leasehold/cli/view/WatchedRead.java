@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.view;
+
+import dev.leasehold.console.Failure;
+import dev.leasehold.daemon.status.Detail;
+import dev.leasehold.daemon.status.StoreReport;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
+
+/**
+ * Lets a command that only shows something read what the daemon's report lacks, such as the sealed
+ * records, which only root may see. The command stops waiting for that read as soon as the daemon
+ * finds that the storage does not answer.
+ */
+public final class WatchedRead {
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
+
+  /** After this many polls, a read counts as hanging although no daemon says so. */
+  private static final int MOST_POLLS = 60;
+
+  private WatchedRead() {}
+
+  /**
+   * A read of the storage, which runs on another thread.
+   *
+   * @param <E> a further exception that the read throws
+   */
+  @FunctionalInterface
+  public interface Read<E extends Exception> {
+    /** Reads, and blocks for as long as the storage does. */
+    void run() throws Failure, E;
+  }
+
+  /**
+   * Reads from the store that {@code host} was asked about, unless its storage is known to hang.
+   *
+   * @return empty if the read has ended; else words which say that the storage does not answer
+   */
+  public static <E extends Exception> Optional<String> of(LocalHost host, Read<E> read)
+      throws Failure, E {
+    Supplier<Optional<String>> outage =
+        () -> host.status().flatMap(_ -> LocalHost.ask(host.directory(), Detail.HOSTS).outage());
+    return host.storageHangs()
+        ? host.outage()
+        : await(read, outage, host.directory().path(), POLL_INTERVAL);
+  }
+
+  /**
+   * Begins the read, and polls {@code outage} until the read has ended.
+   *
+   * @param store the path of the store, for the message
+   */
+  @SuppressWarnings("unchecked") // The read throws no other checked exception than Failure and E.
+  static <E extends Exception> Optional<String> await(
+      Read<E> read, Supplier<Optional<String>> outage, String store, Duration interval)
+      throws Failure, E {
+    FutureTask<Optional<String>> task =
+        new FutureTask<>(
+            () -> {
+              read.run();
+              return Optional.empty();
+            });
+    Thread.ofPlatform().daemon().start(task);
+    for (int poll = 0; poll < MOST_POLLS; poll++) {
+      try {
+        return task.get(interval.toNanos(), TimeUnit.NANOSECONDS);
+      } catch (TimeoutException | InterruptedException e) {
+        Optional<String> words = outage.get();
+        if (words.isPresent() && !task.isDone()) {
+          return words;
+        }
+      } catch (ExecutionException e) {
+        if (e.getCause() instanceof Error error) {
+          throw error;
+        }
+        throw (E) e.getCause();
+      }
+    }
+    return Optional.of(StoreReport.Fault.hanging(store).words());
+  }
+}

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.status;
+
+import dev.leasehold.cluster.HostRecord;
+import dev.leasehold.cluster.Liveness;
+import dev.leasehold.cluster.StoreList;
+import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.daemon.verdict.SeenHost;
+import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.HostNames;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+
+/**
+ * The records of the primary store that {@code settings} and {@code stores} show.
+ *
+ * @param settings the settings of the cluster
+ * @param hosts the settings in effect on each host that has not left, sorted by the host's name
+ * @param stores the paths of the additional stores
+ */
+public record ClusterRecords(
+    Map<Key, String> settings, Map<String, Map<Key, String>> hosts, List<String> stores) {
+  /**
+   * Reads the settings that are in effect on one member.
+   *
+   * @param ioTimeout the io timeout in the member's delta lease, in seconds
+   */
+  public static Map<Key, String> inEffectOn(Member member, int ioTimeout, Records primary)
+      throws IOException {
+    Map<Key, String> values = new TreeMap<>();
+    HostRecord.read(primary, member.hostId())
+        .filter(record -> record.member().equals(member))
+        .ifPresent(record -> values.putAll(record.settings().values()));
+    values.put(Key.IO_TIMEOUT, Integer.toString(ioTimeout));
+    return values;
+  }
+
+  /** Returns the errand that reads these records for the hosts of the primary store. */
+  static Errand<ClusterRecords> errand(LeaseStore primary, List<SeenHost> seen) {
+    Map<Key, String> settings = new ConcurrentHashMap<>();
+    Map<String, Map<Key, String>> hosts = new ConcurrentSkipListMap<>();
+    List<StoreAddress> stores = new CopyOnWriteArrayList<>();
+    List<Errand.Read> reads = new ArrayList<>();
+    reads.add(() -> settings.putAll(ClusterSettings.read(primary.records()).values()));
+    reads.add(() -> stores.addAll(StoreList.read(primary).used()));
+    for (SeenHost host : seen) {
+      if (host.liveness() != Liveness.LEFT
+          && !host.isDamaged()
+          && !HostNames.isRun(host.signed())) {
+        reads.add(
+            () ->
+                hosts.put(
+                    host.name(), inEffectOn(host.member(), host.ioTimeout(), primary.records())));
+      }
+    }
+    return new Errand<>(
+        reads,
+        () ->
+            new ClusterRecords(settings, hosts, stores.stream().map(StoreAddress::path).toList()));
+  }
+}

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.status;
+
+import dev.leasehold.console.area.LeaseLine;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Function;
+
+/**
+ * The leases that a command asks for with {@link Detail#SOUGHT}. These names come from a client, so
+ * the daemon only compares them with the names that it has listed itself.
+ *
+ * @param leases the names of leases. The first is that of the disk which the user may mean
+ * @param guest the guest that the user means if that disk has no lease. The daemon then reads every
+ *     lease, because only the holder notes say which leases a guest has had
+ */
+public record Sought(List<String> leases, Optional<String> guest) {
+  /** The value for every other {@link Detail}. */
+  public static final Sought NOTHING = new Sought(List.of(), Optional.empty());
+
+  /** Returns this search without its guest, if the disk has a lease among these names. */
+  Sought given(List<String> listed) {
+    return leases.stream().limit(1).anyMatch(listed::contains)
+        ? new Sought(leases, Optional.empty())
+        : this;
+  }
+
+  /**
+   * Returns the errand that finds the sought leases in one store.
+   *
+   * @param listed the names of the store's leases; no other name is read
+   * @param room the most leases and holders that may be found, counted together
+   */
+  Errand<List<LeaseLine>> among(List<String> listed, Function<String, LeaseLine> reader, int room) {
+    List<LeaseLine> found = new CopyOnWriteArrayList<>();
+    return new Errand<>(
+        listed.stream()
+            .filter(name -> guest.isPresent() || leases.contains(name))
+            .<Errand.Read>map(name -> () -> addIfSought(reader.apply(name), found, room))
+            .toList(),
+        () -> List.copyOf(found));
+  }
+
+  private void addIfSought(LeaseLine read, List<LeaseLine> found, int room) throws IOException {
+    LeaseLine line = read.withGuests(guest.flatMap(read::lastNoteOf).stream().toList());
+    if (leases.contains(line.name()) || !line.guests().isEmpty()) {
+      found.add(line);
+      if (found.stream().mapToInt(it -> 1 + it.holders().size()).sum() > room) {
+        throw new IOException("the leases have too many holders to be kept");
+      }
+    }
+  }
+}
