@@ -7,6 +7,7 @@ import dev.leasehold.cli.view.GuestTable;
 import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cli.view.VisibleEffect;
+import dev.leasehold.cli.view.WatchedRead;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.console.ClockTime;
@@ -20,7 +21,6 @@ import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
-import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.OwnDirectory;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.console.hostdaemon.DaemonReport;
@@ -127,19 +127,21 @@ public final class GuestsCommand implements Command {
     }
     Optional<LocalHost> host = Optional.empty();
     if (asked.isEmpty() || arguments.flag("json")) {
-      LeaseDirectory primary =
-          new LeaseDirectory(config.diskLeaseDir(), LeaseDirectory.Origin.DAEMON);
-      host = Optional.of(LocalHost.ask(primary, Detail.GUESTS));
+      host = Optional.of(LocalHost.ask(config, Detail.GUESTS));
       if (drawReport(host.get(), config, arguments, terminal)) {
         return ExitCode.OK.number();
       }
     }
+    Optional<Report> report = host.flatMap(it -> it.daemon().said()).flatMap(DaemonReport::report);
+    if (arguments.flag("xml")) {
+      host = Optional.of(LocalHost.ask(config, Detail.HOSTS));
+    }
     try {
-      carryOut(
-          arguments,
-          config,
-          host.flatMap(it -> it.daemon().said()).flatMap(DaemonReport::report),
-          terminal);
+      if (host.flatMap(LocalHost::status).isPresent()) {
+        WatchedRead.orFail(host.orElseThrow(), () -> carryOut(arguments, config, report, terminal));
+      } else {
+        carryOut(arguments, config, report, terminal);
+      }
     } catch (ClusterKeyException e) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, Reason.of(e), e);
     } catch (IOException e) {

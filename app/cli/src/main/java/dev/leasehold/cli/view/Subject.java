@@ -5,7 +5,6 @@ import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.console.Briefly;
 import dev.leasehold.console.ClockTime;
-import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
@@ -241,21 +240,12 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     AtomicReference<Optional<GuestRecord>> record = new AtomicReference<>(Optional.empty());
     if (!isPath() && !directory.isDefault()) {
       try {
-        read(host, () -> record.set(readRecord(host)));
+        WatchedRead.orFail(host, () -> record.set(readRecord(host)));
       } catch (IOException e) {
         // This user or this host has no key, so no record can be compared.
       }
     }
     return Objects.requireNonNull(record.get());
-  }
-
-  /** Reads from the store, and fails if its storage does not answer. */
-  static <E extends Exception> void read(LocalHost host, WatchedRead.Read<E> read)
-      throws Failure, E {
-    Optional<String> outage = WatchedRead.of(host, read);
-    if (outage.isPresent()) {
-      throw new Failure(ExitCode.IO_ERROR, outage.get() + "\nCheck that storage.");
-    }
   }
 
   private Optional<GuestRecord> readRecord(LocalHost host) throws IOException {

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.daemon.status.Detail;
 import dev.leasehold.daemon.status.StoreReport;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
@@ -50,6 +52,14 @@ public final class WatchedRead {
         : await(read, outage, host.directory().path(), POLL_INTERVAL);
   }
 
+  /** Like {@link #of}, but fails if the storage does not answer. */
+  public static <E extends Exception> void orFail(LocalHost host, Read<E> read) throws Failure, E {
+    Optional<String> outage = of(host, read);
+    if (outage.isPresent()) {
+      throw new Failure(ExitCode.IO_ERROR, outage.get() + "\nCheck that storage.");
+    }
+  }
+
   /**
    * Begins the read, and polls {@code outage} until the read has ended.
    *
@@ -78,7 +88,7 @@ public final class WatchedRead {
         if (e.getCause() instanceof Error error) {
           throw error;
         }
-        throw (E) e.getCause();
+        throw (E) Objects.requireNonNull(e.getCause());
       }
     }
     return Optional.of(StoreReport.Fault.hanging(store).words());

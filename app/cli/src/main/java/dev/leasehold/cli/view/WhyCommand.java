@@ -219,7 +219,7 @@ public final class WhyCommand implements Command {
     }
     if (!view.directory().isDefault() && subject.needsNewLease(leases)) {
       List<Finding> full = new CopyOnWriteArrayList<>();
-      Subject.read(view.host(), () -> view.directory().store().full().ifPresent(full::add));
+      WatchedRead.orFail(view.host(), () -> view.directory().store().full().ifPresent(full::add));
       full.forEach(it -> reasons.add(StatusVerdict.critical(it.words(), it.remedy())));
       for (Holding guard : view.stuckGuard()) {
         String index = guard.use("the index of " + view.directory().shown(), view);

@@ -23,6 +23,7 @@ import dev.leasehold.daemon.status.StatusJson;
 import dev.leasehold.daemon.status.StatusMaker;
 import dev.leasehold.daemon.status.StatusSocket.Question;
 import dev.leasehold.daemon.status.StoreReport;
+import dev.leasehold.daemon.verdict.HostAge;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.holder.HolderId;
@@ -131,6 +132,11 @@ class StatusMakerTest {
         () -> askUntilRead(daemon, Detail.VERDICT).verdict().words().startsWith(down));
     assertThat(daemon.current().verdict().words()).startsWith(down);
     assertThat(askUntilRead(daemon, Detail.VERDICT).own().words()).doesNotContain("kvm2");
+    Sought ofWeb = new Sought(List.of(LeaseName.ofPath("/root/web")), Optional.of("web"));
+    FullReport found = askUntilRead(daemon, Detail.SOUGHT, ofWeb);
+    assertThat(holders(found)).contains("/srv/web 2 web");
+    assertThat(found.stores().getFirst().hosts().getLast())
+        .matches(host -> host.isUnresponsive() && host.age().known() == HostAge.Known.SEEN);
 
     // The first answer to the page waits for the leases, though not for long on a busy machine.
     here.slowDown(Duration.ofMillis(100));
