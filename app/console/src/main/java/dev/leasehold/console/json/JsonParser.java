@@ -2,13 +2,17 @@
 package dev.leasehold.console.json;
 
 import java.math.BigDecimal;
+import java.nio.CharBuffer;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Parses the text of a JSON object (RFC 8259). */
+/**
+ * Parses the text of a JSON object (RFC 8259). A command parses the daemon's report before the JVM
+ * has compiled anything, so the usual strings and numbers take few method calls.
+ */
 public final class JsonParser {
   private static final Pattern NUMBER =
       Pattern.compile("-?(0|[1-9][0-9]*)(\\.[0-9]+)?([eE][+-]?[0-9]+)?");
@@ -16,11 +20,17 @@ public final class JsonParser {
   /** Deeper nesting is refused, because it could overflow the stack. */
   private static final int MAX_DEPTH = 64;
 
-  private final String text;
+  /** Every whole number with at most this many digits fits into a long. */
+  private static final int LONG_DIGITS = 18;
+
+  /** Stands for the end of the text where a character is expected. */
+  private static final int END = -1;
+
+  private final char[] text;
   private int position;
 
   private JsonParser(String text) {
-    this.text = text;
+    this.text = text.toCharArray();
   }
 
   /**
@@ -30,10 +40,8 @@ public final class JsonParser {
    */
   public static Json parse(String text) {
     JsonParser parser = new JsonParser(text);
-    parser.expect('{');
     Json object = parser.object(1);
-    parser.skipSpace();
-    if (parser.position < text.length()) {
+    if (parser.peek() != END) {
       throw parser.expected("the end of the text");
     }
     return object;
@@ -43,29 +51,22 @@ public final class JsonParser {
     if (depth > MAX_DEPTH) {
       throw expected("less nesting");
     }
-    if (take('"')) {
-      return string();
-    }
-    if (take('{')) {
-      return object(depth + 1);
-    }
-    if (take('[')) {
-      return list(depth + 1);
-    }
-    if (take("true")) {
-      return true;
-    }
-    if (take("false")) {
-      return false;
-    }
-    return take("null") ? Json.NULL : number();
+    return switch (peek()) {
+      case '"' -> string();
+      case '{' -> object(depth + 1);
+      case '[' -> list(depth + 1);
+      case 't' -> word("true", true);
+      case 'f' -> word("false", false);
+      case 'n' -> word("null", Json.NULL);
+      default -> number();
+    };
   }
 
   private Json object(int depth) {
+    expect('{');
     Json object = new Json();
     if (!take('}')) {
       do {
-        expect('"');
         String name = string();
         expect(':');
         object.members().put(name, value(depth));
@@ -76,6 +77,7 @@ public final class JsonParser {
   }
 
   private List<Object> list(int depth) {
+    expect('[');
     List<Object> items = new ArrayList<>();
     if (!take(']')) {
       do {
@@ -87,11 +89,13 @@ public final class JsonParser {
   }
 
   private String string() {
-    int end = text.indexOf('"', position);
-    if (end >= 0 && text.indexOf('\\', position, end) < 0) {
-      String plain = text.substring(position, end);
-      position = end + 1;
-      return plain;
+    expect('"');
+    for (int end = position; end < text.length && text[end] != '\\'; end++) {
+      if (text[end] == '"') {
+        String plain = new String(text, position, end - position);
+        position = end + 1;
+        return plain;
+      }
     }
     StringBuilder string = new StringBuilder();
     for (char c = next(); c != '"'; c = next()) {
@@ -115,8 +119,26 @@ public final class JsonParser {
     };
   }
 
-  private BigDecimal number() {
-    Matcher number = NUMBER.matcher(text).region(position, text.length());
+  private Number number() {
+    int end = position;
+    long value = 0;
+    for (; end < text.length && text[end] >= '0' && text[end] <= '9'; end++) {
+      value = value * 10 + (text[end] - '0');
+    }
+    int digits = end - position;
+    boolean isPlain =
+        (digits == 1 || (digits > 1 && digits <= LONG_DIGITS && text[position] != '0'))
+            && end < text.length
+            && (text[end] == ',' || text[end] == '}' || text[end] == ']');
+    if (!isPlain) {
+      return anyNumber();
+    }
+    position = end;
+    return value;
+  }
+
+  private Number anyNumber() {
+    Matcher number = NUMBER.matcher(CharBuffer.wrap(text)).region(position, text.length);
     if (!number.lookingAt()) {
       throw expected("a value");
     }
@@ -124,25 +146,36 @@ public final class JsonParser {
     return new BigDecimal(number.group());
   }
 
-  private char next() {
-    if (position == text.length()) {
-      throw expected("the rest of a string");
+  private Object word(String word, Object value) {
+    for (char c : word.toCharArray()) {
+      if (position == text.length || text[position] != c) {
+        throw expected("a value");
+      }
+      position++;
     }
-    return text.charAt(position++);
+    return value;
   }
 
-  private boolean take(String token) {
-    skipSpace();
-    boolean isNext = text.startsWith(token, position);
-    if (isNext) {
-      position += token.length();
+  private char next() {
+    if (position == text.length) {
+      throw expected("the rest of a string");
     }
-    return isNext;
+    return text[position++];
+  }
+
+  /** Skips white space, and returns the next character without taking it, or {@link #END}. */
+  private int peek() {
+    for (; position < text.length; position++) {
+      char c = text[position];
+      if (c != ' ' && c != '\n' && c != '\t' && c != '\r') {
+        return c;
+      }
+    }
+    return END;
   }
 
   private boolean take(char token) {
-    skipSpace();
-    boolean isNext = position < text.length() && text.charAt(position) == token;
+    boolean isNext = peek() == token;
     if (isNext) {
       position++;
     }
@@ -153,16 +186,6 @@ public final class JsonParser {
     if (!take(token)) {
       throw expected(String.valueOf(token));
     }
-  }
-
-  private void skipSpace() {
-    while (position < text.length() && isSpace(text.charAt(position))) {
-      position++;
-    }
-  }
-
-  private static boolean isSpace(char c) {
-    return c == ' ' || c == '\n' || c == '\t' || c == '\r';
   }
 
   private IllegalArgumentException expected(String what) {
