@@ -2,11 +2,10 @@
 package dev.leasehold.console;
 
 import java.time.Instant;
-import java.time.LocalDate;
 import java.time.LocalDateTime;
-import java.time.ZoneId;
-import java.time.format.DateTimeFormatter;
-import java.time.temporal.ChronoUnit;
+import java.time.ZoneOffset;
+import java.util.TimeZone;
+import java.util.concurrent.TimeUnit;
 
 /** Formats times for people, in this host's time zone. */
 public final class ClockTime {
@@ -14,15 +13,25 @@ public final class ClockTime {
 
   /** The date and the time of day on this host. */
   public static String withDate(Instant at) {
-    return LocalDate.ofInstant(at, ZoneId.systemDefault()) + " " + of(at, at);
+    return local(at).toLocalDate() + " " + of(at, at);
   }
 
   /** The time of day on this host, with the date if that is not today's. */
   public static String of(Instant at, Instant now) {
-    ZoneId zone = ZoneId.systemDefault();
-    LocalDateTime local = LocalDateTime.ofInstant(at, zone).truncatedTo(ChronoUnit.SECONDS);
-    String time = DateTimeFormatter.ISO_LOCAL_TIME.format(local);
-    boolean today = local.toLocalDate().equals(LocalDateTime.ofInstant(now, zone).toLocalDate());
+    LocalDateTime local = local(at);
+    // LocalTime leaves out a second that is zero.
+    String time = local.toLocalTime() + (local.getSecond() == 0 ? ":00" : "");
+    boolean today = local.toLocalDate().equals(local(now).toLocalDate());
     return today ? time : local.toLocalDate() + " " + time;
+  }
+
+  /**
+   * Converts to whole seconds of local time. This avoids ZoneId, which would load the JDK's
+   * database of time zones a second time, and delay each command that prints a time.
+   */
+  private static LocalDateTime local(Instant at) {
+    long second = at.getEpochSecond();
+    int offset = TimeZone.getDefault().getOffset(TimeUnit.SECONDS.toMillis(second)) / 1000;
+    return LocalDateTime.ofEpochSecond(second, 0, ZoneOffset.ofTotalSeconds(offset));
   }
 }

@@ -76,10 +76,6 @@ public record HolderNote(
 
   static final long LAST_SECOND = 253_402_300_799L;
 
-  private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("HH:mm:ss");
-  private static final DateTimeFormatter DATE_TIME =
-      DateTimeFormatter.ofPattern("uuuu-MM-dd HH:mm:ss");
-
   /**
    * Cuts the texts to what fits.
    *
@@ -205,6 +201,6 @@ public record HolderNote(
   private String since(Instant now, ZoneId zone) {
     ZonedDateTime acquired = Instant.ofEpochSecond(acquiredAt).atZone(zone);
     boolean today = acquired.toLocalDate().equals(now.atZone(zone).toLocalDate());
-    return acquired.format(today ? TIME : DATE_TIME);
+    return acquired.format(DateTimeFormatter.ofPattern(today ? "HH:mm:ss" : "uuuu-MM-dd HH:mm:ss"));
   }
 }

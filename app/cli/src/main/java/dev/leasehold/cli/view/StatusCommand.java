@@ -57,7 +57,6 @@ public final class StatusCommand implements Command {
     }
     Detail detail =
         arguments.flag("all") || arguments.flag("json") ? Detail.ALL_LEASES : Detail.STATUS;
-    View.loadMeanwhile();
     LocalHost host = LocalHost.ask(directory, detail);
     if (host.status().isPresent() && !arguments.flag("no-wait") && watchHosts(host, terminal)) {
       host = LocalHost.ask(directory, detail);

@@ -3,7 +3,6 @@ package dev.leasehold.cli.view;
 
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.naming.LeaseName;
-import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
@@ -29,7 +28,6 @@ import dev.leasehold.lease.Member;
 import dev.leasehold.run.local.LocalRuns;
 import dev.leasehold.run.local.RunRecord;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -188,7 +186,6 @@ public final class View implements AutoCloseable {
               + "Check that storage. \"leasehold status\" shows what this host's daemon knows"
               + " without it.");
     }
-    loadMeanwhile();
     List<LeaseLine> locals = runsBeside(directory);
     List<String> files =
         directory.isDefault() ? List.of() : LeaseDirectories.list(directory, HostPorts.storage());
@@ -254,14 +251,6 @@ public final class View implements AutoCloseable {
   /** This user's {@code leasehold run} records since the boot. */
   List<RunRecord> runs() {
     return runs;
-  }
-
-  /**
-   * Loads the time zone, which takes tens of milliseconds, while the command waits for the daemon
-   * or the storage. Nothing depends on this thread.
-   */
-  static void loadMeanwhile() {
-    Thread.ofPlatform().daemon().start(() -> ClockTime.of(Instant.EPOCH, Instant.EPOCH));
   }
 
   public LeaseDirectory directory() {
