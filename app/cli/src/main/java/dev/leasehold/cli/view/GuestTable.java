@@ -36,9 +36,10 @@ public final class GuestTable {
    * guests.
    *
    * @param all whether stopped guests are listed, and not only counted
-   * @param leftOut how many guests run well on other hosts, and are missing in the report
+   * @param leftOut how many guests of other hosts are missing in the report
+   * @param isCurrent whether the store can be read, so that those guests are known to run well
    */
-  static String inStatus(Report report, boolean all, int leftOut, Instant now) {
+  static String inStatus(Report report, boolean all, int leftOut, boolean isCurrent, Instant now) {
     if (leftOut == 0
         && report.guests().stream().allMatch(guest -> guest.state() == Guest.State.ACTIVE)) {
       return "";
@@ -46,11 +47,13 @@ public final class GuestTable {
     List<Guest> shown =
         report.guests().stream().filter(it -> all || it.state() != Guest.State.STOPPED).toList();
     int stopped = report.guests().size() - shown.size();
+    String those =
+        isCurrent
+            ? "guests that run well on other hosts"
+            : "guests of other hosts, whose present states are not known";
     return "\n"
         + of(shown, now).orElse("")
-        + (leftOut == 0
-            ? ""
-            : "guests that run well on other hosts: %s; --all lists them\n".formatted(leftOut))
+        + (leftOut == 0 ? "" : "%s: %s; --all lists them\n".formatted(those, leftOut))
         + (stopped == 0 ? "" : "stopped guests: %s; --all lists them\n".formatted(stopped));
   }
 }

@@ -259,7 +259,12 @@ public final class StatusText {
     return view.clusterReport()
         .map(
             report ->
-                GuestTable.inStatus(report, all, guestsLeftOut(view), HostPorts.clock().wallTime()))
+                GuestTable.inStatus(
+                    report,
+                    all,
+                    guestsLeftOut(view),
+                    view.host().staleness().isEmpty(),
+                    HostPorts.clock().wallTime()))
         .orElse("");
   }
 

@@ -19,8 +19,9 @@ import java.util.Optional;
  * @param stores the primary store first
  * @param guestsReadAt when the records of the guests were read; empty if the daemon has none
  * @param histories empty unless the command has asked for {@link Detail#GUESTS}, or seeks a guest
- * @param guestsLeftOut how many guests run well on other hosts, and are missing in the report. That
- *     is so only for {@link Detail#STATUS} in a large cluster
+ * @param guestsLeftOut how many guests of other hosts are missing in the report, because they run
+ *     well, or because their states are unknown while the primary store cannot be read. Guests are
+ *     left out only for {@link Detail#STATUS} in a large cluster
  * @param records empty unless the command has asked for {@link Detail#RECORDS}, and the daemon has
  *     read them without a fault
  */

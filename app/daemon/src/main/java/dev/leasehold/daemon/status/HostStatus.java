@@ -400,10 +400,18 @@ public final class HostStatus {
                             : ownLeases.getOrDefault(store.address(), List.of()),
                         detail == Detail.LIVE ? renewalsIn(store) : List.of()))
             .toList();
+    StoreReport primary = stores.getFirst();
+    boolean isUnread = primary.fault().isPresent();
+    // The leases of a store that cannot be read are not counted, but each guest has a lease.
+    int leases = isUnread ? report().guests().size() : primary.leaseCount();
     boolean isShortened =
-        detail == Detail.STATUS
-            && StoreReport.isShortened(stores.getFirst().leaseCount(), report().guests());
-    Report listed = isShortened ? withoutWellGuestsOfOthers(report()) : report();
+        detail == Detail.STATUS && StoreReport.isShortened(leases, report().guests());
+    Report listed =
+        isShortened
+            ? withoutGuestsOfOthers(
+                report(),
+                it -> runsWell(it) || (isUnread && it.state() == Report.Guest.State.UNKNOWN))
+            : report();
     return new FullReport(
         isShortened ? daemon.facts(state, listed) : facts,
         standing.verdict(now),
@@ -418,10 +426,10 @@ public final class HostStatus {
   }
 
   /**
-   * Returns the report without the guests that run well on other hosts. Thousands of such rows
-   * would push the verdict off the screen, and take long to print.
+   * Returns the report without those guests of other hosts that need no attention. Thousands of
+   * rows would push the verdict off the screen, and take long to print.
    */
-  private static Report withoutWellGuestsOfOthers(Report report) {
+  private static Report withoutGuestsOfOthers(Report report, Predicate<Report.Guest> isLeftOut) {
     String ownName = report.host().name();
     return new Report(
         report.host(),
@@ -430,7 +438,7 @@ public final class HostStatus {
         report.stores(),
         report.outages(),
         report.guests().stream()
-            .filter(guest -> guest.host().equals(ownName) || !runsWell(guest))
+            .filter(guest -> guest.host().equals(ownName) || !isLeftOut.test(guest))
             .toList(),
         report.problems());
   }

@@ -164,6 +164,24 @@ class StatusMakerTest {
     assertThat(askUntilRead(daemon, Detail.ALL_LEASES).report().guests()).hasSize(3);
   }
 
+  @Test
+  void inAnOutageOfALargeClusterStatusOnlyCountsTheUnknownGuestsOfOtherHosts() throws Exception {
+    TestHost here = join(1);
+    here.reportsRunning("own", "kvm1", Ha.ON);
+    for (int i = 0; i < 201; i++) {
+      here.reportsUnknown("other" + i, "kvm2");
+    }
+    createLeaseFiles(202);
+    assertThat(askUntilRead(here.statusMaker(), Detail.STATUS).report().guests()).hasSize(202);
+
+    here.freeze(true);
+    FullReport status = ask(here.statusMaker(), Detail.STATUS);
+    here.freeze(false);
+    assertThat(status.stores().getFirst().hangs()).isTrue();
+    assertThat(status.report().guests()).extracting(Report.Guest::name).containsExactly("own");
+    assertThat(status.guestsLeftOut()).isEqualTo(201);
+  }
+
   private List<LeaseLine> search(StatusMaker daemon, String lease, Optional<String> guest) {
     return askUntilRead(daemon, Detail.SOUGHT, new Sought(List.of(lease), guest))
         .stores()

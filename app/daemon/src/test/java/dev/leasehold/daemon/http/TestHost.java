@@ -163,6 +163,11 @@ final class TestHost implements AutoCloseable {
     addGuest(guest, UUID.randomUUID(), Report.Guest.State.RUNNING, host, ha);
   }
 
+  /** Makes this host report a guest of a host, and that the guest's state is not known. */
+  void reportsUnknown(String guest, String host) {
+    addGuest(guest, UUID.randomUUID(), Report.Guest.State.UNKNOWN, host, Report.Guest.Ha.ON);
+  }
+
   private void addGuest(
       String name, UUID uuid, Report.Guest.State state, String host, Report.Guest.Ha ha) {
     recorded.add(
