@@ -77,7 +77,8 @@ final class ClusterReader {
     // Finding the offers means listing all records, so a large cluster does that less often.
     Duration offersAge = isUrgent ? ROUTINE : PollInterval.of(ROUTINE, records.size());
     List<Offer> offers = same.map(it -> it.facts().offers()).orElse(List.of());
-    if (!keys.isEmpty() && (same.isEmpty() || now - offersReadAt >= offersAge.toNanos())) {
+    boolean areOffersDue = same.isEmpty() || now - offersReadAt >= offersAge.toNanos();
+    if (!keys.isEmpty() && areOffersDue) {
       offers = ports.store().offers();
       offersReadAt = now;
       if (firstOffers.isEmpty()) {
@@ -92,6 +93,17 @@ final class ClusterReader {
             member -> !hosts.get().liveness(member).isGone(),
             ports.settings().restarts()::rank,
             ports.clock().wallTime());
+    // A large cluster keeps its costly forecast for as long as it keeps the offers, unless a guest
+    // or a policy has changed.
+    ClusterSnapshot.Forecast forecast =
+        same.filter(
+                it ->
+                    !isUrgent
+                        && !areOffersDue
+                        && it.facts().records().equals(records)
+                        && it.facts().policies().equals(policies))
+            .map(ClusterSnapshot::forecast)
+            .orElseGet(() -> new ClusterSnapshot.Forecast(facts));
     last =
         Optional.of(
             new ClusterSnapshot(
@@ -100,7 +112,7 @@ final class ClusterReader {
                 joinedAt(hosts.get(), now),
                 freeAt(hosts.get()),
                 facts,
-                new ClusterSnapshot.Forecast(facts),
+                forecast,
                 ports.site().haDefault(),
                 keys));
     return true;

@@ -3,7 +3,6 @@ package dev.leasehold.cli.view;
 
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
-import java.util.List;
 import java.util.Locale;
 import java.util.function.Function;
 
@@ -34,11 +33,18 @@ enum LeaseState {
     if (lease.cleared()) {
       return CLEARED;
     }
-    List<Holding> all = lease.holders().stream().map(holdings).toList();
-    List<Holding> held = all.stream().filter(Holding::holds).toList();
-    if (held.isEmpty()) {
-      return all.stream().anyMatch(Holding::isKept) ? KEPT : FREE;
+    LeaseState state = FREE;
+    for (HolderLine holder : lease.holders()) {
+      Holding holding = holdings.apply(holder);
+      if (holding.holds() && !holder.shared()) {
+        return EXCLUSIVE;
+      }
+      if (holding.holds()) {
+        state = SHARED;
+      } else if (holding.isKept() && state == FREE) {
+        state = KEPT;
+      }
     }
-    return held.stream().allMatch(one -> one.holder().shared()) ? SHARED : EXCLUSIVE;
+    return state;
   }
 }

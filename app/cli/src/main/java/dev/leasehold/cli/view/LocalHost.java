@@ -119,12 +119,12 @@ public record LocalHost(
     }
     return store.isEmpty()
         ? ask(directory)
-        : of(
-            directory.at(store.get().address()),
-            socket,
-            status.orElseThrow(),
-            new JournalOnDemand(socket),
-            LossBook.read(socket));
+        : of(directory.at(store.get().address()), socket, status.orElseThrow());
+  }
+
+  /** Describes this host from a full report, and from the daemon's files beside its socket. */
+  static LocalHost of(LeaseDirectory directory, Path socket, FullReport status) {
+    return of(directory, socket, status, new JournalOnDemand(socket), LossBook.read(socket));
   }
 
   private static Optional<FullReport> fullReport(
@@ -172,7 +172,7 @@ public record LocalHost(
   }
 
   /** Describes this host from a full report, which must have the directory among its stores. */
-  static LocalHost of(
+  private static LocalHost of(
       LeaseDirectory directory,
       Path socket,
       FullReport status,

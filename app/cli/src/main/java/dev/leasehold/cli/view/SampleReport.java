@@ -52,6 +52,7 @@ public final class SampleReport {
       try {
         FullReport report = StatusJson.parse(JsonWriter.line(StatusJson.encode(of(2, guests))));
         LocalHost host = hostOf(report);
+        boolean _ = StatusCommand.watchHosts(host, terminal);
         int _ =
             StatusCommand.draw(
                 host,
@@ -67,7 +68,7 @@ public final class SampleReport {
   /** Returns the {@link LocalHost} that a command would get if its daemon sent this report. */
   private static LocalHost hostOf(FullReport report) {
     LeaseDirectory directory = new LeaseDirectory(STORE.path(), LeaseDirectory.Origin.DAEMON);
-    return LocalHost.of(directory, Path.of("sanlock.sock"), report, Optional::empty, List.of());
+    return LocalHost.of(directory, Path.of("sanlock.sock"), report);
   }
 
   /** Returns the report of host 1 in a healthy cluster, whose guests have one disk each. */

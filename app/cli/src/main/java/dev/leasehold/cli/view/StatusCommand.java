@@ -70,7 +70,7 @@ public final class StatusCommand implements Command {
    * Waits until the daemon knows of each host whether it is alive, and returns whether any wait was
    * needed. An alarming verdict is printed without this wait.
    */
-  private static boolean watchHosts(LocalHost host, Terminal terminal) throws Failure {
+  static boolean watchHosts(LocalHost host, Terminal terminal) throws Failure {
     FullReport status = host.status().orElseThrow();
     boolean hasWatched = false;
     for (StoreReport store : status.stores()) {

@@ -317,7 +317,9 @@ public final class StatusText {
 
   private static String leaseTable(View view, List<LeaseLine> leases, String summary) {
     Table table = newTable();
+    boolean hasShared = false;
     for (LeaseLine lease : leases) {
+      hasShared |= view.state(lease) == LeaseState.SHARED;
       List<Holding> holders = view.holders(lease);
       holders.forEach(holding -> row(table, lease, holding, view));
       if (holders.isEmpty()) {
@@ -325,7 +327,6 @@ public final class StatusText {
         table.row(view.state(lease).text(), "-", "-", "-", lease.title(), why);
       }
     }
-    boolean hasShared = leases.stream().anyMatch(it -> view.state(it) == LeaseState.SHARED);
     String note = hasShared ? "a shared lease names only one of its holders on each host\n" : "";
     return table.text().map(text -> text + "\n").orElse("") + note + summary;
   }

@@ -394,7 +394,7 @@ public final class View implements AutoCloseable {
               .sorted(Comparator.comparing(LeaseLine::title))
               .toList();
     }
-    return all.stream().filter(line -> withFree || state(line) != LeaseState.FREE).toList();
+    return withFree ? all : all.stream().filter(line -> state(line) != LeaseState.FREE).toList();
   }
 
   LeaseState state(LeaseLine lease) {
@@ -403,10 +403,18 @@ public final class View implements AutoCloseable {
 
   /** Pairs a holder with the state of its host. */
   Holding holding(HolderLine holder) {
-    Optional<SeenHost> seen =
-        hosts.stream().filter(one -> one.hostId() == holder.hostId()).findFirst();
+    Optional<SeenHost> seen = hostWithId(holder.hostId());
     boolean hasEnded = seen.isPresent() && host.hasEnded(holder, seen.get().member());
     return new Holding(holder, seen, hasEnded, HostPorts.clock().wallTime());
+  }
+
+  private Optional<SeenHost> hostWithId(long hostId) {
+    for (SeenHost seen : hosts) {
+      if (seen.hostId() == hostId) {
+        return Optional.of(seen);
+      }
+    }
+    return Optional.empty();
   }
 
   /** The current holders of a lease. */
