@@ -45,14 +45,24 @@ public record ClusterRecords(
     return values;
   }
 
-  /** Returns the errand that reads these records for the hosts of the primary store. */
-  static Errand<ClusterRecords> errand(LeaseStore primary, List<SeenHost> seen) {
+  /**
+   * Returns the errand that reads these records for the hosts of the primary store.
+   *
+   * @param inUse the additional stores that the daemon uses. They stand in for a list of stores
+   *     that has lost all its entries, because guests may still have leases there
+   */
+  static Errand<ClusterRecords> errand(
+      LeaseStore primary, List<SeenHost> seen, List<StoreAddress> inUse) {
     Map<Key, String> settings = new ConcurrentHashMap<>();
     Map<String, Map<Key, String>> hosts = new ConcurrentSkipListMap<>();
     List<StoreAddress> stores = new CopyOnWriteArrayList<>();
     List<Errand.Read> reads = new ArrayList<>();
     reads.add(() -> settings.putAll(ClusterSettings.read(primary.records()).values()));
-    reads.add(() -> stores.addAll(StoreList.read(primary).used()));
+    reads.add(
+        () -> {
+          StoreList list = StoreList.read(primary);
+          stores.addAll(list.entries().isEmpty() ? inUse : list.used());
+        });
     for (SeenHost host : seen) {
       if (host.liveness() != Liveness.LEFT
           && !host.isDamaged()

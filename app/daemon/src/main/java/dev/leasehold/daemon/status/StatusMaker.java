@@ -386,8 +386,10 @@ public final class StatusMaker {
               .here()
               .filter(it -> it.health() == DaemonSpace.Health.WELL)
               .isPresent();
+      List<StoreAddress> inUse =
+          status.stores().stream().skip(1).map(StoreReport::address).toList();
       return scanner != null && isMember && store.fault().isEmpty() && store.lockspace().isPresent()
-          ? resultOf(scanner.readRecords(store.hosts()), scanner)
+          ? resultOf(scanner.readRecords(store.hosts(), inUse), scanner)
           : Optional.empty();
     }
 

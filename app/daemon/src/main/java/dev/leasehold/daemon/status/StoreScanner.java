@@ -208,8 +208,8 @@ final class StoreScanner {
   }
 
   /** Starts the reads of the cluster's records. This scanner must be that of the primary store. */
-  Errand<ClusterRecords> readRecords(List<SeenHost> hosts) {
-    return begin(ClusterRecords.errand(directory.store(), hosts));
+  Errand<ClusterRecords> readRecords(List<SeenHost> hosts, List<StoreAddress> inUse) {
+    return begin(ClusterRecords.errand(directory.store(), hosts, inUse));
   }
 
   private synchronized <T> Errand<T> begin(Errand<T> errand) {
