@@ -52,7 +52,12 @@ final class Watchdogs implements Restart.FormerTests {
             .text(DaemonOption.WATCHDOG_DEVICE)
             .map(
                 path ->
-                    new DirectWatchdog(() -> KernelWatchdog.open(path), clock, fire, log::error));
+                    new DirectWatchdog(
+                        () -> KernelWatchdog.open(path),
+                        clock,
+                        fire,
+                        log::error,
+                        events::watchdog));
     this.chosen = choose(events);
   }
 

@@ -84,7 +84,7 @@ class ArmedTimeoutTest {
     HostDaemon(int configured, boolean resumes) {
       timeout = ArmedTimeout.choose(directory, () -> configured, 60, resumes, _ -> {});
       LinuxClock clock = new LinuxClock();
-      watchdog = new DirectWatchdog(Device::new, clock, timeout.seconds(), _ -> {});
+      watchdog = new DirectWatchdog(Device::new, clock, timeout.seconds(), _ -> {}, (_, _) -> {});
       if (!resumes) {
         published = configured;
       }

@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.util.HashSet;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
 /**
@@ -29,6 +30,7 @@ public final class DirectWatchdog implements Watchdog {
   private final Clock clock;
   private volatile int fireTimeout;
   private final Consumer<String> alarm;
+  private final BiConsumer<Boolean, String> told;
   private final Set<DirectTest> tests = new HashSet<>();
   private Optional<WatchdogDevice> device = Optional.empty();
 
@@ -56,13 +58,20 @@ public final class DirectWatchdog implements Watchdog {
    * @param fireTimeout the seconds without a ping after which the device resets the host; the
    *     device must accept this value
    * @param alarm receives urgent messages for the administrator
+   * @param told receives false and a message when the device cannot be opened for the tests, and
+   *     true and a message when it has been opened after all; it must not block
    */
   public DirectWatchdog(
-      WatchdogDevice.Opener opener, Clock clock, int fireTimeout, Consumer<String> alarm) {
+      WatchdogDevice.Opener opener,
+      Clock clock,
+      int fireTimeout,
+      Consumer<String> alarm,
+      BiConsumer<Boolean, String> told) {
     this.opener = opener;
     this.clock = clock;
     this.fireTimeout = fireTimeout;
     this.alarm = alarm;
+    this.told = told;
   }
 
   @Override
@@ -186,7 +195,10 @@ public final class DirectWatchdog implements Watchdog {
     try {
       set(made, fireTimeout);
       made.ping();
-      lacksDevice = false;
+      if (lacksDevice) {
+        lacksDevice = false;
+        told.accept(true, "this host has a watchdog: " + description());
+      }
       return made;
     } catch (IOException | RuntimeException e) {
       letGo(made);
@@ -315,7 +327,10 @@ public final class DirectWatchdog implements Watchdog {
         failing = false;
       }
     } catch (IOException e) {
-      lacksDevice = device.isEmpty() && !tests.isEmpty();
+      if (!lacksDevice && device.isEmpty() && !tests.isEmpty()) {
+        lacksDevice = true;
+        told.accept(false, "NO WATCHDOG, since its device cannot be used: " + e.getMessage());
+      }
       notPinged(e);
     }
   }

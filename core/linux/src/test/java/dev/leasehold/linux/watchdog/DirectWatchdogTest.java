@@ -22,6 +22,7 @@ class DirectWatchdogTest {
   private final List<String> done = new ArrayList<>();
   private final List<Long> pings = new ArrayList<>();
   private final List<String> alarms = new ArrayList<>();
+  private final List<Boolean> told = new ArrayList<>();
   private int inForce = W;
   private boolean openable = true;
   private boolean stoppable = true;
@@ -84,7 +85,8 @@ class DirectWatchdogTest {
         },
         clock,
         W,
-        alarms::add);
+        alarms::add,
+        (protects, _) -> told.add(protects));
   }
 
   /** Looks as often as the adapter does. */
@@ -156,10 +158,13 @@ class DirectWatchdogTest {
     Watchdog.Test former = watchdog.resume("sanlock_A:1", now.get() + FAIL);
     watchdog.takeOver();
     assertThat(watchdog.protects()).isFalse();
+    assertThat(watchdog.step()).isTrue();
+    assertThat(told).as("one event, however often the device is tried").containsExactly(false);
 
     openable = true;
     assertThat(watchdog.step()).isTrue();
     assertThat(watchdog.protects()).isTrue();
+    assertThat(told).containsExactly(false, true);
     former.clear();
     former.close();
   }
