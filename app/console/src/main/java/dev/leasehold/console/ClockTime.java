@@ -19,7 +19,7 @@ public final class ClockTime {
   /** The time of day on this host, with the date if that is not today's. */
   public static String of(Instant at, Instant now) {
     LocalDateTime local = local(at);
-    // LocalTime leaves out a second that is zero.
+    // LocalTime.toString() leaves out the seconds if they are zero.
     String time = local.toLocalTime() + (local.getSecond() == 0 ? ":00" : "");
     boolean today = local.toLocalDate().equals(local(now).toLocalDate());
     return today ? time : local.toLocalDate() + " " + time;

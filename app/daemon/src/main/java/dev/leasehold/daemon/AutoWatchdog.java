@@ -67,7 +67,10 @@ final class AutoWatchdog implements Watchdog {
     }
   }
 
-  /** Resumed lockspaces may still rely on the device although wdmd is chosen. */
+  /**
+   * The device is asked even if wdmd is chosen, because resumed lockspaces may still have their
+   * watchdog tests in the device.
+   */
   @Override
   public boolean protects() {
     return chosen.protects() && device.protects();

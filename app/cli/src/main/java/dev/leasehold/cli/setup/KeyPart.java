@@ -39,7 +39,10 @@ final class KeyPart {
 
   private static final String OCTET = "(25[0-5]|(2[0-4]|1[0-9]|[1-9])?[0-9])";
 
-  /** An IP address as a daemon publishes it, so that a person reads it as ssh does. */
+  /**
+   * An IP address in the form in which a daemon publishes it. Other forms, such as octal numbers,
+   * could mean another address to ssh than to the person who reads the plan.
+   */
   private static final Pattern ADDRESS =
       Pattern.compile("(" + OCTET + "\\.){3}" + OCTET + "|[0-9a-f]{1,4}(:[0-9a-f]{1,4}){7}");
 
@@ -292,7 +295,10 @@ final class KeyPart {
     return (first.replaceAll("[0-9]+", "#") + domainOf(name)).toLowerCase(Locale.ROOT);
   }
 
-  /** People paste this line, so it names only a host that is named like this one. */
+  /**
+   * Returns the ssh command that fetches the key. People paste that command, so it names only a
+   * host whose name differs from this host's in its numbers.
+   */
   private static String fetchLine(Site site) {
     return ClusterKey.FETCH.replace(
         "HOST", namesLikeOurs(site).stream().findFirst().orElse("HOST"));

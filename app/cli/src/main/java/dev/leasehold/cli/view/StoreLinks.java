@@ -10,7 +10,7 @@ import java.util.Optional;
 
 /** Finds the daemon's path of a store that a command line names through symbolic links. */
 final class StoreLinks {
-  /** Links may form a loop. */
+  /** The most links that are followed in one path, because links may form a loop. */
   private static final int MOST_STEPS = 100;
 
   private StoreLinks() {}

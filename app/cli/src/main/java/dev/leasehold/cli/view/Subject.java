@@ -270,7 +270,8 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
 
   /**
    * A clause that says on which host the guest ran last, after a semicolon; empty if that is not
-   * known. The guest's record is read only if the daemon reads no records.
+   * known. The clause comes from the daemon's report. The command reads the guest's record itself
+   * only if the daemon has read no records of guests.
    */
   String home(LocalHost host, Instant now) throws Failure {
     if (host.status().flatMap(FullReport::guestsReadAt).isEmpty()) {

@@ -314,7 +314,8 @@ record TopScreen(int rows, int columns, boolean colours, boolean unicode) {
   private static void row(Table table, SeenHost host, TopSnapshot snapshot, int bar) {
     HostAge age = host.age();
     boolean damaged = host.isDamaged();
-    // Another host may renew, or get promises, while this host cannot read the storage.
+    // While this host cannot read the storage, it does not see another host renew or prolong its
+    // leases, so the deadline of that host is not known.
     boolean isUnseen =
         snapshot.fault().isPresent()
             && !host.isUnresponsive()

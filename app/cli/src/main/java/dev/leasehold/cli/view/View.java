@@ -126,7 +126,9 @@ public final class View implements AutoCloseable {
     return view;
   }
 
-  /** Like {@link #of}, but fails if the daemon cannot read the store, instead of being stale. */
+  /**
+   * Like {@link #of}, but fails instead of showing stale data if the daemon cannot read the store.
+   */
   static View current(LocalHost host, Terminal terminal) throws Failure {
     Optional<StoreReport.Fault> fault = host.reported().flatMap(StoreReport::fault);
     if (fault.isPresent()) {

@@ -34,7 +34,7 @@ public final class WatchedRead {
    */
   @FunctionalInterface
   public interface Read<E extends Exception> {
-    /** Reads, and blocks for as long as the storage does. */
+    /** Reads from the storage, and blocks while that storage hangs. */
     void run() throws Failure, E;
   }
 

@@ -207,7 +207,10 @@ public record Report(
       this.hostName = hostName;
     }
 
-    /** Replaces the host's name by the configured one, which the records of its guests have. */
+    /**
+     * Replaces the kernel's name of this host by {@code host_name}, because the records of guests
+     * name their host by that setting.
+     */
     public void hostName(String configured) {
       hostName = configured;
     }

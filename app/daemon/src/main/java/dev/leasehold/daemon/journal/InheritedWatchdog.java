@@ -73,8 +73,9 @@ final class InheritedWatchdog implements Watchdog {
   }
 
   /**
-   * Returns the kind of watchdog that guards a lockspace. If the lockspace has got its watchdog
-   * test late, that is the kind that is in use now.
+   * Returns the kind of watchdog that guards a lockspace. The result is NONE while the watchdog
+   * test of the lockspace is not open. If that test was opened late, the result is the kind of
+   * watchdog that the daemon uses now.
    */
   synchronized ResetKind guard(LockspaceSpec lockspace) {
     LateTest test = late.get(lockspace.watchdogTest());

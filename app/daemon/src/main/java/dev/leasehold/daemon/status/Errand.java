@@ -23,7 +23,7 @@ final class Errand<T> {
   @FunctionalInterface
   interface Read {
     /**
-     * Reads, and adds to the result.
+     * Reads from the store, and adds what was read to the result of the errand.
      *
      * @throws IOException if the errand can have no result
      */

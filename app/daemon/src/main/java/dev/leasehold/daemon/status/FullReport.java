@@ -40,7 +40,7 @@ public record FullReport(
     return facts.report().orElseThrow();
   }
 
-  /** Returns this report with what was read for one command only. */
+  /** Returns this report with the leases, histories and records that were read for one command. */
   FullReport with(
       List<StoreReport> otherStores,
       List<GuestHistory> otherHistories,

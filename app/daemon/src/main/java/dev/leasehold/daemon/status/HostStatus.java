@@ -402,7 +402,7 @@ public final class HostStatus {
             .toList();
     StoreReport primary = stores.getFirst();
     boolean isUnread = primary.fault().isPresent();
-    // The leases of a store that cannot be read are not counted, but each guest has a lease.
+    // The leases of an unreadable store cannot be counted, so the number of guests stands in.
     int leases = isUnread ? report().guests().size() : primary.leaseCount();
     boolean isShortened =
         detail == Detail.STATUS && StoreReport.isShortened(leases, report().guests());

@@ -17,10 +17,10 @@ import java.util.function.Function;
  *     lease, because only the holder notes say which leases a guest has had
  */
 public record Sought(List<String> leases, Optional<String> guest) {
-  /** The value for every other {@link Detail}. */
+  /** The empty search, which goes with every detail other than {@link Detail#SOUGHT}. */
   public static final Sought NOTHING = new Sought(List.of(), Optional.empty());
 
-  /** Returns this search without its guest, if the disk has a lease among these names. */
+  /** Returns this search without its guest if the lease of the disk is among the listed names. */
   Sought given(List<String> listed) {
     return leases.stream().limit(1).anyMatch(listed::contains)
         ? new Sought(leases, Optional.empty())

@@ -62,7 +62,10 @@ final class StoreScanner {
 
   private static final int MOST_THREADS = 8;
 
-  /** This many searches together keep no more records than the {@link Limits} allow one scan. */
+  /**
+   * How many searches may run at once. Each search may keep that fraction of {@link
+   * Limits#records}, so that all searches together need no more memory than one scan.
+   */
   private static final int SEARCHES = 8;
 
   private final LeaseDirectory directory;

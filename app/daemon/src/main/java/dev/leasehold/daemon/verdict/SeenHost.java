@@ -158,8 +158,9 @@ public record SeenHost(
 
   /**
    * Describes the local host as its daemon knows it. That daemon must have joined the lockspace.
-   * While it survives an outage, the host is alive, and its leases end when the tolerance does: the
-   * present promise lasts only seconds, but each promise is followed by the next.
+   * While the host survives a storage outage, it counts as alive, and its leases are shown to end
+   * with {@code outage_tolerance}. The other hosts promise to wait only for seconds at a time, but
+   * they keep renewing those promises.
    */
   public static SeenHost ofDaemon(DaemonReport facts, Clock clock) {
     DaemonSpace here = facts.here().orElseThrow();

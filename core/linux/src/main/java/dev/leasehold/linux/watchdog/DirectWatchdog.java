@@ -48,7 +48,8 @@ public final class DirectWatchdog implements Watchdog {
 
   /**
    * Whether there are tests, but the device could not be opened for them. Another program may have
-   * opened the device since the previous process exited, and would keep it from resetting the host.
+   * opened the device since the previous process exited. That program feeds the device, which then
+   * never resets the host.
    */
   private volatile boolean lacksDevice;
 
