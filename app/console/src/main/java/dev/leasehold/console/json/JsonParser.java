@@ -147,8 +147,8 @@ public final class JsonParser {
   }
 
   private Object word(String word, Object value) {
-    for (char c : word.toCharArray()) {
-      if (position == text.length || text[position] != c) {
+    for (int i = 0; i < word.length(); i++) {
+      if (position == text.length || text[position] != word.charAt(i)) {
         throw expected("a value");
       }
       position++;

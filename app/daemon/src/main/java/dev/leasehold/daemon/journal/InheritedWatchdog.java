@@ -10,6 +10,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
@@ -35,6 +36,9 @@ final class InheritedWatchdog implements Watchdog {
   /** The watchdog tests that could not be opened at first, by their names. */
   private final Map<String, LateTest> late = new ConcurrentHashMap<>();
 
+  /** The names of the watchdog tests that unguarded lockspaces will open when they are resumed. */
+  private final Set<String> awaited = ConcurrentHashMap.newKeySet();
+
   private OptionalLong reset = OptionalLong.empty();
 
   /**
@@ -54,6 +58,19 @@ final class InheritedWatchdog implements Watchdog {
   synchronized void keep(LockspaceSpec lockspace, ResetKind kind, Test test) {
     guards.put(lockspace.watchdogTest(), kind);
     former.put(lockspace.watchdogTest(), test);
+  }
+
+  /**
+   * Notes a lockspace that had no watchdog under the previous daemon. Its guests run unguarded
+   * until the lockspace is resumed, which takes long if its storage hangs.
+   */
+  void inheritUnguarded(LockspaceSpec lockspace) {
+    awaited.add(lockspace.watchdogTest());
+  }
+
+  /** Notes that each lockspace of the previous daemon has been resumed or given up. */
+  void resumptionHasEnded() {
+    awaited.clear();
   }
 
   /**
@@ -79,7 +96,7 @@ final class InheritedWatchdog implements Watchdog {
    */
   synchronized ResetKind guard(LockspaceSpec lockspace) {
     LateTest test = late.get(lockspace.watchdogTest());
-    if (test != null && test.isPending()) {
+    if (awaited.contains(lockspace.watchdogTest()) || (test != null && test.isPending())) {
       return ResetKind.NONE;
     }
     ResetKind known = guards.getOrDefault(lockspace.watchdogTest(), ResetKind.NONE);
@@ -99,7 +116,9 @@ final class InheritedWatchdog implements Watchdog {
    */
   @Override
   public boolean protects() {
-    return watchdog.protects() && late.values().stream().noneMatch(LateTest::isPending);
+    return watchdog.protects()
+        && awaited.isEmpty()
+        && late.values().stream().noneMatch(LateTest::isPending);
   }
 
   @Override
@@ -151,6 +170,8 @@ final class InheritedWatchdog implements Watchdog {
       LateTest unopened = new LateTest(() -> openIfPossible(name));
       late.put(name, unopened);
       return unopened;
+    } finally {
+      awaited.remove(name);
     }
   }
 

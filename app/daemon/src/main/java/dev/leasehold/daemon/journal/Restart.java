@@ -41,6 +41,7 @@ public final class Restart {
   private final Consumer<String> said;
   private final LossBook losses;
   private volatile Optional<Resumed> resumed = Optional.empty();
+  private volatile Optional<InheritedWatchdog> inherited = Optional.empty();
   private volatile boolean decided;
   private Optional<DaemonJournal> journal = Optional.empty();
 
@@ -119,6 +120,7 @@ public final class Restart {
   public Watchdog gate(Watchdog watchdog, FormerTests tests, int fireTimeout) {
     InheritedWatchdog made =
         new InheritedWatchdog(watchdog, tests::guard, ports.clock(), events::watchdog);
+    inherited = Optional.of(made);
     journal = Optional.of(new DaemonJournal(file, ports.processes().self(), made, said));
     for (Resumption.Joined space : joined()) {
       ResetKind guard = before.orElseThrow().guards().getOrDefault(name(space), ResetKind.NONE);
@@ -136,6 +138,8 @@ public final class Restart {
       } else if (guard == ResetKind.WDMD) {
         made.lost(expires + fireTimeout);
         events.add(EventName.RESET_COMING, name(space), resetComing(space, fireTimeout));
+      } else if (guard == ResetKind.NONE) {
+        made.inheritUnguarded(space.spec());
       }
     }
     return made;
@@ -197,6 +201,7 @@ public final class Restart {
 
   private void resume(LeaseManager manager, DaemonJournal notes) {
     manager.resume(before.orElseThrow().left(), new Successor());
+    inherited.ifPresent(InheritedWatchdog::resumptionHasEnded);
     notes.beginAnew();
     decided = true;
   }

@@ -70,6 +70,22 @@ class InheritedWatchdogTest {
     }
   }
 
+  /** The storage of the second lockspace hangs, so that lockspace is not resumed yet. */
+  @Test
+  void aWatchdogThatThePreviousDaemonLackedProtectsOnlyOnceEveryLockspaceIsResumed()
+      throws Exception {
+    watchdog.inheritUnguarded(FIRST);
+    watchdog.inheritUnguarded(SECOND);
+    try (Watchdog.Test _ = watchdog.resume(FIRST.watchdogTest())) {
+      assertThat(watchdog.protects()).isFalse();
+      assertThat(watchdog.guard(FIRST)).isEqualTo(ResetKind.DEVICE);
+      assertThat(watchdog.guard(SECOND)).as("for the next daemon").isEqualTo(ResetKind.NONE);
+
+      watchdog.resumptionHasEnded();
+      assertThat(watchdog.protects()).as("the second lockspace is given up").isTrue();
+    }
+  }
+
   /** The storage of the second lockspace hangs, so no renewal opens its watchdog test. */
   @Test
   void aLateWatchdogProtectsOnlyOnceItGuardsEveryLockspace() throws Exception {
