@@ -20,6 +20,8 @@ import java.util.stream.Stream;
 final class ConfigValues {
   private static final int USUAL_IO_TIMEOUT = 10;
   private static final int USUAL_MIN_HOSTS = 14;
+  private static final Pattern SPACES = Pattern.compile("\\s+");
+  private static final Pattern SPACES_AND_COMMAS = Pattern.compile("[\\s,]+");
 
   /**
    * The form that a text value must have. An empty text always passes.
@@ -223,7 +225,7 @@ final class ConfigValues {
 
   /** Splits at white space only, because a path or an option may contain a comma. */
   private static List<String> split(String text) {
-    return Stream.of(text.split("\\s+", -1)).filter(word -> !word.isEmpty()).toList();
+    return SPACES.splitAsStream(text).filter(word -> !word.isEmpty()).toList();
   }
 
   private List<String> words(Key key) {
@@ -232,7 +234,7 @@ final class ConfigValues {
 
   /** Splits at white space and commas. */
   static List<String> wordsOf(String text) {
-    return Pattern.compile("[\\s,]+").splitAsStream(text).filter(word -> !word.isEmpty()).toList();
+    return SPACES_AND_COMMAS.splitAsStream(text).filter(word -> !word.isEmpty()).toList();
   }
 
   /**

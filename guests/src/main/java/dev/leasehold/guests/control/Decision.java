@@ -2,6 +2,7 @@
 package dev.leasehold.guests.control;
 
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
@@ -50,9 +51,10 @@ public record Decision(
    * @param shown formats a time
    */
   public String words(Function<Instant, String> shown) {
-    return reason.words(
-        details.stream()
-            .map(it -> it instanceof Instant time ? shown.apply(time) : it.toString())
-            .toList());
+    List<String> texts = new ArrayList<>(details.size());
+    for (Object detail : details) {
+      texts.add(detail instanceof Instant time ? shown.apply(time) : detail.toString());
+    }
+    return reason.words(texts);
   }
 }

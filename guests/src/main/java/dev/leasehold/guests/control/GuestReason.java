@@ -87,6 +87,6 @@ public enum GuestReason {
 
   /** Fills the details into the sentence. */
   String words(List<String> details) {
-    return sentence.formatted(details.toArray());
+    return details.isEmpty() ? sentence : sentence.formatted(details.toArray());
   }
 }

@@ -393,7 +393,7 @@ public final class View implements AutoCloseable {
       all =
           Stream.concat(locals.stream(), files.stream().filter(LeaseName::is).map(leases::read))
               .filter(line -> !line.forwarded())
-              .sorted(Comparator.comparing(LeaseLine::title))
+              .sorted((one, other) -> one.title().compareTo(other.title()))
               .toList();
     }
     return withFree ? all : all.stream().filter(line -> state(line) != LeaseState.FREE).toList();

@@ -206,6 +206,7 @@ final class ClusterOverview {
     guests.forEach(report::addGuest);
     Map<String, Long> formerIds = new HashMap<>();
     all.stream()
+        .filter(it -> it.decision().failoverAt().isPresent())
         .map(GuestScheduler.Status::record)
         .filter(it -> isOfFormerSelf(it, cluster))
         .forEach(it -> formerIds.put(it.run().host(), it.run().member().hostId()));

@@ -117,7 +117,7 @@ final class RecordFiles {
 
   /** Lists the regular files that fit into the quotas. The strangers' files are sorted by size. */
   private List<Candidate> list(IntPredicate users) throws Failure {
-    Comparator<Candidate> byCost = Comparator.comparingLong(Candidate::cost);
+    Comparator<Candidate> byCost = (one, other) -> Long.compare(one.cost(), other.cost());
     List<Candidate> trusted = new ArrayList<>();
     Map<Integer, PriorityQueue<Candidate>> ofStrangers = new HashMap<>();
     for (Path directory : directories) {
