@@ -28,30 +28,39 @@ final class InheritedWatchdog implements Watchdog {
   private final Watchdog watchdog;
   private final Supplier<ResetKind> guard;
   private final Clock clock;
-  private final BiConsumer<Boolean, String> told;
+  private final BiConsumer<Boolean, String> onProtectionChange;
   private final Map<String, ResetKind> guards = new HashMap<>();
   private final Map<String, Test> former = new HashMap<>();
   private final Map<String, FileRights> rights = new HashMap<>();
 
   /** The watchdog tests that could not be opened at first, by their names. */
-  private final Map<String, LateTest> late = new ConcurrentHashMap<>();
+  private final Map<String, LateTest> lateTests = new ConcurrentHashMap<>();
 
-  /** The names of the watchdog tests that unguarded lockspaces will open when they are resumed. */
-  private final Set<String> awaited = ConcurrentHashMap.newKeySet();
+  /**
+   * The names of the watchdog tests of lockspaces that were inherited without a watchdog. A name
+   * stays here until its test is armed or cleared, because a test that is only open never expires.
+   */
+  private final Set<String> unarmed = ConcurrentHashMap.newKeySet();
+
+  /** The names of the watchdog tests that the engine has asked for with {@link #resume}. */
+  private final Set<String> resumed = ConcurrentHashMap.newKeySet();
 
   private OptionalLong reset = OptionalLong.empty();
 
   /**
    * @param guard tells which kind of watchdog is in use now
-   * @param told receives false and a message when a lockspace is resumed without a watchdog, and
-   *     true and a message when the watchdog has accepted that lockspace after all
+   * @param onProtectionChange receives false and a message when a lockspace is resumed without a
+   *     watchdog, and true and a message when the watchdog has accepted that lockspace after all
    */
   InheritedWatchdog(
-      Watchdog watchdog, Supplier<ResetKind> guard, Clock clock, BiConsumer<Boolean, String> told) {
+      Watchdog watchdog,
+      Supplier<ResetKind> guard,
+      Clock clock,
+      BiConsumer<Boolean, String> onProtectionChange) {
     this.guard = guard;
     this.watchdog = watchdog;
     this.clock = clock;
-    this.told = told;
+    this.onProtectionChange = onProtectionChange;
   }
 
   /** Keeps a running watchdog test of the previous daemon for its lockspace. */
@@ -61,16 +70,19 @@ final class InheritedWatchdog implements Watchdog {
   }
 
   /**
-   * Notes a lockspace that had no watchdog under the previous daemon. Its guests run unguarded
-   * until the lockspace is resumed, which takes long if its storage hangs.
+   * Notes a lockspace for which no watchdog test of the previous daemon is running. Its guests run
+   * unguarded until the lockspace is resumed, which takes long if its storage hangs.
    */
   void inheritUnguarded(LockspaceSpec lockspace) {
-    awaited.add(lockspace.watchdogTest());
+    unarmed.add(lockspace.watchdogTest());
   }
 
-  /** Notes that each lockspace of the previous daemon has been resumed or given up. */
+  /**
+   * Notes that each lockspace of the previous daemon has been resumed or given up. A lockspace that
+   * was given up stays unguarded until its holders have exited and its watchdog test is cleared.
+   */
   void resumptionHasEnded() {
-    awaited.clear();
+    unarmed.retainAll(resumed);
   }
 
   /**
@@ -91,12 +103,12 @@ final class InheritedWatchdog implements Watchdog {
 
   /**
    * Returns the kind of watchdog that guards a lockspace. The result is NONE while the watchdog
-   * test of the lockspace is not open. If that test was opened late, the result is the kind of
+   * test of the lockspace is not armed. If that test was opened late, the result is the kind of
    * watchdog that the daemon uses now.
    */
   synchronized ResetKind guard(LockspaceSpec lockspace) {
-    LateTest test = late.get(lockspace.watchdogTest());
-    if (awaited.contains(lockspace.watchdogTest()) || (test != null && test.isPending())) {
+    LateTest test = lateTests.get(lockspace.watchdogTest());
+    if (unarmed.contains(lockspace.watchdogTest()) || (test != null && test.isPending())) {
       return ResetKind.NONE;
     }
     ResetKind known = guards.getOrDefault(lockspace.watchdogTest(), ResetKind.NONE);
@@ -111,14 +123,14 @@ final class InheritedWatchdog implements Watchdog {
   }
 
   /**
-   * False while any lockspace lacks its watchdog test, because other hosts restart this host's
+   * False while any lockspace lacks an armed watchdog test, because other hosts restart this host's
    * guests without fencing if it claims to have a watchdog.
    */
   @Override
   public boolean protects() {
     return watchdog.protects()
-        && awaited.isEmpty()
-        && late.values().stream().noneMatch(LateTest::isPending);
+        && unarmed.isEmpty()
+        && lateTests.values().stream().noneMatch(LateTest::isPending);
   }
 
   @Override
@@ -145,9 +157,9 @@ final class InheritedWatchdog implements Watchdog {
     remember(name);
     Test test = watchdog.open(name);
     if (test instanceof LateTest unopened) {
-      late.put(name, unopened);
+      lateTests.put(name, unopened);
     } else {
-      late.remove(name);
+      lateTests.remove(name);
     }
     synchronized (this) {
       guards.put(name, guard.get());
@@ -158,6 +170,7 @@ final class InheritedWatchdog implements Watchdog {
   @Override
   public Test resume(String name) throws WatchdogException {
     remember(name);
+    resumed.add(name);
     Optional<Test> test;
     synchronized (this) {
       test = Optional.ofNullable(former.remove(name));
@@ -166,12 +179,11 @@ final class InheritedWatchdog implements Watchdog {
       return new FormerTest(name, test.isPresent() ? test.get() : open(name));
     } catch (WatchdogException e) {
       // Resume without a watchdog: otherwise the running guests would lose their leases.
-      told.accept(false, "NO WATCHDOG, since the configured one cannot be used: " + e.getMessage());
+      onProtectionChange.accept(
+          false, "NO WATCHDOG, since the configured one cannot be used: " + e.getMessage());
       LateTest unopened = new LateTest(() -> openIfPossible(name));
-      late.put(name, unopened);
-      return unopened;
-    } finally {
-      awaited.remove(name);
+      lateTests.put(name, unopened);
+      return new FormerTest(name, unopened);
     }
   }
 
@@ -179,7 +191,7 @@ final class InheritedWatchdog implements Watchdog {
     try {
       Test test = open(name);
       if (watchdog.protects()) {
-        told.accept(true, "this host has a watchdog: " + watchdog.description());
+        onProtectionChange.accept(true, "this host has a watchdog: " + watchdog.description());
       }
       return Optional.of(test);
     } catch (WatchdogException e) {
@@ -204,12 +216,14 @@ final class InheritedWatchdog implements Watchdog {
     @Override
     public void live(long renewalSeconds, long expireSeconds) throws WatchdogException {
       test.live(renewalSeconds, expireSeconds);
+      unarmed.remove(name);
     }
 
     @Override
     public void clear() throws WatchdogException {
       test.clear();
       cleared = true;
+      unarmed.remove(name);
     }
 
     @Override

@@ -138,7 +138,7 @@ public final class Restart {
       } else if (guard == ResetKind.WDMD) {
         made.lost(expires + fireTimeout);
         events.add(EventName.RESET_COMING, name(space), resetComing(space, fireTimeout));
-      } else if (guard == ResetKind.NONE) {
+      } else {
         made.inheritUnguarded(space.spec());
       }
     }

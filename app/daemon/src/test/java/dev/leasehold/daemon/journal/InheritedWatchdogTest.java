@@ -70,20 +70,47 @@ class InheritedWatchdogTest {
     }
   }
 
-  /** The storage of the second lockspace hangs, so that lockspace is not resumed yet. */
+  /**
+   * The storage of the second lockspace hangs. The engine opens the watchdog test before it reads
+   * the storage, and arms the test only afterwards.
+   */
   @Test
-  void aWatchdogThatThePreviousDaemonLackedProtectsOnlyOnceEveryLockspaceIsResumed()
+  void aWatchdogThatThePreviousDaemonLackedProtectsOnlyOnceEveryLockspaceHasArmedIt()
       throws Exception {
     watchdog.inheritUnguarded(FIRST);
     watchdog.inheritUnguarded(SECOND);
-    try (Watchdog.Test _ = watchdog.resume(FIRST.watchdogTest())) {
+    try (Watchdog.Test first = watchdog.resume(FIRST.watchdogTest());
+        Watchdog.Test second = watchdog.resume(SECOND.watchdogTest())) {
+      first.live(1, 81);
       assertThat(watchdog.protects()).isFalse();
       assertThat(watchdog.guard(FIRST)).isEqualTo(ResetKind.DEVICE);
       assertThat(watchdog.guard(SECOND)).as("for the next daemon").isEqualTo(ResetKind.NONE);
 
-      watchdog.resumptionHasEnded();
-      assertThat(watchdog.protects()).as("the second lockspace is given up").isTrue();
+      second.live(1, 81);
+      assertThat(watchdog.protects()).isTrue();
     }
+  }
+
+  @Test
+  void anUnguardedLockspaceThatIsGivenUpStaysUnprotectedUntilItsHoldersHaveExited()
+      throws Exception {
+    watchdog.inheritUnguarded(FIRST);
+    try (Watchdog.Test test = watchdog.resume(FIRST.watchdogTest())) {
+      watchdog.resumptionHasEnded();
+      assertThat(watchdog.protects()).isFalse();
+
+      test.clear();
+      assertThat(watchdog.protects()).isTrue();
+    }
+  }
+
+  @Test
+  void anUnguardedLockspaceThatTheEngineNeverResumesIsForgotten() {
+    watchdog.inheritUnguarded(FIRST);
+    assertThat(watchdog.protects()).isFalse();
+
+    watchdog.resumptionHasEnded();
+    assertThat(watchdog.protects()).isTrue();
   }
 
   /** The storage of the second lockspace hangs, so no renewal opens its watchdog test. */

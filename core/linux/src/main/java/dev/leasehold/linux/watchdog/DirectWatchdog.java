@@ -30,7 +30,7 @@ public final class DirectWatchdog implements Watchdog {
   private final Clock clock;
   private volatile int fireTimeout;
   private final Consumer<String> alarm;
-  private final BiConsumer<Boolean, String> told;
+  private final BiConsumer<Boolean, String> onProtectionChange;
   private final Set<DirectTest> tests = new HashSet<>();
   private Optional<WatchdogDevice> device = Optional.empty();
 
@@ -59,20 +59,20 @@ public final class DirectWatchdog implements Watchdog {
    * @param fireTimeout the seconds without a ping after which the device resets the host; the
    *     device must accept this value
    * @param alarm receives urgent messages for the administrator
-   * @param told receives false and a message when the device cannot be opened for the tests, and
-   *     true and a message when it has been opened after all; it must not block
+   * @param onProtectionChange receives false and a message when the device cannot be opened for the
+   *     tests, and true and a message when it has been opened after all; it must not block
    */
   public DirectWatchdog(
       WatchdogDevice.Opener opener,
       Clock clock,
       int fireTimeout,
       Consumer<String> alarm,
-      BiConsumer<Boolean, String> told) {
+      BiConsumer<Boolean, String> onProtectionChange) {
     this.opener = opener;
     this.clock = clock;
     this.fireTimeout = fireTimeout;
     this.alarm = alarm;
-    this.told = told;
+    this.onProtectionChange = onProtectionChange;
   }
 
   @Override
@@ -198,7 +198,7 @@ public final class DirectWatchdog implements Watchdog {
       made.ping();
       if (lacksDevice) {
         lacksDevice = false;
-        told.accept(true, "this host has a watchdog: " + description());
+        onProtectionChange.accept(true, "this host has a watchdog: " + description());
       }
       return made;
     } catch (IOException | RuntimeException e) {
@@ -330,7 +330,11 @@ public final class DirectWatchdog implements Watchdog {
     } catch (IOException e) {
       if (!lacksDevice && device.isEmpty() && !tests.isEmpty()) {
         lacksDevice = true;
-        told.accept(false, "NO WATCHDOG, since its device cannot be used: " + e.getMessage());
+        onProtectionChange.accept(
+            false,
+            "NO WATCHDOG, since its device cannot be used: "
+                + e.getMessage()
+                + ". If another program such as wdmd has opened the device, stop that program");
       }
       notPinged(e);
     }
