@@ -3,6 +3,7 @@ package dev.leasehold.daemon;
 
 import dev.leasehold.cluster.OutageStanding;
 import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.console.report.StoreText;
 import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.linux.Mounts;
@@ -86,7 +87,8 @@ final class OtherWatchdogClients {
         new Site() {
           @Override
           public List<LockspaceSpec> guardedLockspaces() {
-            return context.watchdog().protects()
+            // While one lockspace is unguarded, the others may still have armed watchdog tests.
+            return context.watchdog().protects() || context.watchdog().armed() > 0
                 ? context.manager().lockspaces().all().stream().map(LockspaceView::spec).toList()
                 : List.of();
           }
@@ -227,7 +229,10 @@ final class OtherWatchdogClients {
   }
 
   private static String nameOf(LockspaceSpec lockspace) {
-    return "the lockspace %s at %s".formatted(lockspace.name(), lockspace.path());
+    String name = lockspace.name().toString();
+    return StoreAddress.isStore(name)
+        ? "the unconverted lease store " + StoreText.path(name, lockspace.path())
+        : "the lockspace %s at %s".formatted(name, lockspace.path());
   }
 
   private static String nameOf(Wdmd.ArmedClient client) {

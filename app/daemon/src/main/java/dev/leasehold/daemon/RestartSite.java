@@ -6,6 +6,7 @@ import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.StoreText;
 import dev.leasehold.daemon.journal.ArmedTimeout;
 import dev.leasehold.daemon.journal.ResetKind;
 import dev.leasehold.engine.LockspaceState;
@@ -145,7 +146,7 @@ final class RestartSite implements SelfRestart.Site {
    */
   static Optional<String> unsettledLockspace(Lockspaces lockspaces, long now) {
     for (LockspaceView space : lockspaces.all()) {
-      String path = space.spec().path();
+      String path = StoreText.path(space.spec().name().toString(), space.spec().path());
       if (space.state() != LockspaceState.JOINED || space.dead()) {
         return Optional.of("this host is joining or leaving " + path);
       }

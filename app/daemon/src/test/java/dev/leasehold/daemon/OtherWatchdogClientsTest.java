@@ -130,8 +130,9 @@ class OtherWatchdogClientsTest {
   @Test
   void anotherStoreCountsOnceItIsKnownToHaveSanlocksFormat() {
     String store = joinStore("/dev/leases/store", true);
-    String other = joinStore("/dev/old/store", false);
-    assertThat(obstacleAfterPoll(store).orElseThrow()).contains(other);
+    String _ = joinStore("/mnt/gfs/leases", false);
+    assertThat(obstacleAfterPoll(store).orElseThrow())
+        .contains("guards the unconverted lease store /mnt/gfs/leases, whose");
 
     stores.removeLast(); // This host is joining that store again.
     assertThat(obstacleAfterPoll(store)).isEmpty();

@@ -3,6 +3,7 @@ package dev.leasehold.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LockspaceSpec;
@@ -20,11 +21,12 @@ import org.junit.jupiter.api.Test;
 
 class RestartSiteTest {
   private static final long NOW = 100;
+  private static final StoreAddress STORE = StoreAddress.primary("/leases");
 
   /** A lockspace that was resumed, and whose lease was renewed a moment ago. */
   private static final LockspaceView RESUMED =
       new LockspaceView(
-          LockspaceSpec.of("LS", 1, "/leases/LS"),
+          LockspaceSpec.of(STORE.lockspace(), 1, STORE.lockspacePath()),
           LockspaceState.JOINED,
           1,
           10,
@@ -76,7 +78,7 @@ class RestartSiteTest {
   @Test
   void aRestartWaitsForTheFirstReadOfTheHeartbeats() {
     assertThat(RestartSite.unsettledLockspace(showing(List.of()), NOW))
-        .contains("this host has not read the heartbeats in /leases/LS yet");
+        .contains("this host has not read the heartbeats in /leases yet");
     assertThat(RestartSite.unsettledLockspace(showing(List.of(OWN)), NOW)).isEmpty();
   }
 }

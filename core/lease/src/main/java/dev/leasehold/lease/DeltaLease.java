@@ -238,31 +238,23 @@ public final class DeltaLease {
       return Optional.of(e);
     }
     if (found.hasFlag(LeaderRecord.DECLARED_DEAD)) {
-      return changed(ErrorCode.RENEW_DEAD_EXT, "a notice that this host was fenced", found);
+      return changed(ErrorCode.RENEW_DEAD_EXT, "now says that this host was fenced");
     }
     // Compare all 48 bytes of the name, including those after its terminator.
     if (found.ownerId() != before.ownerId()
         || found.ownerGeneration() != before.ownerGeneration()
         || !found.resourceName().equals(before.resourceName())) {
-      return changed(ErrorCode.RENEW_OWNER, "another owner", found);
+      return changed(ErrorCode.RENEW_OWNER, "now belongs to " + found.resourceName());
     }
     // After a failed attempt it is not known which of two records is there.
     return lastAttemptSucceeded && !found.equals(before)
-        ? changed(ErrorCode.RENEW_DIFF, "other content than we wrote", found)
+        ? changed(ErrorCode.RENEW_DIFF, "has other content than this host wrote")
         : Optional.empty();
   }
 
-  private Optional<LeaseException> changed(ErrorCode code, String what, LeaderRecord found) {
+  private Optional<LeaseException> changed(ErrorCode code, String what) {
     return Optional.of(
-        code.fault(
-            "%s: the delta record of our host id %s has %s: owner %s, generation %s, name %s"
-                .formatted(
-                    own.area().store().path(),
-                    own.hostId(),
-                    what,
-                    Long.toUnsignedString(found.ownerId()),
-                    Long.toUnsignedString(found.ownerGeneration()),
-                    found.resourceName())));
+        code.fault("host id %s in %s %s".formatted(own.hostId(), own.area().store().path(), what)));
   }
 
   /**

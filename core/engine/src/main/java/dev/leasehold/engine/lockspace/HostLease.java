@@ -195,7 +195,7 @@ final class HostLease {
       lastFailure = Optional.of(cause);
       corrupt = Optional.of(corrupt.orElse(cause));
     }
-    lose(LossReason.CORRUPT, "our record was overwritten: " + cause.detail());
+    lose(LossReason.CORRUPT, "this host's heartbeat was overwritten: " + cause.detail());
   }
 
   /** Records that the lease ran out before a renewal could be written. */
