@@ -4,12 +4,14 @@ package dev.leasehold.example;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
@@ -106,7 +108,15 @@ class OneWriterTest {
             },
             1_000_000);
     assertThat(writing.await(300, TimeUnit.SECONDS)).isTrue();
-    overwriteEveryEventField();
+    // A renewal that has already read the record overwrites the damage, so the test repeats it.
+    Waiting.until(
+        "the loss of the lease",
+        Duration.ofMinutes(4),
+        () -> {
+          damageOwnDeltaLease();
+          return lost.await(IO_TIMEOUT, TimeUnit.SECONDS);
+        },
+        said::toString);
     writer.join();
     assertThat(said).filteredOn(line -> line.startsWith("step")).hasSize(1);
     assertThat(said).doesNotContain("shared", "released");
@@ -132,8 +142,10 @@ class OneWriterTest {
     }
   }
 
-  // Somebody else's write to our record: -261 at the next renewal.
-  private void overwriteEveryEventField() throws IOException {
+  /**
+   * Changes an event field in the writer's delta lease, which the next renewal takes for a loss.
+   */
+  private void damageOwnDeltaLease() throws IOException {
     try (FileChannel file =
         FileChannel.open(
             shared.resolve("billing.lockspace"),
