@@ -43,6 +43,11 @@ class DiskIdentityTest {
     assertThat(identity(had).isSame(identity(here), isHome)).as(what).isEqualTo(isSame);
   }
 
+  @Test
+  void theWordsForPeopleHaveNoInodeNumber() {
+    assertThat(identity("nfs4 a 4711 true").words()).isEqualTo("a file on nfs4 (a)");
+  }
+
   private static DiskIdentity identity(String text) {
     String[] parts = text.split(" ", -1);
     return new DiskIdentity(

@@ -22,6 +22,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.Map;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -85,6 +86,8 @@ class OutletsTest {
           it -> it.startsWith("guest web1 runs"), "why", "web1", "--lease-dir", host.leases());
       blind.pollUntil(
           it -> it.contains("\nkvm1 "), "settings", "--config", "" + host.configuration());
+      blind.pollUntil(
+          it -> it.contains("" + box.leases()), "stores", "--config", "" + host.configuration());
       // The report has the name that the records of this host's guests have.
       blind.pollUntil(
           it -> it.matches("(?s).*\"host\": \\{\\s*\"name\": \"kvm1\".*"),
@@ -108,6 +111,25 @@ class OutletsTest {
       assertThat(all.say(words, 2, false, "why " + box.disk("a.img"), "who a.img", "check"))
           .startsWith("NOT PROTECTED: " + words)
           .contains("; set disk_lease_dir in leasehold.conf to a directory that all hosts share");
+    }
+  }
+
+  /** The mount only has the type of a shared file system; no server is behind it. */
+  @Test
+  @NeedsRoot
+  void checkNamesAShareThatFollowsSymbolicLinks() throws Exception {
+    try (Sandbox box = Sandbox.create()) {
+      String options = "fd=9,rootmode=40000,user_id=0,group_id=0";
+      Sandbox machine =
+          box.mounting(
+              "mount -i -t fuse.glusterfs -o %s none %s 9<>/dev/fuse"
+                  .formatted(options, box.leases()));
+      Path configuration = GuestHost.of(box, ALONE, "restart_guests = \"all\"").configuration();
+      machine.pollUntilResult(
+          it -> it.contains(box.leases() + " is mounted without nosymfollow"),
+          "check",
+          "--config",
+          configuration.toString());
     }
   }
 
@@ -190,9 +212,10 @@ class OutletsTest {
           .endsWith(" may still run), then start it on a host where it is defined\n");
       assertThat(all.served("metrics")).contains("leasehold_host_missing{host=\"kvm1\",");
 
-      GuestHost.of(box.otherMachine("three"), ALONE, "host_name = \"kvm1\"", "host_id = 3")
-          .daemon()
-          .awaitErr("event=lockspace_joined");
+      Sandbox rebooted = box.otherMachine("three");
+      Outlets returned =
+          Outlets.of(
+              rebooted, GuestHost.of(rebooted, ALONE, "host_name = \"kvm1\"", "host_id = 3"));
       String back = "; a host of that name has joined since, as host id 3";
       assertThat(all.say(back, 2, true, "why web1", "who web1"))
           .startsWith("GUESTS DOWN: ")
@@ -203,6 +226,12 @@ class OutletsTest {
           .containsOnlyOnce("kvm1")
           .doesNotContain("dead");
       all.ask("events", "host kvm1 is back, as host id 3");
+      // The host that has returned has one row on its own page, too, and the same verdict.
+      assertThat(returned.say(back, 2, true)).startsWith("GUESTS DOWN: ");
+      assertThat(hosts(returned.status()).filter(host -> host.get("name").equals("kvm1")))
+          .filteredOn(host -> host.get("listed").equals(true))
+          .singleElement()
+          .satisfies(host -> assertThat(host.get("own")).isEqualTo(true));
 
       // So it is done.
       assertThat(two.start("web1", two.process(), disk)).isEmpty();
@@ -215,15 +244,19 @@ class OutletsTest {
    * may need for a renewal, and no earlier.
    */
   private static String state(Map<?, ?> status) {
+    return hosts(status)
+        .filter(host -> host.get("host_id").equals(1L))
+        .peek(OutletsTest::isUnresponsiveInTime)
+        .map(host -> (String) host.get("state"))
+        .findFirst()
+        .orElse("");
+  }
+
+  private static Stream<Map<?, ?>> hosts(Map<?, ?> status) {
     return ((List<?>) status.get("lockspaces"))
         .stream()
             .flatMap(space -> ((List<?>) ((Map<?, ?>) space).get("hosts")).stream())
-            .map(host -> (Map<?, ?>) host)
-            .filter(host -> host.get("host_id").equals(1L))
-            .peek(OutletsTest::isUnresponsiveInTime)
-            .map(host -> (String) host.get("state"))
-            .findFirst()
-            .orElse("");
+            .map(host -> (Map<?, ?>) host);
   }
 
   private static void isUnresponsiveInTime(Map<?, ?> host) {

@@ -73,6 +73,9 @@ class VerifyStorageTest {
         assertThat(left).containsExactly(foreign);
       }
       assertThat(foreign).hasContent("not ours");
+      assertThat(Path.of(sandbox.environment().get("LEASEHOLD_STATE_DIR"), "verified-storage"))
+          .as("the result, which keeps \"check\" from asking for this test again")
+          .isNotEmptyDirectory();
     }
   }
 

@@ -40,6 +40,7 @@ class FastFailoverRuns {
             prepare(lab);
             long cut = System.nanoTime();
             lab.run("cut", "a").succeeded();
+            showsTheFailoverOnceItIsNotified(lab);
             eventually(
                 "web runs on b", LONG, () -> lab.log("b").contains("guest web was restarted"));
             Duration down = Duration.ofNanos(System.nanoTime() - cut);
@@ -48,6 +49,20 @@ class FastFailoverRuns {
                 "from the power cut to the running guest: " + down.toSeconds() + " s");
           });
     }
+  }
+
+  /** The host and its guest must not look alive until the guest has been restarted. */
+  private static void showsTheFailoverOnceItIsNotified(LibvirtLab lab) {
+    lab.awaitLog("b", "event=host_silent");
+    String status = status(lab, "b");
+    String guests = lab.leasehold("b", "guests").output();
+    assertThat(status.lines().findFirst().orElseThrow())
+        .as(status)
+        .contains("laba")
+        .doesNotContain("UDP");
+    assertThat(status).doesNotContainPattern("laba +.*alive");
+    assertThat(guests).doesNotContainPattern("web +running +laba");
+    System.out.println(status + guests);
   }
 
   private static String status(LibvirtLab lab, String host) {
