@@ -50,6 +50,7 @@ class GuestRecordCommandsTest {
   private Sandbox box;
   private Sandbox machine;
   private Cli daemon;
+  private GuestHost libvirt;
 
   /** An empty directory on a storage of its own. */
   private String fast;
@@ -64,7 +65,8 @@ class GuestRecordCommandsTest {
     fast = Files.createDirectory(box.directory().resolve("fast")).toString();
     machine = box.mounting("mount -t tmpfs -o mode=755 none " + fast);
     Path own = Files.createDirectory(box.directory().resolve("host"));
-    configuration = Files.copy(GuestHost.of(box).configuration(), own.resolve("leasehold.conf"));
+    libvirt = GuestHost.of(box);
+    configuration = Files.copy(libvirt.configuration(), own.resolve("leasehold.conf"));
     ClusterKey.generate().write(own.resolve("cluster.key"));
     daemon = leasehold("daemon").awaitErr("event=lockspace_joined");
     primary = LeaseStore.at(HostPorts.system(), StoreAddress.primary(box.leases().toString()));
@@ -124,6 +126,10 @@ class GuestRecordCommandsTest {
   /** The command sees an empty directory in place of the store, so its list is the daemon's. */
   @Test
   void theDaemonReadsTheRecordsForEachListOfGuests() throws Exception {
+    // "who" knows a guest only if that guest has had a lease.
+    Process qemu = libvirt.process();
+    assertThat(libvirt.start("web", qemu, box.disk("web.img"))).isEmpty();
+    qemu.destroyForcibly().waitFor();
     daemon.signal("TERM");
     daemon.code();
     Files.writeString(configuration, "\nrestart_guests = \"all\"\n", StandardOpenOption.APPEND);
@@ -138,6 +144,14 @@ class GuestRecordCommandsTest {
     assertThat(guestsJson(blind)).contains(NEW.toString(), "\"stopped\"", "\"paused_until\": null");
     store.change(NEW.toString(), it -> it.withPause(Instant.now().plus(Duration.ofHours(1))));
     assertThat(guestsJson(blind)).contains("its failover is paused until");
+
+    store.keep(crashedWeb(NEW), GuestArchive.EMPTY);
+    blind.pollUntil(
+        it -> it.contains("on host kvm2 since") && it.contains(", where its QEMU has crashed"),
+        "who",
+        "web",
+        "--lease-dir",
+        box.leases().toString());
   }
 
   /** Asks again if a busy machine has kept the daemon from reading in time. */

@@ -184,7 +184,8 @@ public final class KeyCommand implements Command {
 
   /**
    * Opens the sealed records with this host's key. The daemon cannot say whether that key fits: a
-   * host with a wrong key refuses the setting that switches HA on, and then opens no such record.
+   * host with a wrong key refuses the setting that switches HA on, so its daemon never reads the
+   * sealed records.
    */
   private static void readAndShow(Arguments arguments, Terminal terminal)
       throws Failure, IOException {

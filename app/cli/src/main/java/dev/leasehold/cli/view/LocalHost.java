@@ -21,7 +21,7 @@ import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.journal.NotedHolders;
 import dev.leasehold.daemon.status.Detail;
 import dev.leasehold.daemon.status.FullReport;
-import dev.leasehold.daemon.status.Sought;
+import dev.leasehold.daemon.status.LeaseQuery;
 import dev.leasehold.daemon.status.StatusSocket;
 import dev.leasehold.daemon.status.StoreReport;
 import dev.leasehold.daemon.verdict.DaemonStanding;
@@ -72,7 +72,7 @@ public record LocalHost(
    * report, this method falls back to {@link #ask(LeaseDirectory)}.
    */
   public static LocalHost ask(LeaseDirectory directory, Detail detail) {
-    return ask(directory, detail, Sought.NOTHING);
+    return ask(directory, detail, LeaseQuery.NOTHING);
   }
 
   /** Like {@link #ask(LeaseDirectory, Detail)}, about the configured primary store. */
@@ -80,19 +80,19 @@ public record LocalHost(
     return ask(new LeaseDirectory(config.diskLeaseDir(), LeaseDirectory.Origin.DAEMON), detail);
   }
 
-  /** Like {@link #ask(LeaseDirectory, Detail)}, with the leases that are sought. */
-  static LocalHost ask(LeaseDirectory directory, Sought sought) {
-    return ask(directory, Detail.SOUGHT, sought);
+  /** Like {@link #ask(LeaseDirectory, Detail)}, with the leases that the query asks for. */
+  static LocalHost ask(LeaseDirectory directory, LeaseQuery query) {
+    return ask(directory, Detail.QUERY, query);
   }
 
-  private static LocalHost ask(LeaseDirectory directory, Detail detail, Sought sought) {
+  private static LocalHost ask(LeaseDirectory directory, Detail detail, LeaseQuery query) {
     if (directory.isDefault()) {
       return ask(directory);
     }
     Path socket = DaemonSocket.of(System.getenv());
     long began = System.nanoTime();
     String path = directory.path();
-    Optional<FullReport> status = fullReport(socket, path, detail, sought);
+    Optional<FullReport> status = fullReport(socket, path, detail, query);
     Optional<StoreReport> store = status.flatMap(it -> it.store(path));
     boolean hasDeclined =
         status.isEmpty()
@@ -108,7 +108,7 @@ public record LocalHost(
           other
               .or(() -> stores.stream().findFirst())
               .filter(it -> !it.equals(path))
-              .flatMap(it -> fullReport(socket, it, detail, sought));
+              .flatMap(it -> fullReport(socket, it, detail, query));
       // If the links lead onto storage that hangs, the user is told about the store that hangs.
       store =
           status.flatMap(
@@ -128,9 +128,9 @@ public record LocalHost(
   }
 
   private static Optional<FullReport> fullReport(
-      Path socket, String store, Detail detail, Sought sought) {
+      Path socket, String store, Detail detail, LeaseQuery query) {
     return StatusSocket.ask(
-        socket, new StatusSocket.Question(store, detail, sought), DaemonInquiry.LIMIT);
+        socket, new StatusSocket.Question(store, detail, query), DaemonInquiry.LIMIT);
   }
 
   /**

@@ -21,7 +21,7 @@ import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.status.FullReport;
-import dev.leasehold.daemon.status.Sought;
+import dev.leasehold.daemon.status.LeaseQuery;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.domain.DomainDisk;
@@ -166,7 +166,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
       definedLeases().ifPresent(leases::addAll);
     }
     return LocalHost.ask(
-        directory, new Sought(leases, Optional.of(operand).filter(_ -> !isPath())));
+        directory, new LeaseQuery(leases, Optional.of(operand).filter(_ -> !isPath())));
   }
 
   private static Subject ofDisk(LeaseDirectory directory, String operand, String disk) {
@@ -282,7 +282,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
             guest ->
                 host.status().orElseThrow().histories().stream()
                     .filter(history -> guest.uuid().equals(Optional.of(history.uuid())))
-                    .map(history -> home(guest.host(), history.since(), now))
+                    .map(history -> home(guest.host(), history.since(), history.hasCrashed(), now))
                     .findFirst())
         .orElse("");
   }
@@ -292,16 +292,16 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     return lastRun
         .filter(GuestRecord::isListed)
         .map(GuestRecord::run)
-        .map(
-            run ->
-                home(run.host(), run.since(), now)
-                    + (run.end() == GuestRecord.End.CRASHED ? ", where its QEMU has crashed" : ""))
+        .map(run -> home(run.host(), run.since(), run.end() == GuestRecord.End.CRASHED, now))
         .orElse("");
   }
 
-  private static String home(String host, Instant since, Instant now) {
-    return "; it has been on host %s since %s"
-        .formatted(Printable.line(host), ClockTime.of(since, now));
+  private static String home(String host, Instant since, boolean hasCrashed, Instant now) {
+    return "; it has been on host %s since %s%s"
+        .formatted(
+            Printable.line(host),
+            ClockTime.of(since, now),
+            hasCrashed ? ", where its QEMU has crashed" : "");
   }
 
   /** A verdict if the guest's definition on this host is older than its last run or its data. */

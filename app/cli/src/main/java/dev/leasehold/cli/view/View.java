@@ -20,7 +20,7 @@ import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.status.Detail;
-import dev.leasehold.daemon.status.Sought;
+import dev.leasehold.daemon.status.LeaseQuery;
 import dev.leasehold.daemon.status.StoreReport;
 import dev.leasehold.daemon.verdict.HostWatch;
 import dev.leasehold.daemon.verdict.SeenHost;
@@ -446,7 +446,7 @@ public final class View implements AutoCloseable {
     if (host.reported().isEmpty()) {
       return holders(read(name));
     }
-    return LocalHost.ask(directory(), new Sought(List.of(name), Optional.empty()))
+    return LocalHost.ask(directory(), new LeaseQuery(List.of(name), Optional.empty()))
         .reported()
         .stream()
         .flatMap(store -> store.leases().stream())

@@ -15,9 +15,9 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 
 /**
- * Lets a command that only shows something read what the daemon's report lacks, such as the sealed
- * records, which only root may see. The command stops waiting for that read as soon as the daemon
- * finds that the storage does not answer.
+ * Reads from the storage for a read-only command that needs more than the daemon's report has, such
+ * as the sealed records, which only root may see. The command stops waiting for that read as soon
+ * as the daemon finds that the storage does not answer.
  */
 public final class WatchedRead {
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);

@@ -46,17 +46,17 @@ public record ClusterRecords(
   }
 
   /**
-   * Returns the errand that reads these records for the hosts of the primary store.
+   * Returns the job that reads these records for the hosts of the primary store.
    *
-   * @param inUse the additional stores that the daemon uses. They stand in for a list of stores
-   *     that has lost all its entries, because guests may still have leases there
+   * @param inUse the additional stores that the daemon uses. They are shown if the list of stores
+   *     in the primary store is empty, because guests may still have leases there
    */
-  static Errand<ClusterRecords> errand(
+  static ReadJob<ClusterRecords> job(
       LeaseStore primary, List<SeenHost> seen, List<StoreAddress> inUse) {
     Map<Key, String> settings = new ConcurrentHashMap<>();
     Map<String, Map<Key, String>> hosts = new ConcurrentSkipListMap<>();
     List<StoreAddress> stores = new CopyOnWriteArrayList<>();
-    List<Errand.Read> reads = new ArrayList<>();
+    List<ReadJob.Read> reads = new ArrayList<>();
     reads.add(() -> settings.putAll(ClusterSettings.read(primary.records()).values()));
     reads.add(
         () -> {
@@ -73,7 +73,7 @@ public record ClusterRecords(
                     host.name(), inEffectOn(host.member(), host.ioTimeout(), primary.records())));
       }
     }
-    return new Errand<>(
+    return new ReadJob<>(
         reads,
         () ->
             new ClusterRecords(settings, hosts, stores.stream().map(StoreAddress::path).toList()));

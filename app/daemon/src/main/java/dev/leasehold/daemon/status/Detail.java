@@ -18,8 +18,8 @@ public enum Detail {
   STATUS,
   /** All leases. */
   ALL_LEASES,
-  /** The leases that are {@link Sought}, and the record of the guest that is sought. */
-  SOUGHT,
+  /** The leases that a {@link LeaseQuery} asks for, and the record of the guest that it names. */
+  QUERY,
   /** The {@link ClusterRecords}. */
   RECORDS
 }

@@ -402,7 +402,8 @@ public final class HostStatus {
             .toList();
     StoreReport primary = stores.getFirst();
     boolean isUnread = primary.fault().isPresent();
-    // The leases of an unreadable store cannot be counted, so the number of guests stands in.
+    // The leases of an unreadable store cannot be counted, so the number of guests decides
+    // whether the report is shortened.
     int leases = isUnread ? report().guests().size() : primary.leaseCount();
     boolean isShortened =
         detail == Detail.STATUS && StoreReport.isShortened(leases, report().guests());

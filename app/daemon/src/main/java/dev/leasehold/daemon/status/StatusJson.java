@@ -419,6 +419,7 @@ public final class StatusJson {
     return new Json()
         .put("uuid", history.uuid())
         .put("since", history.since())
+        .put("crashed", history.hasCrashed())
         .put("restarts", history.restarts())
         .put("paused_until", history.pausedUntil())
         .put("unfit", history.unfit());
@@ -428,6 +429,7 @@ public final class StatusJson {
     return new GuestHistory(
         UUID.fromString(json.get("uuid", String.class)),
         StoredTime.parse(json.get("since", String.class)),
+        json.get("crashed", Boolean.class),
         json.values("restarts", String.class).stream().map(StoredTime::parse).toList(),
         json.find("paused_until", String.class).map(StoredTime::parse),
         json.find("unfit", String.class));

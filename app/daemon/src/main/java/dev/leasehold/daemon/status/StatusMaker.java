@@ -157,7 +157,8 @@ public final class StatusMaker {
    * Answers a command from reads that begin after its request, and waits for them while the storage
    * answers. For a store whose storage does not answer, the result has the last known state.
    *
-   * @return empty if the daemon does not use the store, or cannot keep all leases that are sought
+   * @return empty if the daemon does not use the store, or cannot keep all leases that the query
+   *     finds
    * @throws IOException if the command has gone
    */
   public Optional<FullReport> answer(StatusSocket.Question question, Client client)
@@ -174,7 +175,7 @@ public final class StatusMaker {
     }
     Optional<GuestSource> source = guests.get();
     Map<StoreAddress, StoreScanner> read = readHosts(stores, report, askedAt);
-    if (detail == Detail.GUESTS || question.sought().guest().isPresent()) {
+    if (detail == Detail.GUESTS || question.query().guest().isPresent()) {
       source.ifPresent(GuestSource::readGuestsSoon);
     }
     Wait wait = new Wait(client, askedAt, stores.values());
@@ -197,9 +198,9 @@ public final class StatusMaker {
       }
     }
     wait.awaitReads(withLeases, /* withLeases= */ true);
-    Sought sought =
+    LeaseQuery query =
         question
-            .sought()
+            .query()
             .given(
                 status.stores().stream()
                     .filter(it -> it.address().path().equals(store))
@@ -207,10 +208,10 @@ public final class StatusMaker {
                     .orElseThrow()
                     .names());
     Map<StoreAddress, List<LeaseLine>> found =
-        detail == Detail.SOUGHT ? wait.search(sought, status, read) : Map.of();
+        detail == Detail.QUERY ? wait.search(query, status, read) : Map.of();
     Optional<ClusterRecords> records =
         detail == Detail.RECORDS ? wait.readRecords(status, read) : Optional.empty();
-    boolean hasRead = !withLeases.isEmpty() || detail == Detail.SOUGHT || detail == Detail.RECORDS;
+    boolean hasRead = !withLeases.isEmpty() || detail == Detail.QUERY || detail == Detail.RECORDS;
     if (hasRead && hasPassed(LONG_SCAN, askedAt)) {
       // Hosts that were read long ago are not listed, and their leases would then seem free.
       long now = daemon.clock().bootNanos();
@@ -218,7 +219,7 @@ public final class StatusMaker {
       new Wait(client, now, stores.values()).awaitReads(read.values(), /* withLeases= */ false);
     }
     boolean readsGuests =
-        (detail == Detail.GUESTS || sought.guest().isPresent())
+        (detail == Detail.GUESTS || query.guest().isPresent())
             && source.isPresent()
             && status.stores().getFirst().fault().isEmpty();
     if (readsGuests) {
@@ -232,7 +233,7 @@ public final class StatusMaker {
     }
     FullReport answer = status.answer(detail, isListed, source);
     return switch (detail) {
-      case SOUGHT -> withFound(answer, found, historiesOf(sought, answer.report(), source));
+      case QUERY -> withFound(answer, found, historiesOf(query, answer.report(), source));
       case RECORDS -> Optional.of(answer.with(answer.stores(), List.of(), records));
       default -> Optional.of(answer);
     };
@@ -256,10 +257,10 @@ public final class StatusMaker {
   }
 
   private static List<GuestHistory> historiesOf(
-      Sought sought, Report report, Optional<GuestSource> source) {
+      LeaseQuery query, Report report, Optional<GuestSource> source) {
     List<UUID> named =
         report.guests().stream()
-            .filter(guest -> sought.guest().filter(guest.name()::equals).isPresent())
+            .filter(guest -> query.guest().filter(guest.name()::equals).isPresent())
             .flatMap(guest -> guest.uuid().stream())
             .toList();
     return named.isEmpty() || source.isEmpty()
@@ -270,7 +271,7 @@ public final class StatusMaker {
   /** Selects the stores for which a command lists the leases of all hosts. */
   private static Predicate<StoreReport> listing(Detail detail, Report report) {
     return switch (detail) {
-      case HOSTS, GUESTS, VERDICT, SOUGHT, RECORDS -> _ -> false;
+      case HOSTS, GUESTS, VERDICT, QUERY, RECORDS -> _ -> false;
       case LIVE, ALL_LEASES -> _ -> true;
       case STATUS ->
           store ->
@@ -354,15 +355,18 @@ public final class StatusMaker {
       continueWaiting();
     }
 
-    /** Returns the sought leases of each store in which the search has come to its end. */
+    /**
+     * Returns the leases that the query has found, for each store in which the search has come to
+     * its end.
+     */
     Map<StoreAddress, List<LeaseLine>> search(
-        Sought sought, HostStatus status, Map<StoreAddress, StoreScanner> reading)
+        LeaseQuery query, HostStatus status, Map<StoreAddress, StoreScanner> reading)
         throws IOException {
       Map<StoreAddress, List<LeaseLine>> found = new HashMap<>();
       for (StoreReport store : status.stores()) {
         StoreScanner scanner = reading.get(store.address());
         if (scanner != null && store.fault().isEmpty()) {
-          Optional<Errand<List<LeaseLine>>> search = scanner.search(sought);
+          Optional<ReadJob<List<LeaseLine>>> search = scanner.search(query);
           if (search.isPresent()) {
             resultOf(search.get(), scanner).ifPresent(leases -> found.put(store.address(), leases));
           }
@@ -393,19 +397,18 @@ public final class StatusMaker {
           : Optional.empty();
     }
 
-    private <T> Optional<T> resultOf(Errand<T> errand, StoreScanner scanner) throws IOException {
+    private <T> Optional<T> resultOf(ReadJob<T> job, StoreScanner scanner) throws IOException {
       try {
-        while (!scanner.await(errand, KEEP_ALIVE.dividedBy(4))
-            && !hasPassed(LONGEST_WAIT, askedAt)) {
+        while (!scanner.await(job, KEEP_ALIVE.dividedBy(4)) && !hasPassed(LONGEST_WAIT, askedAt)) {
           continueWaiting();
         }
         continueWaiting();
-        return errand.result();
+        return job.result();
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
         throw new InterruptedIOException("interrupted while a store was read");
       } finally {
-        errand.giveUp();
+        job.giveUp();
       }
     }
 

@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 
 /**
  * The client's side of the socket at which a daemon serves its {@link FullReport}. The client sends
- * one line with a {@link Detail}, the path of a store, and what is {@link Sought}. The daemon sends
+ * one line with a {@link Detail}, the path of a store, and a {@link LeaseQuery}. The daemon sends
  * spaces while it reads the storage, and then one line of JSON, or nothing if it does not use that
  * store.
  */
@@ -29,15 +29,15 @@ public final class StatusSocket {
    *
    * @param store the path of the store that the command is about
    */
-  public record Question(String store, Detail detail, Sought sought) {
+  public record Question(String store, Detail detail, LeaseQuery query) {
     /** Returns the line that the command sends. */
     public String line() {
       return String.join(
               SEPARATOR,
               detail.name(),
               store,
-              String.join(" ", sought.leases()),
-              sought.guest().orElse(""))
+              String.join(" ", query.leases()),
+              query.guest().orElse(""))
           + SEPARATOR
           + "\n";
     }
@@ -48,13 +48,13 @@ public final class StatusSocket {
       if (fields.length != 5 || !fields[4].equals("\n")) {
         return Optional.empty();
       }
-      Sought sought =
-          new Sought(
+      LeaseQuery query =
+          new LeaseQuery(
               Stream.of(fields[2].split(" ", -1)).filter(name -> !name.isEmpty()).toList(),
               Optional.of(fields[3]).filter(name -> !name.isEmpty()));
       return Stream.of(Detail.values())
           .filter(detail -> detail.name().equals(fields[0]))
-          .map(detail -> new Question(fields[1], detail, sought))
+          .map(detail -> new Question(fields[1], detail, query))
           .findFirst();
     }
   }
@@ -74,7 +74,7 @@ public final class StatusSocket {
    */
   public static Optional<FullReport> ask(
       Path sanlockSocket, String store, Detail detail, Duration limit) {
-    return ask(sanlockSocket, new Question(store, detail, Sought.NOTHING), limit);
+    return ask(sanlockSocket, new Question(store, detail, LeaseQuery.NOTHING), limit);
   }
 
   /** Like {@link #ask(Path, String, Detail, Duration)}, for any question. */

@@ -63,8 +63,8 @@ final class StoreScanner {
   private static final int MOST_THREADS = 8;
 
   /**
-   * How many searches may run at once. Each search may keep that fraction of {@link
-   * Limits#records}, so that all searches together need no more memory than one scan.
+   * How many commands {@code ReportServer} answers at once. Each search may keep that fraction of
+   * {@link Limits#records}, so that all searches together need no more memory than one scan.
    */
   private static final int SEARCHES = 8;
 
@@ -77,10 +77,10 @@ final class StoreScanner {
   /** The leases that need a read, the least recently read first. */
   private final SequencedMap<String, Lease> leases = new LinkedHashMap<>();
 
-  /** The errands of waiting commands, which take turns. */
-  private final Deque<Errand<?>> errands = new ArrayDeque<>();
+  /** The jobs of waiting commands, which take turns. */
+  private final Deque<ReadJob<?>> jobs = new ArrayDeque<>();
 
-  private boolean isErrandsTurn;
+  private boolean isJobsTurn;
   private Optional<Head> head = Optional.empty();
   private Optional<Fault> fault = Optional.empty();
   private Optional<Long> lastSuccess = Optional.empty();
@@ -202,33 +202,33 @@ final class StoreScanner {
    *
    * @return empty if the listing is missing or cut off, so that a lease could wrongly seem absent
    */
-  synchronized Optional<Errand<List<LeaseLine>>> search(Sought sought) {
+  synchronized Optional<ReadJob<List<LeaseLine>>> search(LeaseQuery query) {
     LeaseReader files = new LeaseReader(directory, storage, Map.of());
     Stream<String> guard = directory.store().creationLease().stream();
     return head.filter(Head::hasAllNames)
         .map(it -> Stream.concat(it.names().stream(), guard).toList())
-        .map(names -> begin(sought.among(names, files::read, limits.records() / SEARCHES)));
+        .map(names -> begin(query.among(names, files::read, limits.records() / SEARCHES)));
   }
 
   /** Starts the reads of the cluster's records. This scanner must be that of the primary store. */
-  Errand<ClusterRecords> readRecords(List<SeenHost> hosts, List<StoreAddress> inUse) {
-    return begin(ClusterRecords.errand(directory.store(), hosts, inUse));
+  ReadJob<ClusterRecords> readRecords(List<SeenHost> hosts, List<StoreAddress> inUse) {
+    return begin(ClusterRecords.job(directory.store(), hosts, inUse));
   }
 
-  private synchronized <T> Errand<T> begin(Errand<T> errand) {
-    errands.removeIf(Errand::isOver);
-    errands.add(errand);
+  private synchronized <T> ReadJob<T> begin(ReadJob<T> job) {
+    jobs.removeIf(ReadJob::isOver);
+    jobs.add(job);
     start();
-    return errand;
+    return job;
   }
 
   /**
-   * Waits at most for {@code limit} until the reads of an errand have ended or hang.
+   * Waits at most for {@code limit} until the reads of a job have ended or hang.
    *
    * @return false if the storage answers, and reads are left to be made
    */
-  synchronized boolean await(Errand<?> errand, Duration limit) throws InterruptedException {
-    return await(() -> errand.isOver() || reader.isEmpty() || isStuck(PATIENCE), limit);
+  synchronized boolean await(ReadJob<?> job, Duration limit) throws InterruptedException {
+    return await(() -> job.isOver() || reader.isEmpty() || isStuck(PATIENCE), limit);
   }
 
   /**
@@ -367,12 +367,12 @@ final class StoreScanner {
     }
     furtherLeases = Math.min(furtherLeases, leases.size());
     boolean isLeaseWanted = furtherLeases > 0 || hasLeaseOlderThan(leasesWantedAt);
-    errands.removeIf(Errand::isOver);
-    isErrandsTurn = !isErrandsTurn || !isLeaseWanted;
-    if (fault.isEmpty() && isErrandsTurn && !errands.isEmpty()) {
-      Errand<?> errand = errands.remove();
-      errands.add(errand);
-      return Optional.of(errand::readNext);
+    jobs.removeIf(ReadJob::isOver);
+    isJobsTurn = !isJobsTurn || !isLeaseWanted;
+    if (fault.isEmpty() && isJobsTurn && !jobs.isEmpty()) {
+      ReadJob<?> job = jobs.remove();
+      jobs.add(job);
+      return Optional.of(job::readNext);
     }
     if (fault.isEmpty() && isLeaseWanted) {
       String name = leases.firstEntry().getKey();

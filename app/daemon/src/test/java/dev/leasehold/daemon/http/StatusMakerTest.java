@@ -18,7 +18,7 @@ import dev.leasehold.daemon.status.ClusterRecords;
 import dev.leasehold.daemon.status.Detail;
 import dev.leasehold.daemon.status.FullReport;
 import dev.leasehold.daemon.status.GuestSource;
-import dev.leasehold.daemon.status.Sought;
+import dev.leasehold.daemon.status.LeaseQuery;
 import dev.leasehold.daemon.status.StatusJson;
 import dev.leasehold.daemon.status.StatusMaker;
 import dev.leasehold.daemon.status.StatusSocket.Question;
@@ -70,27 +70,27 @@ class StatusMakerTest {
 
   /** Returns the answer as a command has it after its way through the socket. */
   private FullReport ask(StatusMaker daemon, Detail detail) throws IOException {
-    return ask(daemon, detail, Sought.NOTHING);
+    return ask(daemon, detail, LeaseQuery.NOTHING);
   }
 
-  private FullReport ask(StatusMaker daemon, Detail detail, Sought sought) throws IOException {
-    String line = new Question(dir.toString(), detail, sought).line();
+  private FullReport ask(StatusMaker daemon, Detail detail, LeaseQuery query) throws IOException {
+    String line = new Question(dir.toString(), detail, query).line();
     FullReport answer = daemon.answer(Question.parse(line).orElseThrow(), () -> {}).orElseThrow();
     return StatusJson.parse(JsonWriter.line(StatusJson.encode(answer)));
   }
 
   /** Asks again if a busy machine has made the storage seem to hang. */
   private FullReport askUntilRead(StatusMaker daemon, Detail detail) {
-    return askUntilRead(daemon, detail, Sought.NOTHING);
+    return askUntilRead(daemon, detail, LeaseQuery.NOTHING);
   }
 
-  private FullReport askUntilRead(StatusMaker daemon, Detail detail, Sought sought) {
+  private FullReport askUntilRead(StatusMaker daemon, Detail detail, LeaseQuery query) {
     List<FullReport> answers = new ArrayList<>();
     Waiting.until(
         "a read",
         PATIENCE,
         () ->
-            answers.add(ask(daemon, detail, sought))
+            answers.add(ask(daemon, detail, query))
                 && !answers.getLast().stores().getFirst().hangs());
     return answers.getLast();
   }
@@ -121,7 +121,8 @@ class StatusMakerTest {
     assertThat(holders(askUntilRead(daemon, Detail.STATUS)))
         .containsExactlyInAnyOrder("/srv/db 1 db", "/srv/web 2 web");
     assertThat(holders(askUntilRead(daemon, Detail.HOSTS))).containsExactly("/srv/db 1 db");
-    assertThat(daemon.answer(new Question("/elsewhere", Detail.STATUS, Sought.NOTHING), () -> {}))
+    assertThat(
+            daemon.answer(new Question("/elsewhere", Detail.STATUS, LeaseQuery.NOTHING), () -> {}))
         .isEmpty();
 
     other.freeze(true);
@@ -132,8 +133,8 @@ class StatusMakerTest {
         () -> askUntilRead(daemon, Detail.VERDICT).verdict().words().startsWith(down));
     assertThat(daemon.current().verdict().words()).startsWith(down);
     assertThat(askUntilRead(daemon, Detail.VERDICT).own().words()).doesNotContain("kvm2");
-    Sought ofWeb = new Sought(List.of(LeaseName.ofPath("/root/web")), Optional.of("web"));
-    FullReport found = askUntilRead(daemon, Detail.SOUGHT, ofWeb);
+    LeaseQuery ofWeb = new LeaseQuery(List.of(LeaseName.ofPath("/root/web")), Optional.of("web"));
+    FullReport found = askUntilRead(daemon, Detail.QUERY, ofWeb);
     assertThat(holders(found)).contains("/srv/web 2 web");
     assertThat(found.stores().getFirst().hosts().getLast())
         .matches(host -> host.isUnresponsive() && host.age().known() == HostAge.Known.SEEN);
@@ -183,7 +184,7 @@ class StatusMakerTest {
   }
 
   private List<LeaseLine> search(StatusMaker daemon, String lease, Optional<String> guest) {
-    return askUntilRead(daemon, Detail.SOUGHT, new Sought(List.of(lease), guest))
+    return askUntilRead(daemon, Detail.QUERY, new LeaseQuery(List.of(lease), guest))
         .stores()
         .getFirst()
         .leases();
@@ -215,7 +216,9 @@ class StatusMakerTest {
     // The storage hangs after the hosts were read. The lease must not seem absent, and so free.
     here.slowDown(Duration.ofSeconds(10));
     StoreReport stuck =
-        ask(daemon, Detail.SOUGHT, new Sought(List.of(web), Optional.empty())).stores().getFirst();
+        ask(daemon, Detail.QUERY, new LeaseQuery(List.of(web), Optional.empty()))
+            .stores()
+            .getFirst();
     assertThat(stuck.hangs()).isTrue();
   }
 

@@ -21,11 +21,11 @@ class ClusterRecordsTest {
   @TempDir private Path directory;
 
   private static List<String> storesOf(LeaseStore primary) {
-    Errand<ClusterRecords> errand = ClusterRecords.errand(primary, List.of(), List.of(FAST));
-    while (!errand.isOver()) {
-      errand.readNext();
+    ReadJob<ClusterRecords> job = ClusterRecords.job(primary, List.of(), List.of(FAST));
+    while (!job.isOver()) {
+      job.readNext();
     }
-    return errand.result().orElseThrow().stores();
+    return job.result().orElseThrow().stores();
   }
 
   /** Guests still have leases in a store whose entry somebody has deleted. */

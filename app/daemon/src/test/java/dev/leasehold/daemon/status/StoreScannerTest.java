@@ -84,10 +84,10 @@ class StoreScannerTest {
   }
 
   private static Optional<List<LeaseLine>> search(StoreScanner scanner, String... names) {
-    Errand<List<LeaseLine>> errand =
-        scanner.search(new Sought(List.of(names), Optional.empty())).orElseThrow();
-    Waiting.until("the search", Duration.ofMinutes(2), errand::isOver);
-    return errand.result();
+    ReadJob<List<LeaseLine>> job =
+        scanner.search(new LeaseQuery(List.of(names), Optional.empty())).orElseThrow();
+    Waiting.until("the search", Duration.ofMinutes(2), job::isOver);
+    return job.result();
   }
 
   @Test

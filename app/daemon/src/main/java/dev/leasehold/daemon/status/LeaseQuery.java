@@ -9,41 +9,43 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
 
 /**
- * The leases that a command asks for with {@link Detail#SOUGHT}. These names come from a client, so
+ * The leases that a command asks for with {@link Detail#QUERY}. These names come from a client, so
  * the daemon only compares them with the names that it has listed itself.
  *
- * @param leases the names of leases. The first is that of the disk which the user may mean
+ * @param leases the names of leases. The first name is the lease that the command's operand has if
+ *     that operand is a disk
  * @param guest the guest that the user means if that disk has no lease. The daemon then reads every
  *     lease, because only the holder notes say which leases a guest has had
  */
-public record Sought(List<String> leases, Optional<String> guest) {
-  /** The empty search, which goes with every detail other than {@link Detail#SOUGHT}. */
-  public static final Sought NOTHING = new Sought(List.of(), Optional.empty());
+public record LeaseQuery(List<String> leases, Optional<String> guest) {
+  /** The empty query, which goes with every detail other than {@link Detail#QUERY}. */
+  public static final LeaseQuery NOTHING = new LeaseQuery(List.of(), Optional.empty());
 
-  /** Returns this search without its guest if the lease of the disk is among the listed names. */
-  Sought given(List<String> listed) {
+  /** Returns this query without its guest if the lease of the disk is among the listed names. */
+  LeaseQuery given(List<String> listed) {
     return leases.stream().limit(1).anyMatch(listed::contains)
-        ? new Sought(leases, Optional.empty())
+        ? new LeaseQuery(leases, Optional.empty())
         : this;
   }
 
   /**
-   * Returns the errand that finds the sought leases in one store.
+   * Returns the job that finds the leases of this query in one store.
    *
    * @param listed the names of the store's leases; no other name is read
    * @param room the most leases and holders that may be found, counted together
    */
-  Errand<List<LeaseLine>> among(List<String> listed, Function<String, LeaseLine> reader, int room) {
+  ReadJob<List<LeaseLine>> among(
+      List<String> listed, Function<String, LeaseLine> reader, int room) {
     List<LeaseLine> found = new CopyOnWriteArrayList<>();
-    return new Errand<>(
+    return new ReadJob<>(
         listed.stream()
             .filter(name -> guest.isPresent() || leases.contains(name))
-            .<Errand.Read>map(name -> () -> addIfSought(reader.apply(name), found, room))
+            .<ReadJob.Read>map(name -> () -> addIfWanted(reader.apply(name), found, room))
             .toList(),
         () -> List.copyOf(found));
   }
 
-  private void addIfSought(LeaseLine read, List<LeaseLine> found, int room) throws IOException {
+  private void addIfWanted(LeaseLine read, List<LeaseLine> found, int room) throws IOException {
     LeaseLine line = read.withGuests(guest.flatMap(read::lastNoteOf).stream().toList());
     if (leases.contains(line.name()) || !line.guests().isEmpty()) {
       found.add(line);

@@ -14,7 +14,7 @@ import java.util.function.Supplier;
  *
  * @param <T> the result of all reads together
  */
-final class Errand<T> {
+final class ReadJob<T> {
   private final Queue<Read> reads;
   private final Supplier<T> result;
   private boolean isGivenUp;
@@ -23,9 +23,9 @@ final class Errand<T> {
   @FunctionalInterface
   interface Read {
     /**
-     * Reads from the store, and adds what was read to the result of the errand.
+     * Reads from the store, and adds what was read to the result of the job.
      *
-     * @throws IOException if the errand can have no result
+     * @throws IOException if the job can have no result
      */
     void run() throws IOException;
   }
@@ -33,7 +33,7 @@ final class Errand<T> {
   /**
    * @param result is called only after all reads have ended
    */
-  Errand(List<Read> reads, Supplier<T> result) {
+  ReadJob(List<Read> reads, Supplier<T> result) {
     this.reads = new ArrayDeque<>(reads);
     this.result = result;
   }
