@@ -244,7 +244,9 @@ public final class DeltaLease {
     if (found.ownerId() != before.ownerId()
         || found.ownerGeneration() != before.ownerGeneration()
         || !found.resourceName().equals(before.resourceName())) {
-      return changed(ErrorCode.RENEW_OWNER, "now belongs to " + found.resourceName());
+      return changed(
+          ErrorCode.RENEW_OWNER,
+          "was taken by another host or process, named " + found.resourceName());
     }
     // After a failed attempt it is not known which of two records is there.
     return lastAttemptSucceeded && !found.equals(before)

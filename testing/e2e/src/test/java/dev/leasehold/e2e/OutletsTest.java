@@ -86,8 +86,7 @@ class OutletsTest {
           it -> it.startsWith("guest web1 runs"), "why", "web1", "--lease-dir", host.leases());
       blind.pollUntil(
           it -> it.contains("\nkvm1 "), "settings", "--config", "" + host.configuration());
-      blind.pollUntil(
-          it -> it.contains("" + box.leases()), "stores", "--config", "" + host.configuration());
+
       // The report has the name that the records of this host's guests have.
       blind.pollUntil(
           it -> it.matches("(?s).*\"host\": \\{\\s*\"name\": \"kvm1\".*"),

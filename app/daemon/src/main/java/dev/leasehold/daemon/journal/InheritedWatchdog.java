@@ -33,17 +33,12 @@ final class InheritedWatchdog implements Watchdog {
   private final Map<String, Test> former = new HashMap<>();
   private final Map<String, FileRights> rights = new HashMap<>();
 
-  /** The watchdog tests that could not be opened at first, by their names. */
-  private final Map<String, LateTest> lateTests = new ConcurrentHashMap<>();
-
   /**
-   * The names of the watchdog tests of lockspaces that were inherited without a watchdog. A name
-   * stays here until its test is armed or cleared, because a test that is only open never expires.
+   * The names of the watchdog tests of lockspaces whose guests may run without a watchdog. A name
+   * stays here until its test is armed, because a test that is only open never expires, or until
+   * nobody uses the lockspace any more.
    */
   private final Set<String> unarmed = ConcurrentHashMap.newKeySet();
-
-  /** The names of the watchdog tests that the engine has asked for with {@link #resume}. */
-  private final Set<String> resumed = ConcurrentHashMap.newKeySet();
 
   private OptionalLong reset = OptionalLong.empty();
 
@@ -66,23 +61,15 @@ final class InheritedWatchdog implements Watchdog {
   /** Keeps a running watchdog test of the previous daemon for its lockspace. */
   synchronized void keep(LockspaceSpec lockspace, ResetKind kind, Test test) {
     guards.put(lockspace.watchdogTest(), kind);
-    former.put(lockspace.watchdogTest(), test);
+    former.put(lockspace.watchdogTest(), new TrackedTest(lockspace.watchdogTest(), test));
   }
 
   /**
-   * Notes a lockspace for which no watchdog test of the previous daemon is running. Its guests run
-   * unguarded until the lockspace is resumed, which takes long if its storage hangs.
+   * Notes a lockspace for which the previous daemon has left no armed watchdog test. Its guests run
+   * unguarded until this daemon arms the test, which takes long if the storage hangs.
    */
   void inheritUnguarded(LockspaceSpec lockspace) {
     unarmed.add(lockspace.watchdogTest());
-  }
-
-  /**
-   * Notes that each lockspace of the previous daemon has been resumed or given up. A lockspace that
-   * was given up stays unguarded until its holders have exited and its watchdog test is cleared.
-   */
-  void resumptionHasEnded() {
-    unarmed.retainAll(resumed);
   }
 
   /**
@@ -107,8 +94,7 @@ final class InheritedWatchdog implements Watchdog {
    * watchdog that the daemon uses now.
    */
   synchronized ResetKind guard(LockspaceSpec lockspace) {
-    LateTest test = lateTests.get(lockspace.watchdogTest());
-    if (unarmed.contains(lockspace.watchdogTest()) || (test != null && test.isPending())) {
+    if (unarmed.contains(lockspace.watchdogTest())) {
       return ResetKind.NONE;
     }
     ResetKind known = guards.getOrDefault(lockspace.watchdogTest(), ResetKind.NONE);
@@ -128,9 +114,7 @@ final class InheritedWatchdog implements Watchdog {
    */
   @Override
   public boolean protects() {
-    return watchdog.protects()
-        && unarmed.isEmpty()
-        && lateTests.values().stream().noneMatch(LateTest::isPending);
+    return watchdog.protects() && unarmed.isEmpty();
   }
 
   @Override
@@ -155,12 +139,15 @@ final class InheritedWatchdog implements Watchdog {
   @Override
   public Test open(String name) throws WatchdogException {
     remember(name);
-    Test test = watchdog.open(name);
-    if (test instanceof LateTest unopened) {
-      lateTests.put(name, unopened);
-    } else {
-      lateTests.remove(name);
+    Test test = openAndNote(name);
+    if (test instanceof LateTest) {
+      unarmed.add(name);
     }
+    return new TrackedTest(name, test);
+  }
+
+  private Test openAndNote(String name) throws WatchdogException {
+    Test test = watchdog.open(name);
     synchronized (this) {
       guards.put(name, guard.get());
     }
@@ -170,7 +157,6 @@ final class InheritedWatchdog implements Watchdog {
   @Override
   public Test resume(String name) throws WatchdogException {
     remember(name);
-    resumed.add(name);
     Optional<Test> test;
     synchronized (this) {
       test = Optional.ofNullable(former.remove(name));
@@ -181,21 +167,58 @@ final class InheritedWatchdog implements Watchdog {
       // Resume without a watchdog: otherwise the running guests would lose their leases.
       onProtectionChange.accept(
           false, "NO WATCHDOG, since the configured one cannot be used: " + e.getMessage());
-      LateTest unopened = new LateTest(() -> openIfPossible(name));
-      lateTests.put(name, unopened);
-      return new FormerTest(name, unopened);
+      unarmed.add(name);
+      return new TrackedTest(name, new LateTest(() -> openIfPossible(name)));
     }
   }
 
   private Optional<Test> openIfPossible(String name) {
     try {
-      Test test = open(name);
+      Test test = openAndNote(name);
+      if (test instanceof LateTest) {
+        test.close(); // The watchdog is gone now, so the next renewal tries again.
+        return Optional.empty();
+      }
       if (watchdog.protects()) {
         onProtectionChange.accept(true, "this host has a watchdog: " + watchdog.description());
       }
       return Optional.of(test);
     } catch (WatchdogException e) {
       return Optional.empty(); // the failure is already reported
+    }
+  }
+
+  /** A watchdog test that removes its name from {@link #unarmed} when it is armed or not needed. */
+  private final class TrackedTest implements Test {
+    private final String name;
+    private final Test test;
+
+    TrackedTest(String name, Test test) {
+      this.name = name;
+      this.test = test;
+    }
+
+    @Override
+    public void live(long renewalSeconds, long expireSeconds) throws WatchdogException {
+      test.live(renewalSeconds, expireSeconds);
+      if (!(test instanceof LateTest late && late.isPending())) {
+        unarmed.remove(name);
+      }
+    }
+
+    /**
+     * The engine clears a test only after its holders have exited, so a failure changes nothing.
+     */
+    @Override
+    public void clear() throws WatchdogException {
+      unarmed.remove(name);
+      test.clear();
+    }
+
+    @Override
+    public void close() {
+      unarmed.remove(name);
+      test.close();
     }
   }
 
@@ -216,14 +239,12 @@ final class InheritedWatchdog implements Watchdog {
     @Override
     public void live(long renewalSeconds, long expireSeconds) throws WatchdogException {
       test.live(renewalSeconds, expireSeconds);
-      unarmed.remove(name);
     }
 
     @Override
     public void clear() throws WatchdogException {
       test.clear();
       cleared = true;
-      unarmed.remove(name);
     }
 
     @Override

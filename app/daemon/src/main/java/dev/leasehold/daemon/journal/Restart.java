@@ -41,7 +41,6 @@ public final class Restart {
   private final Consumer<String> said;
   private final LossBook losses;
   private volatile Optional<Resumed> resumed = Optional.empty();
-  private volatile Optional<InheritedWatchdog> inherited = Optional.empty();
   private volatile boolean decided;
   private Optional<DaemonJournal> journal = Optional.empty();
 
@@ -120,7 +119,6 @@ public final class Restart {
   public Watchdog gate(Watchdog watchdog, FormerTests tests, int fireTimeout) {
     InheritedWatchdog made =
         new InheritedWatchdog(watchdog, tests::guard, ports.clock(), events::watchdog);
-    inherited = Optional.of(made);
     journal = Optional.of(new DaemonJournal(file, ports.processes().self(), made, said));
     for (Resumption.Joined space : joined()) {
       ResetKind guard = before.orElseThrow().guards().getOrDefault(name(space), ResetKind.NONE);
@@ -133,12 +131,12 @@ public final class Restart {
           tests
               .ofWdmd(test)
               .or(() -> guard == ResetKind.DEVICE ? tests.ofDevice(test, fed) : Optional.empty());
-      if (found.isPresent()) {
-        made.keep(space.spec(), guard, found.get());
-      } else if (guard == ResetKind.WDMD) {
+      found.ifPresent(running -> made.keep(space.spec(), guard, running));
+      if (found.isEmpty() && guard == ResetKind.WDMD) {
         made.lost(expires + fireTimeout);
         events.add(EventName.RESET_COMING, name(space), resetComing(space, fireTimeout));
-      } else {
+      } else if (found.isEmpty() || guard == ResetKind.NONE) {
+        // A connection to wdmd is also inherited if the previous daemon never armed its test.
         made.inheritUnguarded(space.spec());
       }
     }
@@ -201,7 +199,6 @@ public final class Restart {
 
   private void resume(LeaseManager manager, DaemonJournal notes) {
     manager.resume(before.orElseThrow().left(), new Successor());
-    inherited.ifPresent(InheritedWatchdog::resumptionHasEnded);
     notes.beginAnew();
     decided = true;
   }

@@ -2,12 +2,13 @@
 package dev.leasehold.daemon.journal;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.daemon.LateTest;
 import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.port.Watchdog;
-import dev.leasehold.linux.NoWatchdog;
+import dev.leasehold.engine.port.Watchdog.WatchdogException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -24,6 +25,29 @@ class InheritedWatchdogTest {
   private final List<Boolean> told = new ArrayList<>();
   private boolean exists = true;
   private boolean refuses;
+  private boolean answers = true;
+
+  /** A watchdog test that fails while the watchdog does not answer. */
+  private final class OpenTest implements Watchdog.Test {
+    @Override
+    public void live(long renewalSeconds, long expireSeconds) throws WatchdogException {
+      requireAnswer();
+    }
+
+    @Override
+    public void clear() throws WatchdogException {
+      requireAnswer();
+    }
+
+    @Override
+    public void close() {}
+
+    private void requireAnswer() throws WatchdogException {
+      if (!answers) {
+        throw new WatchdogException("the watchdog does not answer");
+      }
+    }
+  }
 
   /** Like {@code watchdog = "auto"}, this watchdog protects as soon as its device exists. */
   private final class Device implements Watchdog {
@@ -42,7 +66,7 @@ class InheritedWatchdogTest {
       if (refuses) {
         throw new WatchdogException("the device is busy");
       }
-      Watchdog.Test test = new NoWatchdog().open(name);
+      Watchdog.Test test = new OpenTest();
       return exists ? test : new LateTest(() -> Optional.of(test).filter(_ -> exists));
     }
   }
@@ -96,7 +120,6 @@ class InheritedWatchdogTest {
       throws Exception {
     watchdog.inheritUnguarded(FIRST);
     try (Watchdog.Test test = watchdog.resume(FIRST.watchdogTest())) {
-      watchdog.resumptionHasEnded();
       assertThat(watchdog.protects()).isFalse();
 
       test.clear();
@@ -105,11 +128,28 @@ class InheritedWatchdogTest {
   }
 
   @Test
-  void anUnguardedLockspaceThatTheEngineNeverResumesIsForgotten() {
-    watchdog.inheritUnguarded(FIRST);
-    assertThat(watchdog.protects()).isFalse();
+  void aLateWatchdogThatOpensATestButDoesNotArmItDoesNotProtect() throws Exception {
+    exists = false;
+    try (Watchdog.Test test = watchdog.open(FIRST.watchdogTest())) {
+      test.live(1, 81);
+      exists = true;
+      answers = false;
+      assertThatThrownBy(() -> test.live(21, 101)).isInstanceOf(WatchdogException.class);
+      assertThat(watchdog.protects()).isFalse();
 
-    watchdog.resumptionHasEnded();
+      answers = true;
+      test.live(41, 121);
+      assertThat(watchdog.protects()).isTrue();
+    }
+  }
+
+  @Test
+  void anUnarmedTestThatCannotBeClearedIsForgotten() throws Exception {
+    watchdog.inheritUnguarded(FIRST);
+    answers = false;
+    try (Watchdog.Test test = watchdog.resume(FIRST.watchdogTest())) {
+      assertThatThrownBy(test::clear).isInstanceOf(WatchdogException.class);
+    }
     assertThat(watchdog.protects()).isTrue();
   }
 

@@ -192,6 +192,55 @@ class RestartTest {
     return ports.processes().bootId();
   }
 
+  /** The previous daemon had connected to wdmd, but its storage hung before it armed the test. */
+  @Test
+  void anInheritedConnectionToWdmdProtectsOnlyOnceItIsArmed() throws Exception {
+    Path journal = journal(boot(), now(), id(stubborn()), Optional.empty());
+    EventLog events = new EventLog(ports.clock(), (_, line) -> said.add(line));
+    RunningWdmd wdmd = new RunningWdmd();
+    Watchdog watchdog = new Restart(journal, ports, events, said::add).gate(wdmd, wdmd, 60);
+    assertThat(watchdog.protects()).isFalse();
+
+    LockspaceSpec spec = new LockspaceSpec(LS, 1, dir.resolve("ls").toString(), 0);
+    try (Watchdog.Test test = watchdog.resume(spec.watchdogTest())) {
+      test.live(1, 81);
+      assertThat(watchdog.protects()).isTrue();
+    }
+  }
+
+  /** A wdmd that has a connection of the previous daemon for each lockspace. */
+  private static final class RunningWdmd implements Watchdog, Restart.FormerTests {
+    @Override
+    public boolean protects() {
+      return true;
+    }
+
+    @Override
+    public String description() {
+      return "wdmd";
+    }
+
+    @Override
+    public Watchdog.Test open(String name) {
+      return Watchdog.Unarmed.INSTANCE;
+    }
+
+    @Override
+    public ResetKind guard() {
+      return ResetKind.WDMD;
+    }
+
+    @Override
+    public Optional<Watchdog.Test> ofWdmd(String name) {
+      return Optional.of(open(name));
+    }
+
+    @Override
+    public Optional<Watchdog.Test> ofDevice(String name, long expireSeconds) {
+      return Optional.empty();
+    }
+  }
+
   @Test
   void nothingIsJoinedWhileAHolderOfALostLeaseRuns() throws Exception {
     Process stubborn = stubborn();
