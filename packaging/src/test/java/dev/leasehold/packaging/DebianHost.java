@@ -25,6 +25,11 @@ final class DebianHost implements AutoCloseable {
   private static final String LAB = Tool.SOURCES.resolve("testing/lab/debian.sh").toString();
   private static final int UNAVAILABLE = 69;
   private static final Duration PATIENCE = Duration.ofMinutes(5);
+
+  /** A refused start whose reason libvirt has lost. Some tools print more on the same line. */
+  private static final Pattern WITHOUT_REASON =
+      Pattern.compile("Process exited prior to exec(?!:)");
+
   private static final Pattern MIGRATION =
       Pattern.compile("virsh migrate .*[?]socket=/mnt/share/sockets/(\\w+)");
 
@@ -97,7 +102,7 @@ final class DebianHost implements AutoCloseable {
         "%5.1f s  %s# %s%n".formatted((System.nanoTime() - begin) / 1e9, name, command),
         StandardOpenOption.CREATE,
         StandardOpenOption.APPEND);
-    return result.out().contains("Process exited prior to exec\n")
+    return WITHOUT_REASON.matcher(result.out()).find()
         ? hostThatStartsQemu(command).withReason(result)
         : result;
   }
@@ -112,8 +117,9 @@ final class DebianHost implements AutoCloseable {
   private Tool.Result withReason(Tool.Result refused) throws Exception {
     String reason =
         until("tail -n 3 $(ls -t /var/log/libvirt/qemu/*.log | head -n 1) | grep '^libvirt: '");
+    String completed = "$0: " + Matcher.quoteReplacement(reason.strip());
     return new Tool.Result(
-        refused.code(), refused.out().replace("prior to exec\n", "prior to exec: " + reason));
+        refused.code(), WITHOUT_REASON.matcher(refused.out()).replaceAll(completed));
   }
 
   /** The same, which must succeed; what it prints. */
