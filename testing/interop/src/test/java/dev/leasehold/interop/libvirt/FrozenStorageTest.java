@@ -105,8 +105,10 @@ class FrozenStorageTest {
                         task -> Thread.ofPlatform().start(task)))
             .toList();
     List<String> said = answers.stream().map(CompletableFuture::join).toList();
+    // From an age of 10 s on, the sentence is too long for one line of top.
     String age =
-        "the storage of " + LEASES + " does not answer; last read at " + TIME + ", [0-9]+ s ago";
+        "the storage of %s does not answer(; |\n)last read at %s, [0-9]+ s ago"
+            .formatted(LEASES, TIME);
     assertThat(said)
         .allSatisfy(
             it -> assertThat(it).containsPattern(age).doesNotContain("__LIBVIRT__DISKS__", "GEN"));
