@@ -87,7 +87,9 @@ final class OtherWatchdogClients {
         new Site() {
           @Override
           public List<LockspaceSpec> guardedLockspaces() {
-            // While one lockspace is unguarded, the others may still have armed watchdog tests.
+            // protects() is false if any lockspace is unguarded, but the watchdog may still be
+            // armed
+            // for the other lockspaces of this daemon.
             return context.watchdog().protects() || context.watchdog().armed() > 0
                 ? context.manager().lockspaces().all().stream().map(LockspaceView::spec).toList()
                 : List.of();

@@ -207,7 +207,8 @@ final class InheritedWatchdog implements Watchdog {
     }
 
     /**
-     * The engine clears a test only after its holders have exited, so a failure changes nothing.
+     * The engine clears a test only after the holders of its lockspace have exited. So no guest is
+     * unguarded any more, even if the clearing fails.
      */
     @Override
     public void clear() throws WatchdogException {

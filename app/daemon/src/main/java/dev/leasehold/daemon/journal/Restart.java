@@ -136,7 +136,8 @@ public final class Restart {
         made.lost(expires + fireTimeout);
         events.add(EventName.RESET_COMING, name(space), resetComing(space, fireTimeout));
       } else if (found.isEmpty() || guard == ResetKind.NONE) {
-        // A connection to wdmd is also inherited if the previous daemon never armed its test.
+        // An inherited connection to wdmd proves nothing if the journal names no watchdog, because
+        // the previous daemon may have opened that connection without ever arming it.
         made.inheritUnguarded(space.spec());
       }
     }

@@ -21,7 +21,10 @@ public record LeaseQuery(List<String> leases, Optional<String> guest) {
   /** The empty query, which goes with every detail other than {@link Detail#QUERY}. */
   public static final LeaseQuery NOTHING = new LeaseQuery(List.of(), Optional.empty());
 
-  /** Returns this query without its guest if the lease of the disk is among the listed names. */
+  /**
+   * Drops the guest from this query if the store lists the first lease, because the command's
+   * operand is then a disk.
+   */
   LeaseQuery given(List<String> listed) {
     return leases.stream().limit(1).anyMatch(listed::contains)
         ? new LeaseQuery(leases, Optional.empty())

@@ -77,7 +77,7 @@ final class StoreScanner {
   /** The leases that need a read, the least recently read first. */
   private final SequencedMap<String, Lease> leases = new LinkedHashMap<>();
 
-  /** The jobs of waiting commands, which take turns. */
+  /** The read jobs for which commands wait. Each job makes one read in turn. */
   private final Deque<ReadJob<?>> jobs = new ArrayDeque<>();
 
   private boolean isJobsTurn;

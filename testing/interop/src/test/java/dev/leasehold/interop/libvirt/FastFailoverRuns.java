@@ -51,7 +51,7 @@ class FastFailoverRuns {
     }
   }
 
-  /** The host and its guest must not look alive until the guest has been restarted. */
+  /** From the event host_silent on, neither the dead host nor its guest may be shown as alive. */
   private static void showsTheFailoverOnceItIsNotified(LibvirtLab lab) {
     lab.awaitLog("b", "event=host_silent");
     String status = status(lab, "b");
@@ -60,7 +60,7 @@ class FastFailoverRuns {
         .as(status)
         .contains("laba")
         .doesNotContain("UDP");
-    assertThat(status).doesNotContainPattern("laba +.*alive");
+    assertThat(status).doesNotContainPattern("laba +.*alive").doesNotContainPattern("\n1 +alive ");
     assertThat(guests).doesNotContainPattern("web +running +laba");
     System.out.println(status + guests);
   }
