@@ -385,7 +385,10 @@ public final class DiskLeases implements AutoCloseable {
             .anyMatch(lease -> key.isOf(lease) && !lease.holders().isEmpty());
   }
 
-  /** Stops watching status files. The guests keep their leases. */
+  /**
+   * Stops watching status files. The guests keep their leases. A comparison of a guest's leases
+   * that has begun is not awaited, because it may hang on storage.
+   */
   @Override
   public void close() {
     follower.close();

@@ -141,8 +141,8 @@ final class GuestFollower implements AutoCloseable {
     void run() {
       try {
         Duration retry = FIRST_RETRY;
-        while (!closed && holder.alive()) {
-          long seen = awaitQuiet();
+        // The wait for a pause takes in the signal of close, so the flag is read after that wait.
+        for (long seen = awaitQuiet(); !closed && holder.alive(); seen = awaitQuiet()) {
           Optional<Instant> written = holder.statusWritten();
           if (reconcile()) {
             retry = FIRST_RETRY;

@@ -68,7 +68,7 @@ class InterruptedSnapshotTest {
 
   /** Replaces the daemon by one that finds this memo in the journal. */
   private DiskLeases restartWith(String found) {
-    host.leases.close();
+    host.stopLeases();
     HolderSnapshot holder = host.manager.leases().snapshot().holders().getFirst();
     host.manager.leases().remember(holder.id(), found);
     DiskLeases next = host.leases(host.cluster, config);

@@ -229,7 +229,7 @@ class SharedDirectoryTest {
   void aGuestThatHasItsLeasesInTheOldDirectoryCanBeRebooted() throws Exception {
     int pid = one.manager.leases().snapshot().holders().getFirst().process().pid();
     Guest web = new Guest(LibvirtClient.uuid("web"), "web", pid);
-    one.leases.close();
+    one.stopLeases();
     Path next = Files.createDirectory(directory.resolve("next"));
     one.cluster.close();
     LeaseholdConfig config = TestHost.config(next, new TestHost.Setting(1, true, false));

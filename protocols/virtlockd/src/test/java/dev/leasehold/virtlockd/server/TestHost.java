@@ -19,6 +19,7 @@ import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.EnginePorts;
 import dev.leasehold.engine.LeaseJournal;
 import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.guests.leases.DiskLeases;
 import dev.leasehold.lease.DeviceStorage;
 import dev.leasehold.linux.Account;
@@ -30,16 +31,19 @@ import dev.leasehold.linux.socket.SocketFile;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.SplittableRandom;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * A host with the virtlockd socket on the real ports but a {@link FastClock}, without a watchdog.
@@ -59,6 +63,9 @@ final class TestHost implements AutoCloseable {
   final DiskLeases leases;
   private final VirtlockdServer server;
   private final List<Process> guests = new ArrayList<>();
+
+  /** How many tasks the leases of guests have started that have not ended yet. */
+  private final AtomicInteger leaseTasks = new AtomicInteger();
 
   /** What may be told of the configuration. */
   record Setting(int hostId, boolean autoDiskLeases, boolean requireLease) {
@@ -94,7 +101,8 @@ final class TestHost implements AutoCloseable {
     this.world = new DiskLeases.World(tasks, processes, clock, notes);
     this.system = new LinuxHost(ports.storage(), clock, directory.resolve("state"));
     this.cluster = cluster(config);
-    this.leases = leases(cluster, config);
+    Tasks counted = new VirtualTasks(clock, tasks.failures(), this::counted);
+    this.leases = leases(cluster, new DiskLeases.World(counted, processes, clock, notes), config);
     this.socket = directory.resolve("virtlockd-sock");
     this.server =
         new VirtlockdServer(
@@ -112,6 +120,29 @@ final class TestHost implements AutoCloseable {
     leases.start();
   }
 
+  private Runnable counted(Runnable task) {
+    leaseTasks.incrementAndGet();
+    return () -> {
+      try {
+        task.run();
+      } finally {
+        leaseTasks.decrementAndGet();
+      }
+    };
+  }
+
+  /**
+   * Ends {@link #leases} as the exit of a daemon would, but keeps the engine. Closing alone lets a
+   * comparison that has begun go on, and that would change the leases of the next daemon's guests.
+   */
+  void stopLeases() {
+    leases.close();
+    Waiting.until(
+        "the end of the tasks that follow guests",
+        Duration.ofMinutes(1),
+        () -> leaseTasks.get() == 0);
+  }
+
   /** For a daemon that goes on with another configuration. */
   Cluster cluster(LeaseholdConfig config) {
     return new Cluster(
@@ -126,10 +157,14 @@ final class TestHost implements AutoCloseable {
   }
 
   DiskLeases leases(Cluster of, LeaseholdConfig config) {
+    return leases(of, world, config);
+  }
+
+  private DiskLeases leases(Cluster of, DiskLeases.World in, LeaseholdConfig config) {
     return new DiskLeases(
         manager,
         of,
-        world,
+        in,
         config,
         DiskLeases.Witness.NONE,
         (level, line) -> log.add(level + " " + line));
