@@ -14,7 +14,7 @@ import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.events.Notifier;
-import dev.leasehold.daemon.journal.ArmedTimeout;
+import dev.leasehold.daemon.journal.ArmedWatchdog;
 import dev.leasehold.daemon.journal.EventBook;
 import dev.leasehold.daemon.journal.LostJournal;
 import dev.leasehold.daemon.journal.Restart;
@@ -85,6 +85,7 @@ final class Daemon {
   private static final String SPACE = "space";
   private static final String RESTART = "restart";
   private static final String FIRE_TIMEOUT = "fire timeout";
+  private static final String WATCHDOG_DEVICE = "watchdog device";
   private static final Duration RESTART_POLL = Duration.ofSeconds(2);
   private static final Duration NEXT_TRY = Duration.ofSeconds(5);
 
@@ -207,7 +208,8 @@ final class Daemon {
       Path journal = environment.runDirectory().resolve(Restart.JOURNAL);
       Optional<String> lost = restore(journal, ports);
       Restart restart = new Restart(journal, ports, events, log::error);
-      ArmedTimeout armed = chooseFireTimeout(kept, restart);
+      ArmedWatchdog armed = chooseFireTimeout(kept, restart);
+      Optional<Problem> keptDevice = chooseDevice(restart, armed);
       Watchdogs watchdogs = new Watchdogs(options, kept, ports.clock(), log, events);
       Watchdog watchdog =
           restart.gate(watchdogs.chosen(), watchdogs, options.watchdogFireTimeout());
@@ -223,6 +225,7 @@ final class Daemon {
       HeapTrimmer.start(ports.tasks());
       Troubles known = new Troubles(events);
       known.note("settings", notApplied(manager.config().hostName()));
+      known.note(WATCHDOG_DEVICE, keptDevice.stream().toList());
       DaemonContext context =
           new DaemonContext(
               options,
@@ -288,12 +291,12 @@ final class Daemon {
   }
 
   /** Chooses the watchdog timeout that this daemon obeys, and puts it into the options. */
-  private ArmedTimeout chooseFireTimeout(KeptSockets kept, Restart restart) {
+  private ArmedWatchdog chooseFireTimeout(KeptSockets kept, Restart restart) {
     int configured = options.watchdogFireTimeout();
     int ofFiles = options.filesFireTimeout();
     boolean resumes = restart.hostName().isPresent();
-    ArmedTimeout armed =
-        ArmedTimeout.choose(
+    ArmedWatchdog armed =
+        ArmedWatchdog.choose(
             environment.runDirectory(),
             () ->
                 resumes
@@ -311,6 +314,20 @@ final class Daemon {
     options.put(DaemonOption.FILES_FIRE_TIMEOUT, ofFiles);
     options.put(DaemonOption.WATCHDOG_FIRE_TIMEOUT, armed.seconds());
     return armed;
+  }
+
+  /**
+   * Chooses the watchdog device that this daemon uses, and puts it into the options.
+   *
+   * @return a problem if that is not the configured watchdog
+   */
+  private Optional<Problem> chooseDevice(Restart restart, ArmedWatchdog armed) {
+    Optional<Problem> kept =
+        restart.isDeviceRunning()
+            ? Watchdogs.keepDevice(options, armed.device())
+            : Optional.empty();
+    options.text(DaemonOption.WATCHDOG_DEVICE).ifPresent(path -> armed.noteDevice(path, log::warn));
+    return kept;
   }
 
   /** Returns a problem if this daemon has kept the host name of the previous daemon. */

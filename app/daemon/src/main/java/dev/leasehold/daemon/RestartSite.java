@@ -7,7 +7,7 @@ import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.StoreText;
-import dev.leasehold.daemon.journal.ArmedTimeout;
+import dev.leasehold.daemon.journal.ArmedWatchdog;
 import dev.leasehold.daemon.journal.ResetKind;
 import dev.leasehold.engine.LockspaceState;
 import dev.leasehold.engine.LockspaceView;
@@ -41,7 +41,7 @@ final class RestartSite implements SelfRestart.Site {
   private final ConfigurationFiles files;
   private final OrderlyEnd end;
   private final Watchdogs watchdogs;
-  private final ArmedTimeout armed;
+  private final ArmedWatchdog armed;
   private final Supplier<List<Service>> services;
 
   /** The timeout in seconds that the watchdog device has refused; 0 for none. */
@@ -55,7 +55,7 @@ final class RestartSite implements SelfRestart.Site {
       ConfigurationFiles files,
       OrderlyEnd end,
       Watchdogs watchdogs,
-      ArmedTimeout armed,
+      ArmedWatchdog armed,
       Supplier<List<Service>> services) {
     this.context = context;
     this.files = files;
@@ -264,7 +264,7 @@ final class RestartSite implements SelfRestart.Site {
     }
   }
 
-  private record OwnRecords(Cluster cluster) implements ArmedTimeout.Publication {
+  private record OwnRecords(Cluster cluster) implements ArmedWatchdog.Publication {
     @Override
     public void publish(int seconds) throws LeaseFailure {
       cluster.publishFireTimeout(seconds);

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon;
 
+import dev.leasehold.cluster.config.Key;
+import dev.leasehold.console.report.Problem;
 import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.events.EventLog;
-import dev.leasehold.daemon.journal.ArmedTimeout;
+import dev.leasehold.daemon.journal.ArmedWatchdog;
 import dev.leasehold.daemon.journal.ResetKind;
 import dev.leasehold.daemon.journal.Restart;
 import dev.leasehold.daemon.log.DaemonLog;
@@ -33,6 +35,7 @@ import java.util.OptionalInt;
  */
 final class Watchdogs implements Restart.FormerTests {
   private static final Duration PATIENCE = Duration.ofSeconds(5);
+  private static final String USUAL_DEVICE = "/dev/watchdog";
 
   private final DaemonOptions options;
   private final DaemonLog log;
@@ -115,9 +118,30 @@ final class Watchdogs implements Restart.FormerTests {
     return guard() == ResetKind.WDMD || wdmd.armed() > 0;
   }
 
-  /** See {@link ArmedTimeout.Timer#arm}. wdmd cannot change its timeout while it has clients. */
+  /** See {@link ArmedWatchdog.Timer#arm}. wdmd cannot change its timeout while it has clients. */
   boolean arm(int seconds) throws WatchdogException {
     return !usesWdmd() && (device.isEmpty() || device.get().changeFireTimeout(seconds));
+  }
+
+  /**
+   * Makes the options name the device that the previous daemon has left running, whatever is
+   * configured by now. That device resets the host unless this daemon feeds it. The daemon does not
+   * stop it either, because other hosts count on it for the guests that run.
+   *
+   * @param noted the path of that device; empty if the previous daemon has not noted it
+   * @return a problem if the configuration is not in effect
+   */
+  static Optional<Problem> keepDevice(DaemonOptions options, Optional<String> noted) {
+    Optional<String> configured = options.text(DaemonOption.WATCHDOG_DEVICE);
+    String running = noted.or(() -> configured).orElse(USUAL_DEVICE);
+    boolean choosesDevice = options.useWatchdog() && configured.isPresent();
+    options.put(DaemonOption.WATCHDOG_OFF, "");
+    options.put(DaemonOption.WATCHDOG_DEVICE, running);
+    return choosesDevice
+        ? configured
+            .filter(path -> !path.equals(running))
+            .map(_ -> Troubles.notApplied(Key.WATCHDOG_DEVICE, running))
+        : Optional.of(Troubles.notApplied(Key.WATCHDOG, running));
   }
 
   /**

@@ -3,6 +3,7 @@ package dev.leasehold.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.console.report.Problem;
 import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.linux.socket.UnixSockets;
@@ -15,13 +16,16 @@ import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Optional;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * The timeout of a daemon that takes over guests without the note of its predecessor. The cluster
- * sets 15 s, but the watchdog has kept a longer timeout.
+ * The watchdog of a daemon that takes over guests. The cluster sets 15 s, but the running watchdog
+ * may have kept a longer timeout, or be another device than the configured one.
  */
 class WatchdogsTest {
   private static final int MESSAGE_BYTES = 176;
@@ -54,6 +58,30 @@ class WatchdogsTest {
 
     Files.writeString(facts.resolve("state"), "active\n");
     assertThat(runningFireTimeout()).isEqualTo(90);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    // watchdog off, configured device, noted device, device in effect, key that is not in effect
+    "'',   /dev/w0, /dev/w0, /dev/w0,       ",
+    "'',   /dev/w1, /dev/w0, /dev/w0,       watchdog_device",
+    "none, '',      /dev/w0, /dev/w0,       watchdog",
+    "none, /dev/w0, /dev/w0, /dev/w0,       watchdog",
+    "'',   '',      /dev/w0, /dev/w0,       watchdog",
+    "'',   /dev/w1,        , /dev/w1,       ",
+    "none, '',             , /dev/watchdog, watchdog",
+  })
+  void aRunningDeviceIsKeptWhateverIsConfigured(
+      String off, String configured, String noted, String kept, String key) {
+    options.put(DaemonOption.WATCHDOG_OFF, off);
+    options.put(DaemonOption.WATCHDOG_DEVICE, configured);
+
+    Optional<Problem> problem = Watchdogs.keepDevice(options, Optional.ofNullable(noted));
+
+    assertThat(options.useWatchdog()).isTrue();
+    assertThat(options.text(DaemonOption.WATCHDOG_DEVICE)).hasValue(kept);
+    assertThat(problem.map(it -> it.get(Problem.Field.SETTINGS)))
+        .isEqualTo(Optional.ofNullable(key));
   }
 
   @Test

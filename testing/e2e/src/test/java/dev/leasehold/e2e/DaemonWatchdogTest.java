@@ -155,7 +155,10 @@ class DaemonWatchdogTest {
     }
   }
 
-  /** A plain file stands in for the device: strace answers its ioctls in the kernel's place. */
+  /**
+   * A plain file stands in for the device: strace answers its ioctls in the kernel's place. The
+   * second daemon is configured without a watchdog, but must feed the device that runs.
+   */
   @Test
   void theDeviceItselfIsFedAndStoppedOnlyByLeavingInOrder() throws Exception {
     Path strace = Needs.program("strace");
@@ -177,10 +180,30 @@ class DaemonWatchdogTest {
               "-e",
               "inject=ioctl:retval=0:poke_exit=@arg3=3c000000");
       Files.writeString(box.sanlockConf(), "watchdog_device = " + device + "\n");
-      Cli daemon = box.daemon(traced, 5, 3, "-w", "1");
+      Cli first = box.daemon(traced, 5, 10, "-w", "1");
       assertThat(watchdog(box, "joined"))
           .containsEntry("protects", true)
           .containsEntry("armed", 1L);
+      ProcessHandle.of(first.pid())
+          .orElseThrow()
+          .children()
+          .forEach(ProcessHandle::destroyForcibly);
+      first.code();
+
+      Files.writeString(box.sanlockConf(), "");
+      Cli daemon = box.daemonWithoutJoin(traced, "-w", "0");
+      assertThat(watchdog(box, "joined"))
+          .containsEntry("protects", true)
+          .containsEntry("armed", 1L);
+      String dir = box.leases().toString();
+      assertThat(
+              box.pollUntil(
+                  out -> out.contains("setting_not_applied"),
+                  "status",
+                  "--json",
+                  "--lease-dir",
+                  dir))
+          .contains("the new watchdog is not in effect, and the daemon still uses " + device);
       long before = calls(trace, "WDIOC_KEEPALIVE");
       daemon.await("being fed", () -> calls(trace, "WDIOC_KEEPALIVE") > before);
       assertThat(Files.readString(device)).as("the ordered stop").isEmpty();

@@ -154,12 +154,7 @@ final class Sandbox implements AutoCloseable {
    * @param options of the daemon
    */
   Cli daemon(List<String> by, long hostId, int ioTimeout, String... options) throws Exception {
-    Account us = Account.current();
-    Files.createDirectories(directory.resolve("sanlock-" + machine));
-    List<String> line = new ArrayList<>(List.of("sanlock", "daemon", "-D", "-L", "-1", "-S", "-1"));
-    line.addAll(List.of("-l", "0", "-U", "" + us.uid(), "-G", "" + us.gid()));
-    line.addAll(Arrays.asList(options));
-    Cli daemon = add(Cli.start(this, by, line)).awaitErr("ready");
+    Cli daemon = daemonWithoutJoin(by, options);
     WireDisk location = WireDisk.of(lockspace().toString(), 0);
     SanlockClient.at(sanlockSocket())
         .ask(
@@ -170,6 +165,16 @@ final class Sandbox implements AutoCloseable {
             List.of(new WireLockspace(NAME, hostId, 0, location)));
     daemon.await("the note of the join", this::isJoinNoted);
     return daemon;
+  }
+
+  /** Starts a daemon, which only resumes the lockspaces of the previous daemon. */
+  Cli daemonWithoutJoin(List<String> by, String... options) throws Exception {
+    Account us = Account.current();
+    Files.createDirectories(directory.resolve("sanlock-" + machine));
+    List<String> line = new ArrayList<>(List.of("sanlock", "daemon", "-D", "-L", "-1", "-S", "-1"));
+    line.addAll(List.of("-l", "0", "-U", "" + us.uid(), "-G", "" + us.gid()));
+    line.addAll(Arrays.asList(options));
+    return add(Cli.start(this, by, line)).awaitErr("ready");
   }
 
   private boolean isJoinNoted() {

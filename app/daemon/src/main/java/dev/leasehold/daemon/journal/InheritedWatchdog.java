@@ -32,15 +32,18 @@ final class InheritedWatchdog implements Watchdog {
   private final Map<String, ResetKind> guards = new HashMap<>();
   private final Map<String, Test> former = new HashMap<>();
   private final Map<String, FileRights> rights = new HashMap<>();
+  private final Map<String, Deadline> deadlines = new HashMap<>();
 
   /**
    * The names of the watchdog tests of lockspaces whose guests may run without a watchdog. A name
-   * stays here until its test is armed, because a test that is only open never expires, or until
-   * nobody uses the lockspace any more.
+   * stays here until its test is armed in time, because a test that is only open never expires, or
+   * until nobody uses the lockspace any more.
    */
   private final Set<String> unarmed = ConcurrentHashMap.newKeySet();
 
   private OptionalLong reset = OptionalLong.empty();
+
+  private record Deadline(long renewalSeconds, long expireSeconds) {}
 
   /**
    * @param guard tells which kind of watchdog is in use now
@@ -66,10 +69,23 @@ final class InheritedWatchdog implements Watchdog {
 
   /**
    * Notes a lockspace for which the previous daemon has left no armed watchdog test. Its guests run
-   * unguarded until this daemon arms the test, which takes long if the storage hangs.
+   * unguarded until this daemon arms the test.
    */
   void inheritUnguarded(LockspaceSpec lockspace) {
     unarmed.add(lockspace.watchdogTest());
+  }
+
+  /**
+   * Has {@link #resume} arm the test of a lockspace, without waiting for the storage, which may
+   * never answer. A test that is only open has the watchdog fed, so it would call off a reset that
+   * is due.
+   *
+   * @param renewalSeconds the last renewal of the lockspace, by CLOCK_MONOTONIC
+   * @param expireSeconds the expiry of its leases, by CLOCK_MONOTONIC
+   */
+  synchronized void armAtResumption(
+      LockspaceSpec lockspace, long renewalSeconds, long expireSeconds) {
+    deadlines.put(lockspace.watchdogTest(), new Deadline(renewalSeconds, expireSeconds));
   }
 
   /**
@@ -90,15 +106,16 @@ final class InheritedWatchdog implements Watchdog {
 
   /**
    * Returns the kind of watchdog that guards a lockspace. The result is NONE while the watchdog
-   * test of the lockspace is not armed. If that test was opened late, the result is the kind of
-   * watchdog that the daemon uses now.
+   * test of the lockspace is not armed, or another program has the device. If that test was opened
+   * late, the result is the kind of watchdog that the daemon uses now.
    */
   synchronized ResetKind guard(LockspaceSpec lockspace) {
     if (unarmed.contains(lockspace.watchdogTest())) {
       return ResetKind.NONE;
     }
     ResetKind known = guards.getOrDefault(lockspace.watchdogTest(), ResetKind.NONE);
-    return known == ResetKind.NONE ? guard.get() : known;
+    ResetKind kind = known == ResetKind.NONE ? guard.get() : known;
+    return kind == ResetKind.DEVICE && !watchdog.protects() ? ResetKind.NONE : kind;
   }
 
   /**
@@ -157,18 +174,30 @@ final class InheritedWatchdog implements Watchdog {
   @Override
   public Test resume(String name) throws WatchdogException {
     remember(name);
-    Optional<Test> test;
+    Optional<Test> inherited;
+    Optional<Deadline> deadline;
     synchronized (this) {
-      test = Optional.ofNullable(former.remove(name));
+      inherited = Optional.ofNullable(former.remove(name));
+      deadline = Optional.ofNullable(deadlines.remove(name));
     }
     try {
-      return new FormerTest(name, test.isPresent() ? test.get() : open(name));
+      Test test = inherited.isPresent() ? inherited.get() : open(name);
+      deadline.ifPresent(it -> arm(test, it));
+      return new FormerTest(name, test);
     } catch (WatchdogException e) {
       // Resume without a watchdog: otherwise the running guests would lose their leases.
       onProtectionChange.accept(
           false, "NO WATCHDOG, since the configured one cannot be used: " + e.getMessage());
       unarmed.add(name);
       return new TrackedTest(name, new LateTest(() -> openIfPossible(name)));
+    }
+  }
+
+  private static void arm(Test test, Deadline deadline) {
+    try {
+      test.live(deadline.renewalSeconds(), deadline.expireSeconds());
+    } catch (WatchdogException e) {
+      // The lockspace stays unarmed. Each renewal tries again, and reports its failure.
     }
   }
 
@@ -201,7 +230,9 @@ final class InheritedWatchdog implements Watchdog {
     @Override
     public void live(long renewalSeconds, long expireSeconds) throws WatchdogException {
       test.live(renewalSeconds, expireSeconds);
-      if (!(test instanceof LateTest late && late.isPending())) {
+      // A test that is armed after its expiry resets the host later than other hosts expect.
+      boolean isInTime = clock.monotonicSeconds() < expireSeconds;
+      if (isInTime && !(test instanceof LateTest late && late.isPending())) {
         unarmed.remove(name);
       }
     }

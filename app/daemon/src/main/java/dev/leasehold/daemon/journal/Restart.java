@@ -111,6 +111,15 @@ public final class Restart {
     return before.map(JournalText.Content::left);
   }
 
+  /** Whether the previous daemon has left the timer of its watchdog device running. */
+  public boolean isDeviceRunning() {
+    return joined().stream().anyMatch(space -> guard(space) == ResetKind.DEVICE);
+  }
+
+  private ResetKind guard(Resumption.Joined space) {
+    return before.orElseThrow().guards().getOrDefault(name(space), ResetKind.NONE);
+  }
+
   /**
    * Wraps the watchdog so that it continues the previous daemon's watchdog tests.
    *
@@ -121,7 +130,7 @@ public final class Restart {
         new InheritedWatchdog(watchdog, tests::guard, ports.clock(), events::watchdog);
     journal = Optional.of(new DaemonJournal(file, ports.processes().self(), made, said));
     for (Resumption.Joined space : joined()) {
-      ResetKind guard = before.orElseThrow().guards().getOrDefault(name(space), ResetKind.NONE);
+      ResetKind guard = guard(space);
       String test = space.spec().watchdogTest();
       long expires = space.expirySeconds(ports.clock());
       // For a lost lockspace the device's last deadline is unknown, so the device is not
@@ -135,10 +144,15 @@ public final class Restart {
       if (found.isEmpty() && guard == ResetKind.WDMD) {
         made.lost(expires + fireTimeout);
         events.add(EventName.RESET_COMING, name(space), resetComing(space, fireTimeout));
-      } else if (found.isEmpty() || guard == ResetKind.NONE) {
-        // An inherited connection to wdmd proves nothing if the journal names no watchdog, because
-        // the previous daemon may have opened that connection without ever arming it.
+      }
+      // A lost connection to wdmd proves no reset, because wdmd itself may have ended. An inherited
+      // connection proves nothing if the journal names no watchdog, because the previous daemon may
+      // have opened that connection without ever arming it.
+      if (found.isEmpty() || guard == ResetKind.NONE) {
         made.inheritUnguarded(space.spec());
+        if (!before.orElseThrow().left().resources().holdersIn(name(space)).isEmpty()) {
+          made.armAtResumption(space.spec(), space.renewed().timestamp(), fed);
+        }
       }
     }
     return made;

@@ -83,7 +83,7 @@ class BooksFuzzTest {
   @Test
   void armedTimeout() throws IOException {
     String name = "leasehold.watchdog";
-    assertThat(ArmedTimeout.choose(directory, () -> 30, 30, false, _ -> {}).seconds())
+    assertThat(ArmedWatchdog.choose(directory, () -> 30, 30, false, _ -> {}).seconds())
         .isEqualTo(30);
     Fuzzer.record(
         "armed timeout",
@@ -92,7 +92,7 @@ class BooksFuzzTest {
         input -> {
           write(name, input);
           var _ =
-              new Timing(10, ArmedTimeout.choose(directory, () -> 60, 60, true, _ -> {}).seconds())
+              new Timing(10, ArmedWatchdog.choose(directory, () -> 60, 60, true, _ -> {}).seconds())
                   .deadFrom(0, 0);
         });
   }

@@ -21,10 +21,14 @@ import org.junit.jupiter.api.Test;
 class InheritedWatchdogTest {
   private static final LockspaceSpec FIRST = LockspaceSpec.of("A", 1, "/a");
   private static final LockspaceSpec SECOND = LockspaceSpec.of("B", 1, "/b");
+  private static final long HOUR = 3600;
 
+  private final long now = HostPorts.clock().monotonicSeconds();
+  private final List<Long> expiries = new ArrayList<>();
   private final List<Boolean> told = new ArrayList<>();
   private boolean exists = true;
   private boolean refuses;
+  private boolean isTaken;
   private boolean answers = true;
 
   /** A watchdog test that fails while the watchdog does not answer. */
@@ -32,6 +36,7 @@ class InheritedWatchdogTest {
     @Override
     public void live(long renewalSeconds, long expireSeconds) throws WatchdogException {
       requireAnswer();
+      expiries.add(expireSeconds);
     }
 
     @Override
@@ -53,7 +58,7 @@ class InheritedWatchdogTest {
   private final class Device implements Watchdog {
     @Override
     public boolean protects() {
-      return exists;
+      return exists && !isTaken;
     }
 
     @Override
@@ -82,12 +87,12 @@ class InheritedWatchdogTest {
   void aWatchdogThatRefusesAResumedLockspaceProtectsOnlyOnceItAcceptsIt() throws Exception {
     refuses = true;
     try (Watchdog.Test test = watchdog.resume(FIRST.watchdogTest())) {
-      test.live(1, 81);
+      test.live(now, now + HOUR);
       assertThat(watchdog.protects()).isFalse();
       assertThat(watchdog.guard(FIRST)).as("for the next daemon").isEqualTo(ResetKind.NONE);
 
       refuses = false;
-      test.live(21, 101);
+      test.live(now, now + HOUR);
       assertThat(watchdog.protects()).isTrue();
       assertThat(watchdog.guard(FIRST)).isEqualTo(ResetKind.DEVICE);
       assertThat(told).containsExactly(false, true);
@@ -105,14 +110,35 @@ class InheritedWatchdogTest {
     watchdog.inheritUnguarded(SECOND);
     try (Watchdog.Test first = watchdog.resume(FIRST.watchdogTest());
         Watchdog.Test second = watchdog.resume(SECOND.watchdogTest())) {
-      first.live(1, 81);
+      first.live(now, now + HOUR);
       assertThat(watchdog.protects()).isFalse();
       assertThat(watchdog.guard(FIRST)).isEqualTo(ResetKind.DEVICE);
       assertThat(watchdog.guard(SECOND)).as("for the next daemon").isEqualTo(ResetKind.NONE);
 
-      second.live(1, 81);
+      second.live(now, now + HOUR);
       assertThat(watchdog.protects()).isTrue();
     }
+  }
+
+  /** The host is still reset, but later than the other hosts would expect of a watchdog. */
+  @Test
+  void aTestThatIsArmedAfterItsExpiryDoesNotProtect() throws Exception {
+    watchdog.inheritUnguarded(FIRST);
+    watchdog.armAtResumption(FIRST, now - 80, now);
+    try (Watchdog.Test _ = watchdog.resume(FIRST.watchdogTest())) {
+      assertThat(expiries).containsExactly(now);
+      assertThat(watchdog.protects()).isFalse();
+    }
+  }
+
+  /** The next daemon would not try to open the device while a test is about to expire. */
+  @Test
+  void theJournalDoesNotNameADeviceThatAnotherProgramHasTaken() {
+    watchdog.keep(FIRST, ResetKind.DEVICE, new OpenTest());
+    assertThat(watchdog.guard(FIRST)).isEqualTo(ResetKind.DEVICE);
+
+    isTaken = true;
+    assertThat(watchdog.guard(FIRST)).isEqualTo(ResetKind.NONE);
   }
 
   @Test
@@ -131,14 +157,14 @@ class InheritedWatchdogTest {
   void aLateWatchdogThatOpensATestButDoesNotArmItDoesNotProtect() throws Exception {
     exists = false;
     try (Watchdog.Test test = watchdog.open(FIRST.watchdogTest())) {
-      test.live(1, 81);
+      test.live(now, now + HOUR);
       exists = true;
       answers = false;
-      assertThatThrownBy(() -> test.live(21, 101)).isInstanceOf(WatchdogException.class);
+      assertThatThrownBy(() -> test.live(now, now + HOUR)).isInstanceOf(WatchdogException.class);
       assertThat(watchdog.protects()).isFalse();
 
       answers = true;
-      test.live(41, 121);
+      test.live(now, now + HOUR);
       assertThat(watchdog.protects()).isTrue();
     }
   }
@@ -160,7 +186,7 @@ class InheritedWatchdogTest {
     try (Watchdog.Test first = watchdog.open(FIRST.watchdogTest())) {
       try (Watchdog.Test _ = watchdog.open(SECOND.watchdogTest())) {
         exists = true;
-        first.live(1, 81);
+        first.live(now, now + HOUR);
         assertThat(watchdog.protects()).isFalse();
         assertThat(watchdog.guard(FIRST)).isEqualTo(ResetKind.DEVICE);
         assertThat(watchdog.guard(SECOND)).isEqualTo(ResetKind.NONE);

@@ -46,6 +46,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** What becomes of the holders of a daemon that was killed, and that the next cannot go on with. */
 @Order(1)
@@ -123,6 +125,26 @@ class RestartTest {
   /** What a daemon has left that had a lease in LS for a process, and lost it. */
   private Path journal(String bootId, long renewed, ProcessId holder, Optional<KillPath> killPath)
       throws IOException {
+    return journal(bootId, space(renewed, 1, true), ResetKind.NONE, holder, killPath);
+  }
+
+  private Resumption.Joined space(long renewed, int ioTimeout, boolean isLost) {
+    return new Resumption.Joined(
+        new LockspaceSpec(LS, 1, dir.resolve("ls").toString(), 0),
+        JoinOptions.DEFAULT.withIoTimeout(ioTimeout),
+        new DeltaHold(MEMBER, renewed, renewed * 1_000_000_000L),
+        isLost,
+        false,
+        false);
+  }
+
+  private Path journal(
+      String bootId,
+      Resumption.Joined space,
+      ResetKind guard,
+      ProcessId holder,
+      Optional<KillPath> killPath)
+      throws IOException {
     HolderSnapshot registered =
         new HolderSnapshot(
             new HolderId(3),
@@ -135,14 +157,6 @@ class RestartTest {
             false,
             0,
             "");
-    Resumption.Joined space =
-        new Resumption.Joined(
-            new LockspaceSpec(LS, 1, dir.resolve("ls").toString(), 0),
-            JoinOptions.DEFAULT.withIoTimeout(1),
-            new DeltaHold(MEMBER, renewed, renewed * 1_000_000_000L),
-            true,
-            false,
-            false);
     LeaseSnapshot lease =
         new LeaseSnapshot(
             ResourceLocation.of(ResourceId.of("LS", "disk"), DiskLocation.of("/none")),
@@ -158,7 +172,7 @@ class RestartTest {
     new JournalFile(file)
         .replace(
             JournalText.program(bootId, new ProcessId(1, 2), Name.of("kvm1"))
-                + JournalText.lockspace(space, ResetKind.NONE, Optional.empty())
+                + JournalText.lockspace(space, guard, Optional.empty())
                 + JournalText.holder(registered)
                 + JournalText.lease(lease));
     return file;
@@ -192,24 +206,59 @@ class RestartTest {
     return ports.processes().bootId();
   }
 
-  /** The previous daemon had connected to wdmd, but its storage hung before it armed the test. */
-  @Test
-  void anInheritedConnectionToWdmdProtectsOnlyOnceItIsArmed() throws Exception {
-    Path journal = journal(boot(), now(), id(stubborn()), Optional.empty());
-    EventLog events = new EventLog(ports.clock(), (_, line) -> said.add(line));
-    RunningWdmd wdmd = new RunningWdmd();
-    Watchdog watchdog = new Restart(journal, ports, events, said::add).gate(wdmd, wdmd, 60);
+  /**
+   * With NONE, the previous daemon had not armed its connection to wdmd, or the journal was
+   * rebuilt. With WDMD and no connection, wdmd itself may have ended. No renewal follows, as if the
+   * storage hung.
+   */
+  @ParameterizedTest
+  @CsvSource({"NONE, true", "NONE, false", "WDMD, false"})
+  void aTestThatMayBeUnarmedIsArmedForTheHoldersWhenItIsResumed(
+      ResetKind guard, boolean isHandedOver) throws Exception {
+    long renewed = ports.clock().monotonicSeconds();
+    Resumption.Joined space = space(renewed, 100, false);
+    RunningWdmd wdmd = new RunningWdmd(isHandedOver);
+    Watchdog watchdog = gate(journal(boot(), space, guard, id(stubborn()), Optional.empty()), wdmd);
     assertThat(watchdog.protects()).isFalse();
 
-    LockspaceSpec spec = new LockspaceSpec(LS, 1, dir.resolve("ls").toString(), 0);
-    try (Watchdog.Test test = watchdog.resume(spec.watchdogTest())) {
-      test.live(1, 81);
+    try (Watchdog.Test _ = watchdog.resume(space.spec().watchdogTest())) {
+      assertThat(wdmd.expiries).containsExactly(renewed + 800);
       assertThat(watchdog.protects()).isTrue();
     }
   }
 
-  /** A wdmd that has a connection of the previous daemon for each lockspace. */
+  @Test
+  void aLostLockspaceWithoutHoldersArmsNoWatchdog() throws Exception {
+    Resumption.Joined space = space(now() - 8, 1, true);
+    Path journal = dir.resolve("journal");
+    new JournalFile(journal)
+        .replace(
+            JournalText.program(boot(), new ProcessId(1, 2), Name.of("kvm1"))
+                + JournalText.lockspace(space, ResetKind.NONE, Optional.empty()));
+    RunningWdmd wdmd = new RunningWdmd(false);
+
+    try (Watchdog.Test _ = gate(journal, wdmd).resume(space.spec().watchdogTest())) {
+      assertThat(wdmd.expiries).isEmpty();
+    }
+  }
+
+  private Watchdog gate(Path journal, RunningWdmd wdmd) throws IOException {
+    EventLog events = new EventLog(ports.clock(), (_, line) -> said.add(line));
+    return new Restart(journal, ports, events, said::add).gate(wdmd, wdmd, 60);
+  }
+
+  /** A wdmd that notes the expiries with which its tests are armed. */
   private static final class RunningWdmd implements Watchdog, Restart.FormerTests {
+    private final List<Long> expiries = new ArrayList<>();
+    private final boolean isHandedOver;
+
+    /**
+     * @param isHandedOver whether the next daemon gets the previous daemon's connections
+     */
+    RunningWdmd(boolean isHandedOver) {
+      this.isHandedOver = isHandedOver;
+    }
+
     @Override
     public boolean protects() {
       return true;
@@ -222,7 +271,18 @@ class RestartTest {
 
     @Override
     public Watchdog.Test open(String name) {
-      return Watchdog.Unarmed.INSTANCE;
+      return new Watchdog.Test() {
+        @Override
+        public void live(long renewalSeconds, long expireSeconds) {
+          expiries.add(expireSeconds);
+        }
+
+        @Override
+        public void clear() {}
+
+        @Override
+        public void close() {}
+      };
     }
 
     @Override
@@ -232,7 +292,7 @@ class RestartTest {
 
     @Override
     public Optional<Watchdog.Test> ofWdmd(String name) {
-      return Optional.of(open(name));
+      return Optional.of(open(name)).filter(_ -> isHandedOver);
     }
 
     @Override

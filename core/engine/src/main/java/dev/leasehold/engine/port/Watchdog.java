@@ -25,7 +25,8 @@ public interface Watchdog {
   }
 
   /**
-   * Stops what this object has started. Called at a clean exit, when no lockspace is joined.
+   * Stops what this object has started. Called at a clean exit. An armed test keeps running, for
+   * the next process to resume.
    *
    * @return what an administrator must know; empty if nothing happens to the host
    */

@@ -179,7 +179,9 @@ public final class DirectWatchdog implements Watchdog {
 
   @Override
   public synchronized Optional<String> end() {
-    if (tests.isEmpty()) {
+    // The test of an unfinished join guards nobody, and the next process does not resume it.
+    if (armed() == 0) {
+      tests.clear();
       stopped();
     }
     return idle.map(

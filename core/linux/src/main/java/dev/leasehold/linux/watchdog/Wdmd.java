@@ -127,6 +127,7 @@ public final class Wdmd implements Watchdog {
   public Test inherited(StreamConnection connection, String name, String kept) {
     WdmdTest test = new WdmdTest(connection, name, kept);
     test.registered = true;
+    test.mayLackRefcount = true;
     test.live = true;
     armed.incrementAndGet();
     test.unread = MOST_UNREAD;
@@ -224,6 +225,10 @@ public final class Wdmd implements Watchdog {
     private int unanswered;
     private int unread;
     private boolean registered;
+
+    /** The previous process may have ended before it registered this inherited connection. */
+    private boolean mayLackRefcount;
+
     private boolean live;
     private boolean closed;
 
@@ -275,6 +280,8 @@ public final class Wdmd implements Watchdog {
       try {
         if (!registered) {
           register();
+        } else if (mayLackRefcount) {
+          setRefcount(); // A repetition is harmless (docs/spec/handover.md 1).
         }
         send(WdmdMessage.live(renewalSeconds, expireSeconds));
         if (!live) {
@@ -287,9 +294,14 @@ public final class Wdmd implements Watchdog {
       }
     }
 
-    private void register() throws IOException, WatchdogException {
+    private void setRefcount() throws IOException {
       send(WdmdMessage.register(name));
       send(WdmdMessage.of(WdmdMessage.REFCOUNT_SET));
+      mayLackRefcount = false;
+    }
+
+    private void register() throws IOException, WatchdogException {
+      setRefcount();
       ask();
       requireOurs(lastAnswer());
       registered = true;

@@ -274,6 +274,28 @@ class DirectWatchdogTest {
     assertThat(done).containsExactly("open", "timeout 60", "disarm");
   }
 
+  /** The next daemon opens the device only once the storage answers, which may be too late. */
+  @Test
+  void anExitDuringAJoinStopsTheDevice() throws Exception {
+    DirectWatchdog watchdog = watchdog();
+    Watchdog.Test test = watchdog.open("sanlock_A:1");
+
+    assertThat(watchdog.end()).isEmpty();
+    assertThat(watchdog.step()).isFalse();
+    assertThat(done).containsExactly("open", "timeout 60", "disarm");
+    assertThatThrownBy(() -> test.live(now.get(), now.get() + FAIL))
+        .isInstanceOf(Watchdog.WatchdogException.class);
+  }
+
+  @Test
+  void anExitLeavesTheDeviceRunningForAnArmedTest() throws Exception {
+    DirectWatchdog watchdog = watchdog();
+    watchdog.open("sanlock_A:1").live(now.get(), now.get() + FAIL);
+
+    assertThat(watchdog.end()).isEmpty();
+    assertThat(done).containsExactly("open", "timeout 60");
+  }
+
   @Test
   void oneThatCannotBeStoppedIsPingedOn() throws Exception {
     stoppable = false;

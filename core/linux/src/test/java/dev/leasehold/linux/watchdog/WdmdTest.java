@@ -166,6 +166,19 @@ class WdmdTest {
     assertThat(ended.await(300, TimeUnit.SECONDS)).isTrue();
   }
 
+  /** Without a refcount, wdmd obeys SIGTERM and disarms the device although a test is running. */
+  @Test
+  void anInheritedConnectionThatWasNeverArmedGetsItsRefcount() throws Exception {
+    Path socket = wdmd(60, false);
+    StreamConnection connection = sockets.connect(socket, Duration.ofSeconds(10));
+    Watchdog.Test test = new Wdmd(sockets, socket, 60).inherited(connection, "LS:1");
+    test.live(10, 90);
+    test.live(30, 110);
+    test.close();
+    assertThat(ended.await(300, TimeUnit.SECONDS)).isTrue();
+    assertThat(commands()).containsExactly(1, 2, 4, 4);
+  }
+
   @Test
   void anotherFireTimeoutIsRefused() throws Exception {
     Wdmd wdmd = new Wdmd(sockets, wdmd(30, false), 60);

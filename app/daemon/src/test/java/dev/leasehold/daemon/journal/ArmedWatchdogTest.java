@@ -26,7 +26,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * Changes the timeout of the real adapter of a watchdog device, on a host whose daemons are killed
  * at each step. After each step the published timeout must be at least the armed one.
  */
-class ArmedTimeoutTest {
+class ArmedWatchdogTest {
   @TempDir private Path directory;
 
   private final List<Watchdog.Test> tests = new ArrayList<>();
@@ -77,12 +77,12 @@ class ArmedTimeoutTest {
   }
 
   /** A daemon that starts in the order of the real one. */
-  private final class HostDaemon implements ArmedTimeout.Publication {
-    private final ArmedTimeout timeout;
+  private final class HostDaemon implements ArmedWatchdog.Publication {
+    private final ArmedWatchdog timeout;
     private final DirectWatchdog watchdog;
 
     HostDaemon(int configured, boolean resumes) {
-      timeout = ArmedTimeout.choose(directory, () -> configured, 60, resumes, _ -> {});
+      timeout = ArmedWatchdog.choose(directory, () -> configured, 60, resumes, _ -> {});
       LinuxClock clock = new LinuxClock();
       watchdog = new DirectWatchdog(Device::new, clock, timeout.seconds(), _ -> {}, (_, _) -> {});
       if (!resumes) {
@@ -184,10 +184,20 @@ class ArmedTimeoutTest {
   }
 
   @Test
-  void anEditedFileDoesNotChangeTheTimeoutToWhichAHostReturns() {
-    var _ = ArmedTimeout.choose(directory, () -> 15, 60, false, _ -> {});
+  void theDeviceStaysNotedWhenTheTimeoutChanges() throws Exception {
+    HostDaemon daemon = new HostDaemon(60, false);
+    daemon.timeout.noteDevice("/dev/watchdog1", _ -> {});
+    daemon.change(15);
 
-    assertThat(ArmedTimeout.choose(directory, () -> 15, 150, true, _ -> {}).ofFiles())
+    assertThat(ArmedWatchdog.choose(directory, () -> 15, 60, true, _ -> {}).device())
+        .hasValue("/dev/watchdog1");
+  }
+
+  @Test
+  void anEditedFileDoesNotChangeTheTimeoutToWhichAHostReturns() {
+    var _ = ArmedWatchdog.choose(directory, () -> 15, 60, false, _ -> {});
+
+    assertThat(ArmedWatchdog.choose(directory, () -> 15, 150, true, _ -> {}).ofFiles())
         .isEqualTo(60);
   }
 }

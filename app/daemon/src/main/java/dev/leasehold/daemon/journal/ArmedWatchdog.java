@@ -15,20 +15,22 @@ import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 
 /**
- * The fire timeout with which this host's watchdog is armed. It is noted in the run directory, and
- * a daemon that takes over running guests obeys the noted timeout, whatever is configured by now.
- * So only {@link #change} gives a host with guests another timeout. Not thread-safe.
+ * The device and the fire timeout with which this host's watchdog is armed. Both are noted in the
+ * run directory, and a daemon that takes over running guests obeys the note, whatever is configured
+ * by now. So only {@link #change} gives a host with guests another timeout. Not thread-safe.
  */
-public final class ArmedTimeout {
+public final class ArmedWatchdog {
   private static final String FILE = "leasehold.watchdog";
   private static final RecordKind KIND = new RecordKind("armed-timeout", 1);
   private static final String SECONDS = "seconds";
   private static final String OF_FILES = "of_files";
-  private static final int MOST_BYTES = 1024;
+  private static final String DEVICE = "device";
+  private static final int MOST_BYTES = 16384;
 
   private final Records records;
   private final int seconds;
   private final int ofFiles;
+  private Optional<String> device = Optional.empty();
 
   /** The port to this host's records in the stores. */
   public interface Publication {
@@ -54,7 +56,7 @@ public final class ArmedTimeout {
     boolean arm(int seconds) throws WatchdogException;
   }
 
-  private ArmedTimeout(Records records, int seconds, int ofFiles) {
+  private ArmedWatchdog(Records records, int seconds, int ofFiles) {
     this.records = records;
     this.seconds = seconds;
     this.ofFiles = ofFiles;
@@ -70,7 +72,7 @@ public final class ArmedTimeout {
    * @param resumes whether this daemon resumes lockspaces of the previous daemon
    * @param warning takes lines for the log
    */
-  public static ArmedTimeout choose(
+  public static ArmedWatchdog choose(
       Path directory,
       IntSupplier withoutNote,
       int ofFiles,
@@ -86,13 +88,15 @@ public final class ArmedTimeout {
         if (armed < 0 || usual < 0) {
           throw new DamagedRecordException("its timeout is negative");
         }
-        return new ArmedTimeout(records, armed, usual);
+        ArmedWatchdog noted = new ArmedWatchdog(records, armed, usual);
+        noted.device = before.get().find(DEVICE);
+        return noted;
       }
     } catch (IOException e) {
       warning.accept(unusable(records, e));
-      return new ArmedTimeout(records, withoutNote.getAsInt(), ofFiles);
+      return new ArmedWatchdog(records, withoutNote.getAsInt(), ofFiles);
     }
-    ArmedTimeout fresh = new ArmedTimeout(records, withoutNote.getAsInt(), ofFiles);
+    ArmedWatchdog fresh = new ArmedWatchdog(records, withoutNote.getAsInt(), ofFiles);
     try {
       records.remove(FILE); // so that a failed write leaves no older timeout behind
       fresh.note(fresh.seconds);
@@ -103,12 +107,36 @@ public final class ArmedTimeout {
   }
 
   private static String unusable(Records records, IOException cause) {
-    return "%s cannot be used: %s; do not change watchdog_fire_timeout while this host has guests"
+    return ("%s cannot be used: %s; do not change watchdog_fire_timeout or watchdog_device while"
+            + " this host has guests")
         .formatted(records.describe(FILE), cause.getMessage());
   }
 
   private void note(int armed) throws IOException {
-    records.replace(FILE, KIND.encode(new Fields().put(SECONDS, armed).put(OF_FILES, ofFiles)));
+    Fields fields = new Fields().put(SECONDS, armed).put(OF_FILES, ofFiles);
+    device.ifPresent(path -> fields.put(DEVICE, path));
+    records.replace(FILE, KIND.encode(fields));
+  }
+
+  /** The path of the noted watchdog device; empty if none is noted, as by version 0.2.0. */
+  public Optional<String> device() {
+    return device;
+  }
+
+  /**
+   * Notes the watchdog device of this daemon. Call this before the device is opened.
+   *
+   * @param warning takes a line for the log if the note cannot be written
+   */
+  public void noteDevice(String path, Consumer<String> warning) {
+    if (device.filter(path::equals).isEmpty()) {
+      device = Optional.of(path);
+      try {
+        note(seconds);
+      } catch (IOException e) {
+        warning.accept(unusable(records, e));
+      }
+    }
   }
 
   /** The timeout that this daemon obeys, in seconds. */
