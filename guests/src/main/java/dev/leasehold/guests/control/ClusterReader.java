@@ -96,12 +96,7 @@ final class ClusterReader {
     // A large cluster keeps its costly forecast for as long as it keeps the offers, unless a guest
     // or a policy has changed.
     ClusterSnapshot.Forecast forecast =
-        same.filter(
-                it ->
-                    !isUrgent
-                        && !areOffersDue
-                        && it.facts().records().equals(records)
-                        && it.facts().policies().equals(policies))
+        same.filter(it -> !isUrgent && !areOffersDue && facts.hasSameGuestsAndPolicies(it.facts()))
             .map(ClusterSnapshot::forecast)
             .orElseGet(() -> new ClusterSnapshot.Forecast(facts));
     last =

@@ -39,6 +39,14 @@ public record FailoverFacts(
             .thenComparing(Comparator.naturalOrder()));
   }
 
+  /** Whether no guest and no policy has changed since earlier facts, and no pause has ended. */
+  public boolean hasSameGuestsAndPolicies(FailoverFacts earlier) {
+    return records.equals(earlier.records)
+        && policies.equals(earlier.policies)
+        && policies.values().stream()
+            .allMatch(it -> it.pauseAt(now).equals(it.pauseAt(earlier.now)));
+  }
+
   /** Returns the policy of a machine. */
   public Policy policyOf(String machine) {
     return policies.getOrDefault(machine, Policy.USUAL);

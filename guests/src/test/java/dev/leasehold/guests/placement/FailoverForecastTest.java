@@ -79,6 +79,31 @@ class FailoverForecastTest {
         .findings().stream().map(it -> it.level() + " " + it.words()).toList();
   }
 
+  private FailoverFacts copyAfter(long seconds) {
+    return new FailoverFacts(
+        List.copyOf(records),
+        offers,
+        Map.copyOf(policies),
+        _ -> true,
+        _ -> 0,
+        THEN.plusSeconds(seconds));
+  }
+
+  /** A large cluster keeps its forecast while this holds. */
+  @Test
+  void aNewGuestANewPolicyAndTheEndOfAPauseEachCountAsAChange() {
+    FailoverFacts empty = copyAfter(0);
+    runs("a", 1, 1);
+    FailoverFacts running = copyAfter(0);
+    policies.put("m1", Policy.USUAL.withPause(THEN.plusSeconds(10)));
+    FailoverFacts paused = copyAfter(0);
+
+    assertThat(running.hasSameGuestsAndPolicies(empty)).isFalse();
+    assertThat(paused.hasSameGuestsAndPolicies(running)).isFalse();
+    assertThat(copyAfter(9).hasSameGuestsAndPolicies(paused)).isTrue();
+    assertThat(copyAfter(10).hasSameGuestsAndPolicies(paused)).isFalse();
+  }
+
   @Test
   void guestsGoInTheirOrderToTheHostWithTheMostRoom() {
     List.of("a", "b", "c", "zdns").forEach(name -> runs(name, 1, 600));
