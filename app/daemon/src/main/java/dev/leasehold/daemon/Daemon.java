@@ -209,7 +209,7 @@ final class Daemon {
       Optional<String> lost = restore(journal, ports);
       Restart restart = new Restart(journal, ports, events, log::error);
       ArmedWatchdog armed = chooseFireTimeout(kept, restart);
-      Optional<Problem> keptDevice = chooseDevice(restart, armed);
+      Optional<Problem> keptDevice = chooseDevice(kept, restart, armed);
       Watchdogs watchdogs = new Watchdogs(options, kept, ports.clock(), log, events);
       Watchdog watchdog =
           restart.gate(watchdogs.chosen(), watchdogs, options.watchdogFireTimeout());
@@ -321,13 +321,16 @@ final class Daemon {
    *
    * @return a problem if that is not the configured watchdog
    */
-  private Optional<Problem> chooseDevice(Restart restart, ArmedWatchdog armed) {
-    Optional<Problem> kept =
+  private Optional<Problem> chooseDevice(KeptSockets kept, Restart restart, ArmedWatchdog armed) {
+    if (restart.isDeviceRunning() && Watchdogs.hasWdmdTakenDevice(options, armed.device(), kept)) {
+      restart.deviceWasTaken();
+    }
+    Optional<Problem> notApplied =
         restart.isDeviceRunning()
             ? Watchdogs.keepDevice(options, armed.device())
             : Optional.empty();
     options.text(DaemonOption.WATCHDOG_DEVICE).ifPresent(path -> armed.noteDevice(path, log::warn));
-    return kept;
+    return notApplied;
   }
 
   /** Returns a problem if this daemon has kept the host name of the previous daemon. */

@@ -13,6 +13,7 @@ import dev.leasehold.daemon.log.DaemonLog;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.engine.port.Watchdog.WatchdogException;
+import dev.leasehold.guests.check.WatchdogCheck;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.NoWatchdog;
 import dev.leasehold.linux.socket.UnixSockets;
@@ -133,7 +134,7 @@ final class Watchdogs implements Restart.FormerTests {
    */
   static Optional<Problem> keepDevice(DaemonOptions options, Optional<String> noted) {
     Optional<String> configured = options.text(DaemonOption.WATCHDOG_DEVICE);
-    String running = noted.or(() -> configured).orElse(USUAL_DEVICE);
+    String running = formerDevice(options, noted);
     boolean choosesDevice = options.useWatchdog() && configured.isPresent();
     options.put(DaemonOption.WATCHDOG_OFF, "");
     options.put(DaemonOption.WATCHDOG_DEVICE, running);
@@ -142,6 +143,22 @@ final class Watchdogs implements Restart.FormerTests {
             .filter(path -> !path.equals(running))
             .map(_ -> Troubles.notApplied(Key.WATCHDOG_DEVICE, running))
         : Optional.of(Troubles.notApplied(Key.WATCHDOG, running));
+  }
+
+  private static String formerDevice(DaemonOptions options, Optional<String> noted) {
+    return noted.or(() -> options.text(DaemonOption.WATCHDOG_DEVICE)).orElse(USUAL_DEVICE);
+  }
+
+  /**
+   * Whether wdmd has opened the previous daemon's device. A newly installed wdmd can do so when
+   * systemd starts it between two daemons.
+   *
+   * @param noted as for {@link #keepDevice}
+   */
+  static boolean hasWdmdTakenDevice(
+      DaemonOptions options, Optional<String> noted, KeptSockets kept) {
+    return wdmdListens(kept)
+        && WatchdogCheck.otherUser(Path.of("/"), formerDevice(options, noted)).isPresent();
   }
 
   /**

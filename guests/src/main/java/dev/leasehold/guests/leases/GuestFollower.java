@@ -141,7 +141,7 @@ final class GuestFollower implements AutoCloseable {
     void run() {
       try {
         Duration retry = FIRST_RETRY;
-        // The wait for a pause takes in the signal of close, so the flag is read after that wait.
+        // awaitQuiet() may consume the wake-up from close(), so "closed" is read after it.
         for (long seen = awaitQuiet(); !closed && holder.alive(); seen = awaitQuiet()) {
           Optional<Instant> written = holder.statusWritten();
           if (reconcile()) {

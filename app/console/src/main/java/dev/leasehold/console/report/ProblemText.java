@@ -103,7 +103,7 @@ public final class ProblemText {
       case LATE_WRITES ->
           lateWrites(problem)
               + ", also when another host has the lease: there is no watchdog that resets this"
-              + " host. Power it off before its guests are started elsewhere";
+              + " host in time. Power it off before its guests are started elsewhere";
       case GUEST_DOWN -> "guest %s, %s, is DOWN: %s".formatted(guest, howLost(problem), cause);
       case GUEST_HALTED -> "guest %s is halted, because %s".formatted(guest, cause);
       case FAILOVER_COMING ->

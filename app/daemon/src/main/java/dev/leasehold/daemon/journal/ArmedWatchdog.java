@@ -15,9 +15,10 @@ import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 
 /**
- * The device and the fire timeout with which this host's watchdog is armed. Both are noted in the
- * run directory, and a daemon that takes over running guests obeys the note, whatever is configured
- * by now. So only {@link #change} gives a host with guests another timeout. Not thread-safe.
+ * The fire timeout with which this host's watchdog is armed, and the device that the daemon opens
+ * if it uses one. Both are noted in the run directory, and a daemon that takes over running guests
+ * obeys the note, whatever is configured by now. So only {@link #change} gives a host with guests
+ * another timeout. Not thread-safe.
  */
 public final class ArmedWatchdog {
   private static final String FILE = "leasehold.watchdog";

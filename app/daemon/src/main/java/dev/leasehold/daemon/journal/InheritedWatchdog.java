@@ -76,9 +76,8 @@ final class InheritedWatchdog implements Watchdog {
   }
 
   /**
-   * Has {@link #resume} arm the test of a lockspace, without waiting for the storage, which may
-   * never answer. A test that is only open has the watchdog fed, so it would call off a reset that
-   * is due.
+   * Has {@link #resume} arm the test of a lockspace, because the first renewal may never come.
+   * While a test is open but not armed, the watchdog is fed, which calls off a reset that is due.
    *
    * @param renewalSeconds the last renewal of the lockspace, by CLOCK_MONOTONIC
    * @param expireSeconds the expiry of its leases, by CLOCK_MONOTONIC

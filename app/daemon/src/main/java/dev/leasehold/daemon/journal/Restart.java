@@ -42,6 +42,7 @@ public final class Restart {
   private final LossBook losses;
   private volatile Optional<Resumed> resumed = Optional.empty();
   private volatile boolean decided;
+  private boolean isDeviceTaken;
   private Optional<DaemonJournal> journal = Optional.empty();
 
   /**
@@ -66,7 +67,7 @@ public final class Restart {
      * Returns a test of the watchdog device.
      *
      * @param expireSeconds its expiry by CLOCK_MONOTONIC
-     * @return empty if no device is configured any more
+     * @return empty if this daemon has no device
      */
     Optional<Watchdog.Test> ofDevice(String name, long expireSeconds);
   }
@@ -116,8 +117,17 @@ public final class Restart {
     return joined().stream().anyMatch(space -> guard(space) == ResetKind.DEVICE);
   }
 
+  /**
+   * Notes that another program has taken that device, so that its lockspaces need new watchdog
+   * tests. Call this before {@link #gate}.
+   */
+  public void deviceWasTaken() {
+    isDeviceTaken = true;
+  }
+
   private ResetKind guard(Resumption.Joined space) {
-    return before.orElseThrow().guards().getOrDefault(name(space), ResetKind.NONE);
+    ResetKind noted = before.orElseThrow().guards().getOrDefault(name(space), ResetKind.NONE);
+    return noted == ResetKind.DEVICE && isDeviceTaken ? ResetKind.NONE : noted;
   }
 
   /**
@@ -145,11 +155,12 @@ public final class Restart {
         made.lost(expires + fireTimeout);
         events.add(EventName.RESET_COMING, name(space), resetComing(space, fireTimeout));
       }
-      // A lost connection to wdmd proves no reset, because wdmd itself may have ended. An inherited
-      // connection proves nothing if the journal names no watchdog, because the previous daemon may
-      // have opened that connection without ever arming it.
+      // The test counts as unarmed if its connection to wdmd is lost, because wdmd itself may have
+      // ended. It also does if the journal names no watchdog, because the previous daemon may have
+      // opened a connection without ever arming it.
       if (found.isEmpty() || guard == ResetKind.NONE) {
         made.inheritUnguarded(space.spec());
+        // Without holders, an expired test could only reset the host for nothing.
         if (!before.orElseThrow().left().resources().holdersIn(name(space)).isEmpty()) {
           made.armAtResumption(space.spec(), space.renewed().timestamp(), fed);
         }

@@ -120,6 +120,15 @@ class InheritedWatchdogTest {
     }
   }
 
+  @Test
+  void aTestThatIsArmedAtItsResumptionProtectsWithoutARenewal() throws Exception {
+    watchdog.inheritUnguarded(FIRST);
+    watchdog.armAtResumption(FIRST, now, now + HOUR);
+    try (Watchdog.Test _ = watchdog.resume(FIRST.watchdogTest())) {
+      assertThat(watchdog.protects()).isTrue();
+    }
+  }
+
   /** The host is still reset, but later than the other hosts would expect of a watchdog. */
   @Test
   void aTestThatIsArmedAfterItsExpiryDoesNotProtect() throws Exception {

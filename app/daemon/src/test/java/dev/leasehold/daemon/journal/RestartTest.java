@@ -10,6 +10,8 @@ import dev.leasehold.engine.EngineConfig.Setting;
 import dev.leasehold.engine.JoinOptions;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceSpec;
+import dev.leasehold.engine.LockspaceState;
+import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.Resumption;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderLabel;
@@ -208,23 +210,33 @@ class RestartTest {
 
   /**
    * With NONE, the previous daemon had not armed its connection to wdmd, or the journal was
-   * rebuilt. With WDMD and no connection, wdmd itself may have ended. No renewal follows, as if the
-   * storage hung.
+   * rebuilt. With WDMD and no connection, wdmd itself may have ended. With DEVICE, wdmd has taken
+   * the device. The lockspace's file cannot be opened, so the engine tries to resume the lockspace
+   * until its lease has expired.
    */
   @ParameterizedTest
-  @CsvSource({"NONE, true", "NONE, false", "WDMD, false"})
-  void aTestThatMayBeUnarmedIsArmedForTheHoldersWhenItIsResumed(
+  @CsvSource({"NONE, true", "NONE, false", "WDMD, false", "DEVICE, false"})
+  void aTestThatMayBeUnarmedIsArmedForTheHoldersBeforeTheStorageAnswers(
       ResetKind guard, boolean isHandedOver) throws Exception {
-    long renewed = ports.clock().monotonicSeconds();
-    Resumption.Joined space = space(renewed, 100, false);
+    long renewed = ports.clock().monotonicSeconds() - 6;
+    Resumption.Joined space = space(renewed, 1, false);
     RunningWdmd wdmd = new RunningWdmd(isHandedOver);
-    Watchdog watchdog = gate(journal(boot(), space, guard, id(stubborn()), Optional.empty()), wdmd);
+    Process holder = start("exec sleep 600");
+    Restart restart = restart(journal(boot(), space, guard, id(holder), Optional.empty()));
+    assertThat(restart.isDeviceRunning()).isEqualTo(guard == ResetKind.DEVICE);
+    restart.deviceWasTaken();
+    assertThat(restart.isDeviceRunning()).isFalse();
+    Watchdog watchdog = restart.gate(wdmd, wdmd, 60);
     assertThat(watchdog.protects()).isFalse();
 
-    try (Watchdog.Test _ = watchdog.resume(space.spec().watchdogTest())) {
-      assertThat(wdmd.expiries).containsExactly(renewed + 800);
-      assertThat(watchdog.protects()).isTrue();
-    }
+    LeaseManager manager =
+        ports.engine(EngineConfig.of(Name.of("kvm1")), watchdog, restart.journal());
+    managers.add(manager);
+    restart.recover(manager);
+    awaitGone(manager);
+
+    assertThat(wdmd.armings)
+        .containsExactly(new Arming(renewed + 8, List.of(LockspaceState.ADDING)));
   }
 
   @Test
@@ -237,19 +249,23 @@ class RestartTest {
                 + JournalText.lockspace(space, ResetKind.NONE, Optional.empty()));
     RunningWdmd wdmd = new RunningWdmd(false);
 
-    try (Watchdog.Test _ = gate(journal, wdmd).resume(space.spec().watchdogTest())) {
-      assertThat(wdmd.expiries).isEmpty();
+    try (Watchdog.Test _ =
+        restart(journal).gate(wdmd, wdmd, 60).resume(space.spec().watchdogTest())) {
+      assertThat(wdmd.armings).isEmpty();
     }
   }
 
-  private Watchdog gate(Path journal, RunningWdmd wdmd) throws IOException {
+  private Restart restart(Path journal) throws IOException {
     EventLog events = new EventLog(ports.clock(), (_, line) -> said.add(line));
-    return new Restart(journal, ports, events, said::add).gate(wdmd, wdmd, 60);
+    return new Restart(journal, ports, events, said::add);
   }
 
-  /** A wdmd that notes the expiries with which its tests are armed. */
-  private static final class RunningWdmd implements Watchdog, Restart.FormerTests {
-    private final List<Long> expiries = new ArrayList<>();
+  /** The expiry with which a test was armed, and the states of the lockspaces at that moment. */
+  private record Arming(long expireSeconds, List<LockspaceState> states) {}
+
+  /** A wdmd that notes when its tests are armed. */
+  private final class RunningWdmd implements Watchdog, Restart.FormerTests {
+    private final List<Arming> armings = new CopyOnWriteArrayList<>();
     private final boolean isHandedOver;
 
     /**
@@ -274,7 +290,12 @@ class RestartTest {
       return new Watchdog.Test() {
         @Override
         public void live(long renewalSeconds, long expireSeconds) {
-          expiries.add(expireSeconds);
+          List<LockspaceState> states =
+              managers.stream()
+                  .flatMap(it -> it.lockspaces().all().stream())
+                  .map(LockspaceView::state)
+                  .toList();
+          armings.add(new Arming(expireSeconds, states));
         }
 
         @Override

@@ -84,13 +84,16 @@ final class LockspaceLife {
   }
 
   /**
-   * Opens the lockspace's file. After a restart during an outage, the lease is prolonged while this
-   * waits for the storage.
+   * Opens the lockspace's file. After a restart, the watchdog test is resumed first, because the
+   * storage may hang. During an outage, the lease is prolonged while this waits for the storage.
    */
   private BlockStore open() throws LeaseException {
-    if (former.filter(before -> before.noted().goodUntil().isPresent()).isPresent()) {
-      lockspace.outages().hold(former.get().noted().renewed().member(), connectWatchdog());
-      lockspace.outages().start();
+    if (former.isPresent()) {
+      WatchdogGuard watchdog = connectWatchdog();
+      if (former.get().noted().goodUntil().isPresent()) {
+        lockspace.outages().hold(former.get().noted().renewed().member(), watchdog);
+        lockspace.outages().start();
+      }
     }
     return patiently(timeout -> services.open(spec.path(), true, timeout));
   }
