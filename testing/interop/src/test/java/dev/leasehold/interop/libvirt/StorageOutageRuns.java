@@ -154,6 +154,8 @@ class StorageOutageRuns {
           .containsPattern("NOT CURRENT: the storage of \\S+ does not answer(; |\n)last read at ")
           .containsPattern("\nmail +(running|active) +laba");
     }
+    // Each host notices the outage at its own next renewal.
+    awaitStatus(lab, "b", "STORAGE OUTAGE");
     assertThat(metrics(lab, "b"))
         .contains("leasehold_outage_survivable{store=\"" + LEASES + "\"} 1.0")
         .containsPattern("leasehold_outage_remaining_seconds\\S+ [1-9]")
