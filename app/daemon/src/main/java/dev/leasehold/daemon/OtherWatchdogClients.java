@@ -87,9 +87,8 @@ final class OtherWatchdogClients {
         new Site() {
           @Override
           public List<LockspaceSpec> guardedLockspaces() {
-            // protects() is false if any lockspace is unguarded, but the watchdog may still be
-            // armed
-            // for the other lockspaces of this daemon.
+            // One unguarded lockspace makes protects() false, although the watchdog may still be
+            // armed for this daemon's other lockspaces.
             return context.watchdog().protects() || context.watchdog().armed() > 0
                 ? context.manager().lockspaces().all().stream().map(LockspaceView::spec).toList()
                 : List.of();

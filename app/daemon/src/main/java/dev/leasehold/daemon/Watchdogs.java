@@ -2,6 +2,7 @@
 package dev.leasehold.daemon;
 
 import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.console.report.Problem;
 import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
@@ -36,7 +37,6 @@ import java.util.OptionalInt;
  */
 final class Watchdogs implements Restart.FormerTests {
   private static final Duration PATIENCE = Duration.ofSeconds(5);
-  private static final String USUAL_DEVICE = "/dev/watchdog";
 
   private final DaemonOptions options;
   private final DaemonLog log;
@@ -146,7 +146,9 @@ final class Watchdogs implements Restart.FormerTests {
   }
 
   private static String formerDevice(DaemonOptions options, Optional<String> noted) {
-    return noted.or(() -> options.text(DaemonOption.WATCHDOG_DEVICE)).orElse(USUAL_DEVICE);
+    return noted
+        .or(() -> options.text(DaemonOption.WATCHDOG_DEVICE))
+        .orElse(LeaseholdConfig.USUAL_WATCHDOG_DEVICE);
   }
 
   /**

@@ -103,7 +103,7 @@ final class ConfigValues {
         LostLeaseAction.valueOf(word(Key.LOST_LEASE_ACTION, "poweroff")),
         gracePeriod(fire),
         WatchdogChoice.valueOf(word(Key.WATCHDOG, "auto")),
-        text(Key.WATCHDOG_DEVICE).orElse("/dev/watchdog"),
+        text(Key.WATCHDOG_DEVICE).orElse(LeaseholdConfig.USUAL_WATCHDOG_DEVICE),
         fire,
         text(Key.HOST_NAME).filter(name -> !name.isEmpty()),
         minHosts(maxHosts),

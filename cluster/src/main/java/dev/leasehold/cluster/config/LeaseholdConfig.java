@@ -88,6 +88,9 @@ public record LeaseholdConfig(
   /** Name of the lockspace, and of its file in the lease directory. */
   public static final String LOCKSPACE = "__LIBVIRT__DISKS__";
 
+  /** The default of {@code watchdog_device}. */
+  public static final String USUAL_WATCHDOG_DEVICE = "/dev/watchdog";
+
   /** The lease directory if none is named. */
   public static final String USUAL_DIRECTORY = "/var/lib/libvirt/sanlock";
 

@@ -94,7 +94,7 @@ final class ClusterReader {
             ports.settings().restarts()::rank,
             ports.clock().wallTime());
     // A large cluster keeps its costly forecast for as long as it keeps the offers, unless a guest
-    // or a policy has changed.
+    // or a policy has changed, or a pause has ended.
     ClusterSnapshot.Forecast forecast =
         same.filter(it -> !isUrgent && !areOffersDue && facts.hasSameGuestsAndPolicies(it.facts()))
             .map(ClusterSnapshot::forecast)

@@ -89,7 +89,7 @@ class FailoverForecastTest {
         THEN.plusSeconds(seconds));
   }
 
-  /** A large cluster keeps its forecast while this holds. */
+  /** A large cluster keeps its failover forecast until one of these changes happens. */
   @Test
   void aNewGuestANewPolicyAndTheEndOfAPauseEachCountAsAChange() {
     FailoverFacts empty = copyAfter(0);

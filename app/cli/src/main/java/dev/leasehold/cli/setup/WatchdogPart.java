@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.setup;
 
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.WatchdogChoice;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -21,7 +22,7 @@ import java.util.Set;
  */
 final class WatchdogPart {
   private static final String UNIT = "leasehold-watchdog@softdog.service";
-  private static final String DEVICE = "/dev/watchdog";
+  private static final String DEVICE = LeaseholdConfig.USUAL_WATCHDOG_DEVICE;
 
   private WatchdogPart() {}
 

@@ -119,7 +119,10 @@ public final class ArmedWatchdog {
     records.replace(FILE, KIND.encode(fields));
   }
 
-  /** The path of the noted watchdog device; empty if none is noted, as by version 0.2.0. */
+  /**
+   * The path of the watchdog device in the note; empty if there is none. Version 0.2.0 noted no
+   * device.
+   */
   public Optional<String> device() {
     return device;
   }

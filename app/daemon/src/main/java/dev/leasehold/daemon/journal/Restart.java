@@ -118,8 +118,8 @@ public final class Restart {
   }
 
   /**
-   * Notes that another program has taken that device, so that its lockspaces need new watchdog
-   * tests. Call this before {@link #gate}.
+   * Notes that another program has taken the watchdog device of the previous daemon, so that its
+   * lockspaces need new watchdog tests. Call this before {@link #gate}.
    */
   public void deviceWasTaken() {
     isDeviceTaken = true;
@@ -155,9 +155,9 @@ public final class Restart {
         made.lost(expires + fireTimeout);
         events.add(EventName.RESET_COMING, name(space), resetComing(space, fireTimeout));
       }
-      // The test counts as unarmed if its connection to wdmd is lost, because wdmd itself may have
-      // ended. It also does if the journal names no watchdog, because the previous daemon may have
-      // opened a connection without ever arming it.
+      // The watchdog test of this lockspace counts as unarmed in two cases. If its connection to
+      // wdmd is lost, wdmd itself may have ended. If the journal names no watchdog, the previous
+      // daemon may have connected to wdmd without ever arming the test.
       if (found.isEmpty() || guard == ResetKind.NONE) {
         made.inheritUnguarded(space.spec());
         // Without holders, an expired test could only reset the host for nothing.

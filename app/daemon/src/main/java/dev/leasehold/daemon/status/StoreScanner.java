@@ -77,7 +77,7 @@ final class StoreScanner {
   /** The leases that need a read, the least recently read first. */
   private final SequencedMap<String, Lease> leases = new LinkedHashMap<>();
 
-  /** The read jobs for which commands wait. Each job makes one read in turn. */
+  /** The searches of the store for which commands wait. They take turns, one read at a time. */
   private final Deque<ReadJob<?>> jobs = new ArrayDeque<>();
 
   private boolean isJobsTurn;

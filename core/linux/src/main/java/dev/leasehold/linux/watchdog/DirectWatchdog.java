@@ -179,7 +179,8 @@ public final class DirectWatchdog implements Watchdog {
 
   @Override
   public synchronized Optional<String> end() {
-    // The test of an unfinished join guards nobody, and the next process does not resume it.
+    // A lockspace that is still being joined has an open test, but no armed one. The device is
+    // stopped then too, because the next process would not know that it has to feed the device.
     if (armed() == 0) {
       tests.clear();
       stopped();

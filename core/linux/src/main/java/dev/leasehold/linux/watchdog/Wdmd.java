@@ -226,7 +226,11 @@ public final class Wdmd implements Watchdog {
     private int unread;
     private boolean registered;
 
-    /** The previous process may have ended before it registered this inherited connection. */
+    /**
+     * Whether this connection is inherited, and has not been registered again. The previous process
+     * may have ended before it set the refcount, without which wdmd obeys SIGTERM and disarms the
+     * device.
+     */
     private boolean mayLackRefcount;
 
     private boolean live;

@@ -64,7 +64,7 @@ final class TestHost implements AutoCloseable {
   private final VirtlockdServer server;
   private final List<Process> guests = new ArrayList<>();
 
-  /** How many tasks the leases of guests have started that have not ended yet. */
+  /** The number of tasks that {@link #leases} has started and that still run. */
   private final AtomicInteger leaseTasks = new AtomicInteger();
 
   /** What may be told of the configuration. */
