@@ -45,11 +45,15 @@ class AlwaysThereTest {
         daemon.await(
             "the beginning of the join", () -> Files.readString(journal).contains("\nlockspace "));
         kill(daemon);
+        assertThat(daemon.err()).doesNotContain("event=join_failed");
         daemon = host.daemon();
       }
       daemon.awaitErr("event=lockspace_joined");
-      // The event would be lockspace_joined_again if one of the daemons had seen a join fail.
-      assertThat(daemon.err()).containsPattern("event=lockspace_joined \\S+ host_id=1 ");
+      // No daemon lives long enough to renew. On a busy machine the three restarts take more than 8
+      // io timeouts, so the lease expires, and the host rightly joins "again".
+      assertThat(daemon.err())
+          .doesNotContain("event=join_failed")
+          .containsPattern("event=lockspace_joined(_again)? \\S+ host_id=1 ");
       Cli hosts = box.start("hosts", "--no-wait", "--lease-dir", "" + box.leases());
       hosts.code();
       assertThat(hosts.out()).containsPattern("(?m)^1 ").doesNotContainPattern("(?m)^2 ");
