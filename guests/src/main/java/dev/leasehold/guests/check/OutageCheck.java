@@ -20,7 +20,11 @@ import java.util.stream.Stream;
  * It does not touch the shared storage.
  */
 public final class OutageCheck {
-  private static final String RECOVER_LOST_LOCKS = "/sys/module/nfs/parameters/recover_lost_locks";
+  /** The NFS client's parameter that makes it take lost file locks again. */
+  public static final String RECOVER_LOST_LOCKS = "/sys/module/nfs/parameters/recover_lost_locks";
+
+  private static final String SET_UP_LOCK_RECOVERY =
+      "run \"leasehold setup\" again with --lock-recovery, which sets recover_lost_locks";
 
   private OutageCheck() {}
 
@@ -36,14 +40,7 @@ public final class OutageCheck {
 
   static List<Finding> of(
       Path root, boolean failsOverFast, List<String> paths, SystemProgram programs) {
-    Mounts mounts = Mounts.below(root);
-    List<Finding> found = new ArrayList<>();
-    paths.stream()
-        .filter(path -> path.startsWith("/"))
-        .flatMap(path -> mounts.above(path).stream())
-        .filter(Mounts.Mount::isNfs)
-        .distinct()
-        .forEach(mount -> found.addAll(nfs(mount, root, failsOverFast)));
+    List<Finding> found = new ArrayList<>(nfs(root, failsOverFast, paths).toList());
     found.addAll(multipath(programs));
     if (failsOverFast) {
       found.add(
@@ -53,6 +50,32 @@ public final class OutageCheck {
                   + " once stops its guests after 16 s, not after 8 io timeouts"));
     }
     return found;
+  }
+
+  /**
+   * Whether the store or a guest's disk is on NFS 4, and the client would not take lost file locks
+   * again.
+   *
+   * @param root the parent of {@code /proc} and {@code /sys}
+   */
+  public static boolean losesLocks(Path root, String store) {
+    List<String> paths = Stream.concat(Stream.of(store), GuestDisks.ofThisHost().stream()).toList();
+    return nfs(root, false, paths).anyMatch(OutageCheck::isOfLostLocks);
+  }
+
+  /** Whether a finding is the warning for {@link #losesLocks}. */
+  public static boolean isOfLostLocks(Finding finding) {
+    return finding.remedy().equals(SET_UP_LOCK_RECOVERY);
+  }
+
+  private static Stream<Finding> nfs(Path root, boolean failsOverFast, List<String> paths) {
+    Mounts mounts = Mounts.below(root);
+    return paths.stream()
+        .filter(path -> path.startsWith("/"))
+        .flatMap(path -> mounts.above(path).stream())
+        .filter(Mounts.Mount::isNfs)
+        .distinct()
+        .flatMap(mount -> nfs(mount, root, failsOverFast).stream());
   }
 
   private static List<Finding> nfs(Mounts.Mount mount, Path root, boolean failsOverFast) {
@@ -74,9 +97,7 @@ public final class OutageCheck {
                    + " (usually 90 s), it may drop QEMU's file locks, and the guests then get I/O"
                    + " errors")
                   .formatted(mount.point()),
-              "echo 1 > "
-                  + RECOVER_LOST_LOCKS
-                  + ", and put \"options nfs recover_lost_locks=1\" in /etc/modprobe.d"));
+              SET_UP_LOCK_RECOVERY));
     }
     if (failsOverFast && mount.locksAtServer()) {
       found.add(

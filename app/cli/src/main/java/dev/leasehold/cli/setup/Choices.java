@@ -28,6 +28,7 @@ record Choices(
     Choice outages,
     Choice watchdog,
     Choice port,
+    Choice lockRecovery,
     Optional<ClusterKey> key,
     boolean isAttended) {
   /** The options that {@link #of} reads, except {@code --yes}. */
@@ -48,6 +49,8 @@ record Choices(
           Option.flag("no-watchdog", "Load no watchdog driver."),
           Option.flag("open-port", "Open the daemon's UDP port in firewalld or ufw."),
           Option.flag("no-open-port", "Leave the firewall alone."),
+          Option.flag("lock-recovery", "Let the NFS client take lost file locks again."),
+          Option.flag("no-lock-recovery", "Leave the NFS client alone."),
           Option.value(
               "key-file",
               "FILE",
@@ -74,6 +77,7 @@ record Choices(
         choice(arguments, "survive-outages", "sanlock-format"),
         choice(arguments, "watchdog", "no-watchdog"),
         choice(arguments, "open-port", "no-open-port"),
+        choice(arguments, "lock-recovery", "no-lock-recovery"),
         keyFile.isEmpty() ? Optional.empty() : Optional.of(keyIn(keyFile.get())),
         !arguments.flag("yes"));
   }

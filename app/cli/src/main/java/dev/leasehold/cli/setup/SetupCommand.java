@@ -151,6 +151,7 @@ public final class SetupCommand implements Command {
     HaPart.addTo(plan, site, choices);
     WatchdogPart.addTo(plan, site, choices);
     FirewallPart.addTo(plan, site, choices);
+    LockRecoveryPart.addTo(plan, site, choices);
     if (site.isFounder() && site.store().supports(LeaseStore.Use.WITHOUT_DAEMON)) {
       plan.step("", _ -> site.endFounding());
     } else if (site.isFounder()) {
@@ -165,7 +166,7 @@ public final class SetupCommand implements Command {
     List<Finding> found = new ArrayList<>(LocalDirectoriesCheck.of(host, site.config(), store));
     if (choices.outages().isWanted(site)) {
       OutageCheck.of(host, site.config(), List.of(store)).stream()
-          .filter(it -> it.level() != Finding.Level.OK)
+          .filter(it -> it.level() != Finding.Level.OK && !OutageCheck.isOfLostLocks(it))
           .forEach(found::add);
     }
     found.forEach(it -> plan.note(it.words() + "; " + it.remedy() + "."));
@@ -178,6 +179,7 @@ public final class SetupCommand implements Command {
     new LibvirtPart(programs).addRemovalTo(plan, machine);
     WatchdogPart.addRemovalTo(plan, machine);
     FirewallPart.addRemovalTo(plan, machine);
+    LockRecoveryPart.addRemovalTo(plan, machine);
     terminal.print(plan.text());
     if (plan.isEmpty()) {
       return ExitCode.OK.number();

@@ -33,6 +33,8 @@ import org.junit.jupiter.api.io.TempDir;
 /** What the parts of a setup give to a new cluster, to a further host, and to an existing site. */
 class SetupPlanTest {
   private static final String UNIT = "leasehold-watchdog@softdog.service";
+  private static final String RECOVERY = "/sys/module/nfs/parameters/recover_lost_locks";
+  private static final String MODULE_OPTIONS = "/etc/modprobe.d/leasehold.conf";
   private static final String UFW =
       "Status: active\nDefault: deny (incoming), allow (outgoing)\n22/tcp   ALLOW IN   Anywhere\n";
 
@@ -492,6 +494,49 @@ class SetupPlanTest {
         .containsPattern("all guests have HA.* is mounted without nosymfollow");
     kvm1.write("/proc/self/mountinfo", mount.replace("%s", ",nosymfollow"));
     assertThat(kvm1.plan().text()).doesNotContain("nosymfollow");
+  }
+
+  private void mountNfs(FakeHost host, String type) throws IOException {
+    host.write(
+        "/proc/self/mountinfo", "1 0 0:40 / %s rw - %s nas:/a rw\n".formatted(directory, type));
+    host.write(RECOVERY, "N\n");
+  }
+
+  private static void removeLockRecovery(FakeHost host) throws Exception {
+    Plan removal = new Plan();
+    LockRecoveryPart.addRemovalTo(removal, host.machine);
+    host.carryOut(removal);
+  }
+
+  @Test
+  void lostLocksOfNfs4AreRecoveredUntilTheRemoval() throws Exception {
+    mountNfs(kvm1, "nfs");
+    assertThat(kvm1.plan().text()).doesNotContain("recover_lost_locks");
+    mountNfs(kvm1, "nfs4");
+    assertThat(kvm1.plan("no-lock-recovery").text()).doesNotContain("recover_lost_locks");
+
+    assertThat(kvm1.setUp().text()).contains("* the NFS client takes lost file locks again");
+    assertThat(kvm1.machine.file(RECOVERY)).hasContent("Y");
+    assertThat(Files.readAllLines(kvm1.machine.file(MODULE_OPTIONS)))
+        .contains("options nfs recover_lost_locks=1");
+    assertThat(kvm1.plan().text()).doesNotContain("recover_lost_locks");
+
+    removeLockRecovery(kvm1);
+    assertThat(kvm1.machine.file(RECOVERY)).hasContent("N");
+    assertThat(kvm1.machine.file(MODULE_OPTIONS)).doesNotExist();
+  }
+
+  @Test
+  void anExistingSiteDecidesOnLockRecoveryItself() throws Exception {
+    createOlderSite();
+    mountNfs(kvm2, "nfs4");
+    assertThat(kvm2.plan().text()).contains("add --lock-recovery").doesNotContain(MODULE_OPTIONS);
+    assertThat(kvm2.plan("lock-recovery").text()).contains(MODULE_OPTIONS);
+    assertThat(kvm2.plan("survive-outages").text()).contains(MODULE_OPTIONS);
+
+    kvm2.write(RECOVERY, "Y\n");
+    removeLockRecovery(kvm2);
+    assertThat(kvm2.machine.file(RECOVERY)).as("the administrator's setting").hasContent("Y");
   }
 
   @Test
