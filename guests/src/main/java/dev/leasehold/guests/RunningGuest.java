@@ -99,7 +99,12 @@ public record RunningGuest(String name, int pid, List<String> disks, List<String
 
   /** The guests with writable disks that have a process, whether they run or are paused. */
   public static List<RunningGuest> allWriters(Path directory) {
-    return writers(directory, new HashMap<>(), _ -> true);
+    return allWriters(directory, new HashMap<>());
+  }
+
+  /** Like {@link #allWriters(Path)}, for a poller; see {@link #writers(Path, Map)}. */
+  public static List<RunningGuest> allWriters(Path directory, Map<String, StatusFile> files) {
+    return writers(directory, files, _ -> true);
   }
 
   private static List<RunningGuest> writers(

@@ -44,6 +44,8 @@ class PackagesTest {
           "/usr/lib/systemd/system/leasehold-sanlock.socket",
           "/usr/lib/systemd/system/leasehold-cleanup.service",
           "/usr/lib/systemd/system/leasehold-cleanup.timer",
+          "/usr/lib/leasehold/retry-mounts",
+          "/usr/lib/systemd/system/leasehold-mounts.service",
           "/usr/lib/systemd/system/leasehold-watchdog@.service",
           "/usr/share/leasehold/leasehold.conf",
           "/usr/share/augeas/lenses/leasehold.aug",
@@ -301,6 +303,7 @@ class PackagesTest {
             "leasehold.service",
             "leasehold-sanlock.socket",
             "leasehold-cleanup.timer",
+            "leasehold-mounts.service",
             "leasehold-watchdog@.service",
             "leasehold-cleanup.service")) {
       Tool.Result result =

@@ -201,7 +201,6 @@ final class Daemon {
       throws IOException {
     Set<Integer> operators = DaemonAccount.operators(options, log::warn);
     LinuxPorts ports = new LinuxPorts(this::taskFailed);
-    ports.processes().tellCuts(log::warn);
     EventLog events = events(ports.clock());
     try (UnixSockets sockets = new UnixSockets()) {
       KeptSockets kept = new KeptSockets(service, handedOver, sockets, log::warn);

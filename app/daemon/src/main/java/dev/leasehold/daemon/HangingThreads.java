@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon;
 
+import dev.leasehold.engine.port.Tasks;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -18,12 +20,20 @@ import java.util.Set;
  */
 final class HangingThreads {
   /** The threads of this process. */
-  static final Path OWN = Path.of("/proc/self/task");
+  private static final Path OWN = Path.of("/proc/self/task");
+
+  /** A thread that waits in the kernel for longer than this counts as hanging. */
+  private static final Duration USUAL_IO = Duration.ofSeconds(1);
 
   /** One uninterruptible wait. A thread that has run in between has more context switches. */
   private record Wait(Path thread, List<String> contextSwitches) {}
 
   private HangingThreads() {}
+
+  /** Returns whether a thread of this process hangs, which can take a second to find out. */
+  static boolean exist(Tasks tasks) {
+    return exist(OWN, () -> tasks.sleep(USUAL_IO));
+  }
 
   /**
    * Returns whether a thread stays in one uninterruptible wait during a pause. Ordinary I/O waits

@@ -65,7 +65,7 @@ final class OrderlyEnd {
     String signal = "signal " + number + ": ";
     if (ServiceJob.now(context.environment().variables()) == ServiceJob.RESTART
         && !isMissing()
-        && !mustOutlastOutage()) {
+        && canExit()) {
       context.log().info(signal + "exiting for a restart; all leases are kept");
       context.end().run();
     } else if (!begun) {
@@ -157,8 +157,16 @@ final class OrderlyEnd {
   }
 
   private boolean isReplaced(ServiceJob job) {
-    return !mustOutlastOutage()
-        && (directory.isWanted() || (job == ServiceJob.RESTART && !isMissing()));
+    return (directory.isWanted() || (job == ServiceJob.RESTART && !isMissing())) && canExit();
+  }
+
+  /** Whether this process would be gone at once, so that a successor can start. */
+  private boolean canExit() {
+    if (HangingThreads.exist(context.tasks())) {
+      service.status("postpones its restart, because a storage does not answer; bring it back");
+      return false;
+    }
+    return !mustOutlastOutage();
   }
 
   /**

@@ -15,7 +15,6 @@ import dev.leasehold.engine.Lockspaces;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.port.Watchdog.WatchdogException;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Optional;
@@ -33,9 +32,6 @@ final class RestartSite implements SelfRestart.Site {
    * always has 6 left.
    */
   private static final long IO_TIMEOUTS_FOR_A_RESTART = 5;
-
-  /** A thread that waits in the kernel for longer than this counts as hanging. */
-  private static final Duration USUAL_IO = Duration.ofSeconds(1);
 
   private final DaemonContext context;
   private final ConfigurationFiles files;
@@ -128,7 +124,7 @@ final class RestartSite implements SelfRestart.Site {
   }
 
   private Optional<String> hangingThread() {
-    return HangingThreads.exist(HangingThreads.OWN, () -> context.tasks().sleep(USUAL_IO))
+    return HangingThreads.exist(context.tasks())
         ? Optional.of("a thread of the daemon waits for a storage that does not answer")
         : Optional.empty();
   }

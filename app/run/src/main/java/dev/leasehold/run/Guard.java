@@ -5,9 +5,7 @@ import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.engine.port.Processes.ProcessId;
-import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.process.GuardProcess;
-import dev.leasehold.linux.writes.KeptFiles;
 import dev.leasehold.run.local.MarkedProcesses;
 import dev.leasehold.run.local.RunRecord.Peer;
 import dev.leasehold.storage.Reason;
@@ -23,9 +21,7 @@ import java.util.Map;
  * this process dies, is frozen or cannot renew the leases in time.
  */
 final class Guard {
-  private static final long NEW_DISK_MILLIS = 1000;
 
-  private final KeptFiles files;
   private final GuardProcess process;
   private final Uptime uptime;
 
@@ -65,34 +61,12 @@ final class Guard {
     environment.remove("ENV");
     try {
       this.uptime = new Uptime(Path.of("/proc/uptime"), HostPorts.clock());
-      this.files = new KeptFiles();
-      List<Integer> inherited = keeps ? List.of(kept.descriptor(), files.descriptor()) : List.of();
+      List<Integer> inherited = keeps ? List.of(kept.descriptor()) : List.of();
       this.process = new GuardProcess(line, environment, inherited, onLoss);
     } catch (IOException e) {
       throw new Failure(
           ExitCode.CANNOT_EXECUTE, "the guard process cannot be started: " + Reason.of(e), e);
     }
-  }
-
-  /** Has the guard keep these disks open, each as soon as it exists. Returns at once. */
-  void keep(List<String> disks) {
-    Threads.start("disks", () -> keepEach(new ArrayList<>(disks)));
-  }
-
-  private void keepEach(List<String> missing) {
-    while (!missing.isEmpty()) {
-      missing.removeIf(files::keep);
-      Threads.sleep(NEW_DISK_MILLIS);
-    }
-  }
-
-  /**
-   * Tells the guard when the leases expire unless they are renewed.
-   *
-   * @param bootNanos the expiry, by CLOCK_BOOTTIME
-   */
-  void good(long bootNanos) {
-    process.tell("good", Long.toString(bootNanos));
   }
 
   /** Tells the guard which process is the command, and which is the keeper. */
@@ -113,12 +87,10 @@ final class Guard {
   /** Leaves the guard running, so that it cleans up after this process has exited. */
   void leaving() {
     process.leaving();
-    files.close();
   }
 
   /** Ends the guard, because nothing is left to guard. */
   void done() {
-    files.close(); // first, because the process that closes the disks last may hang
     process.done();
   }
 }

@@ -7,9 +7,6 @@ import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Program;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.disk.LeaseDirectory;
-import dev.leasehold.console.hostdaemon.DaemonReader;
-import dev.leasehold.console.hostdaemon.DaemonSocket;
-import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.engine.port.Watchdog;
@@ -20,22 +17,19 @@ import dev.leasehold.linux.process.ChildProgram;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.linux.watchdog.Wdmd;
-import dev.leasehold.linux.writes.LateWrites;
+import dev.leasehold.run.local.DiskBarrier;
 import dev.leasehold.run.local.LocalRuns;
 import dev.leasehold.run.local.MarkedProcesses;
 import dev.leasehold.run.local.Reaper;
 import dev.leasehold.run.local.RunProcesses;
 import dev.leasehold.run.local.RunRecord.Peer;
-import dev.leasehold.sanlock.client.SanlockException;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.BooleanSupplier;
 
 /**
  * A separate program that only the guard of a killed run starts. It waits until nothing of the run
@@ -43,20 +37,18 @@ import java.util.function.BooleanSupplier;
  * when the next run starts on this machine.
  *
  * <p>Its arguments are the lease directory, the {@link Peer} of {@link ChildProgram#INHERITED} in
- * lower case, and the disks that the run could write to. The next descriptor is the socket of
- * {@link dev.leasehold.linux.writes.KeptFiles}.
+ * lower case, and the disks that the run could write to.
  */
 public final class Reap {
   /**
-   * The variable in which the guard passes the command's pid and start time, the last known expiry
-   * of the leases, and the keeper's pid and start time.
+   * The variable in which the guard passes the command's pid and start time, and the keeper's pid
+   * and start time.
    */
   private static final String TOLD = "LEASEHOLD_GUARD_TOLD";
 
   /** The file of the run, which the guard has opened. */
   private static final Path RECORD = Path.of("/proc/self/fd/7");
 
-  private static final Duration DAEMON_LIMIT = Duration.ofSeconds(3);
   private static final int SIGKILL = 9;
   private static final long POLL_MILLIS = 200;
   private static final int MOST_ATTEMPTS = 20;
@@ -83,23 +75,14 @@ public final class Reap {
     Peer peer = Peer.valueOf(args.get(1).toUpperCase(Locale.ROOT));
     LeaseDirectory directory = new LeaseDirectory(args.getFirst(), false);
     List<String> disks = args.subList(2, args.size());
-    // A guard of an earlier version passes no keeper, so zeros stand in for its pid and start.
-    String[] told = (System.getenv().getOrDefault(TOLD, "0 0 0") + " 0 0").split(" ", -1);
-    ProcessId command = new ProcessId(Integer.parseInt(told[0]), Long.parseLong(told[1]));
-    long goodUntil = Long.parseLong(told[2]);
-    ProcessId keeper = new ProcessId(Integer.parseInt(told[3]), Long.parseLong(told[4]));
-    BooleanSupplier lives = () -> killRest(keeper, command);
-    try (Announcer announcer = new Announcer(terminal)) {
-      if (peer == Peer.DAEMON) {
-        DaemonReader daemon = new DaemonReader(DaemonSocket.of(System.getenv()), DAEMON_LIMIT);
-        awaitNobodyAndWrites(lives, disks, () -> hasLost(daemon, directory), announcer);
-        return ExitCode.OK.number(); // the guard closes the connection, which releases the leases
-      }
-      if (peer == Peer.WDMD) {
-        BooleanSupplier isLost = () -> goodUntil > 0 && HostPorts.clock().bootNanos() > goodUntil;
-        awaitNobodyAndWrites(lives, disks, isLost, announcer);
-        disarm(terminal); // before anything that may hang, because the watchdog test expires soon
-      }
+    if (peer != Peer.NOTHING) {
+      awaitNobodyAndWrites(disks);
+    }
+    if (peer == Peer.DAEMON) {
+      return ExitCode.OK.number(); // the guard closes the connection, which releases the leases
+    }
+    if (peer == Peer.WDMD) {
+      disarm(terminal); // before anything that may hang, because the watchdog test expires soon
     }
     new Reaper(LocalRuns.HERE, directory, WatchdogFire.ofThisHost()).reap().forEach(terminal::say);
     return ExitCode.OK.number();
@@ -109,12 +92,22 @@ public final class Reap {
    * Waits until no process of the run is alive and none of their writes can still reach the
    * storage. Meanwhile the wdmd test stays armed, and this host is reset if the test expires.
    */
-  private static void awaitNobodyAndWrites(
-      BooleanSupplier lives, List<String> disks, BooleanSupplier isLost, Announcer announcer) {
-    LateWrites writes = new LateWrites();
-    writes.tellCuts(announcer::say);
-    new KilledRun(disks, alive -> writes.kept(ChildProgram.INHERITED + 1, alive))
-        .await(lives, isLost);
+  private static void awaitNobodyAndWrites(List<String> disks) {
+    String[] told = System.getenv().getOrDefault(TOLD, "0 0").split(" ", -1);
+    ProcessId command = processAt(told, 0);
+    // Guards of earlier versions pass one more number after the command, and some pass no keeper.
+    ProcessId keeper = told.length < 4 ? new ProcessId(0, 0) : processAt(told, told.length - 2);
+    while (killRest(keeper, command)) {
+      Threads.sleep(POLL_MILLIS);
+    }
+    DiskBarrier barrier = new DiskBarrier(disks);
+    while (!barrier.passed()) {
+      Threads.sleep(POLL_MILLIS);
+    }
+  }
+
+  private static ProcessId processAt(String[] numbers, int index) {
+    return new ProcessId(Integer.parseInt(numbers[index]), Long.parseLong(numbers[index + 1]));
   }
 
   /** Kills the processes that the guard has missed, and tells whether any may still live. */
@@ -135,21 +128,6 @@ public final class Reap {
     try (found) {
       found.alive().forEach(process -> process.signal(SIGKILL));
       return !found.nobody();
-    }
-  }
-
-  /**
-   * Whether the daemon has lost or left the lockspace. While it may still renew the leases, no
-   * storage server is cut off.
-   */
-  private static boolean hasLost(DaemonReader daemon, LeaseDirectory directory) {
-    try {
-      return daemon
-          .space(directory)
-          .map(space -> space.health() == Health.LOST || space.health() == Health.LEAVING)
-          .orElse(true);
-    } catch (IOException | SanlockException e) {
-      return false;
     }
   }
 

@@ -208,7 +208,7 @@ record RunOptions(
 
   /**
    * The grace period in seconds after a loss of the leases. It is at most half of the watchdog
-   * timeout, because the other half is needed to cut off unresponsive storage before the reset.
+   * timeout, because the other half is needed for pending writes to end before the reset.
    *
    * @param byDaemon whether the daemon holds the leases; it kills this process after half of the
    *     timeout at the latest, so the grace period is then at most a quarter. A daemon with a

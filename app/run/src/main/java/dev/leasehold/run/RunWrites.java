@@ -96,8 +96,8 @@ final class RunWrites {
   /**
    * Whether no write can land any more. Call this only when no process of the run lives.
    *
-   * @param lost whether the leases are lost; unresponsive storage is then cut off, and cannot prove
-   *     anything about processes that no scan saw
+   * @param lost whether the leases are lost; the disks are then not flushed for processes that no
+   *     scan saw
    */
   synchronized boolean settled(boolean lost) {
     forgetSettled();
@@ -114,7 +114,7 @@ final class RunWrites {
   }
 
   /**
-   * Keeps pending writes from ever landing, after the leases are lost.
+   * Drops what the processes leave in their own connections, after the leases are lost.
    *
    * @param all whether to include processes that are not exiting yet, and may still shut down in an
    *     orderly way

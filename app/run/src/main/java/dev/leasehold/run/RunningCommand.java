@@ -10,7 +10,6 @@ import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.ProcFile;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.run.local.RunProcesses;
-import dev.leasehold.run.local.RunRecord.Peer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -124,7 +123,6 @@ final class RunningCommand implements AutoCloseable {
   void leasesGoodUntil(long bootNanos) {
     if (!ending) {
       goodUntil = bootNanos;
-      guard.good(bootNanos);
       guardUntil(bootNanos);
     }
   }
@@ -151,9 +149,6 @@ final class RunningCommand implements AutoCloseable {
           ExitCode.CANNOT_EXECUTE, "the command's process was killed before it was started");
     }
     gate.open();
-    if (kept.peer() != Peer.NOTHING) {
-      guard.keep(options.leasedPaths());
-    }
     if (writes.matter()) {
       Threads.start("writers", this::noteWriters);
     }

@@ -92,7 +92,6 @@ final class Supervision {
                 inherited,
                 announcer,
                 HostPorts.processes())) {
-      HostPorts.processes().tellCuts(announcer::say);
       entry.change(run -> run.running(command.id(), kept.peer()));
       return new Supervision(options, terminal, announcer, entry, command, keeper).supervise();
     }

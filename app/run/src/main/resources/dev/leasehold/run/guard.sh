@@ -2,7 +2,7 @@
 # guard.sh KEPT COMMAND [ARG...]: ensures that no process of a run outlives the run's leases. COMMAND
 # is the cleanup program (Reap.java), not the user's command. KEPT is "kept" if descriptor 3 is a copy
 # of a connection that must stay open until the run's processes have ended: to wdmd, or to the daemon
-# that holds the leases. Descriptor 4 is then a socket that keeps the run's disks open for COMMAND.
+# that holds the leases.
 # Otherwise KEPT is empty. $LEASEHOLD_GUARDED is the mark that the processes of the run have in their
 # environment. It is secret, so it must not appear on a command line. $LEASEHOLD_GUARD_RECORD is the
 # run's record file, which COMMAND gets as descriptor 7.
@@ -13,7 +13,6 @@
 #   until TIME        the command may live until TIME: hundredths of a second of /proc/uptime,
 #                     which counts suspended time as CLOCK_BOOTTIME does, in an LXC container from
 #                     the container's start
-#   good NANOS        when the leases expire unless they are renewed; passed on to COMMAND
 #   done              the leases are released; the guard ends
 #   leaving           the supervisor is exiting, and leaves the rest of the cleanup to COMMAND
 # End of file without "done" means that the supervisor has died. If TIME passes without a new "until",
@@ -21,11 +20,8 @@
 # the supervisor has died, COMMAND is then run to release the leases.
 # When the last copy of the kept connection is closed, wdmd lets this host be reset if its test is
 # still armed, and a daemon releases the leases. So with KEPT, COMMAND is run in both cases: it waits
-# until no write can land, cuts off an unresponsive storage server if the leases are lost, and clears
-# the wdmd test.
+# until no write can land, and clears the wdmd test.
 trap '' HUP INT QUIT TERM PIPE USR1 USR2 TSTP TTIN TTOU
-# The last close of a disk may hang, so standard error and the kept connection are closed before it.
-trap 'exec 2>&- 3<&-' EXIT
 cd / && exec >/dev/null
 # An enclosing run recognises this name, and does not kill this process.
 printf lease-guard 2>/dev/null >/proc/$$/comm
@@ -40,7 +36,7 @@ if [ -n "$kept" ]; then
     [ -w $tree/cgroup.procs ] && echo $$ 2>/dev/null >$tree/cgroup.procs
   done
 fi
-child='0 0' keeper='0 0' until='' good='' leaving=''
+child='0 0' keeper='0 0' until='' leaving=''
 
 # Sets $now to the uptime, in hundredths of a second.
 read_clock() {
@@ -85,7 +81,7 @@ exists() {
 }
 
 # Kills process $1 without waiting for it. With KEPT, COMMAND does the waiting, because a process that
-# hangs on an unresponsive server ends only when that server is cut off.
+# hangs on an unresponsive server ends only when that server answers.
 kill_one() {
   case $killed in *" $1 "*) ;; *) clear=0 killed="$killed$1 " ;; esac
   kill -KILL "$1" 2>/dev/null
@@ -181,7 +177,6 @@ hear() {
     'child '*) child=${line#child } ;;
     'keeper '*) keeper=${line#keeper } ;;
     'until '*) until=${line#until } ;;
-    'good '*) good=${line#good } ;;
     leaving) leaving=yes ;;
     done) exit 0 ;;
   esac
@@ -226,7 +221,7 @@ if [ $why = died ] && [ -z "$leaving" ]; then
   echo 'leasehold: the supervisor of this command was killed, so the command was killed too' >&2
 fi
 if [ -n "$kept" ]; then
-  export LEASEHOLD_GUARD_TOLD="$child ${good:-0} $keeper"
+  export LEASEHOLD_GUARD_TOLD="$child $keeper"
   # COMMAND is run again if it was killed, since this shell still has the connection.
   while "$@"; [ $? -gt 128 ]; do sleep 1; done
 elif [ $why = died ]; then

@@ -42,12 +42,12 @@ class GuardScriptTest {
       int pid = (int) family.pid();
       String command = pid + " " + ProcFile.startTicks(pid).orElseThrow();
       Writer input = family.outputWriter();
-      input.write("child " + command + "\ngood 4711\n");
+      input.write("child " + command + "\n");
       input.flush();
       ProcessHandle.of(supervisor).orElseThrow().destroyForcibly();
       CompletableFuture<String> told =
           CompletableFuture.supplyAsync(() -> said.lines().findFirst().orElse(""));
-      assertThat(told.get(2, TimeUnit.MINUTES)).isEqualTo(command + " 4711 0 0");
+      assertThat(told.get(2, TimeUnit.MINUTES)).isEqualTo(command + " 0 0");
     } finally {
       all.forEach(ProcessHandle::destroyForcibly);
       family.destroyForcibly();

@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
+import java.nio.channels.WritableByteChannel;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
@@ -34,8 +35,8 @@ public final class AtomicFile {
 
   /** Creates the temporary file with its final attributes, and opens it for writing. */
   @FunctionalInterface
-  private interface Creator {
-    FileChannel create(String temporary) throws IOException;
+  private interface Creator<C extends WritableByteChannel> {
+    C create(String temporary) throws IOException;
   }
 
   private AtomicFile() {}
@@ -57,7 +58,7 @@ public final class AtomicFile {
   public static void replace(
       OpenDirectory directory, String name, FileContent content, int permissions)
       throws IOException {
-    write(directory, name, content, it -> directory.create(it, permissions), true).close();
+    write(directory, name, content, it -> directory.createShared(it, permissions), true).close();
     directory.flush();
   }
 
@@ -71,7 +72,7 @@ public final class AtomicFile {
   public static FileChannel replaceWithoutFlush(Path file, byte[] content, int permissions)
       throws IOException {
     try (OpenDirectory directory = directoryOf(file)) {
-      Creator creator = temporary -> directory.create(temporary, permissions);
+      Creator<FileChannel> creator = temporary -> directory.create(temporary, permissions);
       return write(directory, nameOf(file), out -> out.write(content), creator, false);
     }
   }
@@ -84,7 +85,7 @@ public final class AtomicFile {
    */
   public static void replaceKeepingAttributes(Path file, byte[] content) throws IOException {
     Path real = Files.exists(file) ? file.toRealPath() : file.toAbsolutePath();
-    Creator copy =
+    Creator<FileChannel> copy =
         name -> {
           Path temporary = real.resolveSibling(name);
           if (Files.exists(real)) {
@@ -103,16 +104,20 @@ public final class AtomicFile {
     }
   }
 
-  private static FileChannel write(
-      OpenDirectory directory, String name, FileContent content, Creator creator, boolean flushes)
+  private static <C extends WritableByteChannel> C write(
+      OpenDirectory directory,
+      String name,
+      FileContent content,
+      Creator<C> creator,
+      boolean flushes)
       throws IOException {
     String temporary = TEMPORARY + Long.toHexString(ThreadLocalRandom.current().nextLong());
     try {
-      FileChannel channel = creator.create(temporary);
+      C channel = creator.create(temporary);
       try {
         content.writeTo(Channels.newOutputStream(channel));
-        if (flushes) {
-          channel.force(true);
+        if (flushes && channel instanceof FileChannel cached) {
+          cached.force(true);
         }
         directory.rename(temporary, name);
         return channel;

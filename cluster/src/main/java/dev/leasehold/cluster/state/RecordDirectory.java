@@ -4,6 +4,7 @@ package dev.leasehold.cluster.state;
 import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.ShellWord;
+import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.Serial;
@@ -132,7 +133,8 @@ public final class RecordDirectory implements Records {
 
   private <T> Optional<T> readOnce(String name, PartReader<T> reader) throws IOException {
     try (OpenDirectory records = open(false);
-        InputStream in = Channels.newInputStream(records.read(name))) {
+        InputStream in =
+            new BufferedInputStream(Channels.newInputStream(records.readShared(name)))) {
       return Optional.of(reader.read(in));
     } catch (NoSuchFileException e) {
       return Optional.empty();

@@ -10,12 +10,12 @@ import dev.leasehold.ondisk.LeaseException;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
+import java.nio.channels.SeekableByteChannel;
 import java.util.Arrays;
 import java.util.Set;
 
 /**
- * A read of a lease file through the page cache, which may be stale. It serves messages and the
+ * A read of a lease file without a deadline, whose result may be stale. It serves messages and the
  * choice of candidates; nothing is removed because of this read alone.
  *
  * @param content what the file seems to be
@@ -32,7 +32,7 @@ record LeasePeek(Content content, boolean owned, String lockspace, String disk) 
 
   /** Reads and classifies a file. */
   static LeasePeek at(OpenDirectory directory, String name) throws IOException {
-    try (FileChannel channel = directory.read(name)) {
+    try (SeekableByteChannel channel = directory.readShared(name)) {
       byte[] head = read(channel, 0, SECTOR);
       if (head.length == SECTOR) {
         LeaderRecord leader = LeaderRecord.decode(MemorySegment.ofArray(head), 0);
@@ -55,7 +55,7 @@ record LeasePeek(Content content, boolean owned, String lockspace, String disk) 
     }
   }
 
-  private static String noted(FileChannel channel, LeaderRecord leader) throws IOException {
+  private static String noted(SeekableByteChannel channel, LeaderRecord leader) throws IOException {
     try {
       Geometry geometry = Geometry.ofLeader(leader.flags(), leader.sectorSize());
       byte[] note = read(channel, geometry.noteOffset(), HolderNote.SIZE);
@@ -67,7 +67,7 @@ record LeasePeek(Content content, boolean owned, String lockspace, String disk) 
     }
   }
 
-  private static boolean isUnfinished(FileChannel channel) throws IOException {
+  private static boolean isUnfinished(SeekableByteChannel channel) throws IOException {
     long size = channel.size();
     boolean zero = size == 0 || LEASE_SIZES.contains(size);
     for (long at = 0; zero && at < size; at += PART) {
@@ -77,11 +77,12 @@ record LeasePeek(Content content, boolean owned, String lockspace, String disk) 
     return zero;
   }
 
-  private static byte[] read(FileChannel channel, long offset, int length) throws IOException {
+  private static byte[] read(SeekableByteChannel channel, long offset, int length)
+      throws IOException {
     ByteBuffer buffer = ByteBuffer.allocate(length);
     int got = 0;
     while (buffer.hasRemaining() && got >= 0) {
-      got = channel.read(buffer, offset + buffer.position());
+      got = channel.position(offset + buffer.position()).read(buffer);
     }
     return Arrays.copyOf(buffer.array(), buffer.position());
   }

@@ -4,6 +4,9 @@ package dev.leasehold.linux;
 import dev.leasehold.linux.ffi.AccountCalls;
 import dev.leasehold.linux.ffi.Errno;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
@@ -29,6 +32,41 @@ public record FileRights(int uid, int gid, List<Integer> groups) {
   /** Copies the groups. */
   public FileRights {
     groups = List.copyOf(groups);
+  }
+
+  /** The rights with which a process accesses files; empty if there is no such process. */
+  public static Optional<FileRights> ofProcess(int pid) {
+    try {
+      List<String> status = ProcFile.lines(ProcFile.of(pid).resolve("status"));
+      return Optional.of(
+          new FileRights(
+              ids(status, "Uid:").getLast(),
+              ids(status, "Gid:").getLast(),
+              ids(status, "Groups:")));
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  /**
+   * The rights of the owner of a file; empty if that is not known. Blocks while its storage does.
+   */
+  public static Optional<FileRights> ofOwner(Path file) {
+    try {
+      int uid = (int) Files.getAttribute(file, "unix:uid");
+      return Optional.of(
+          new FileRights(uid, (int) Files.getAttribute(file, "unix:gid"), List.of()));
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  private static List<Integer> ids(List<String> status, String key) {
+    return status.stream()
+        .filter(line -> line.startsWith(key))
+        .flatMap(line -> Arrays.stream(line.strip().split("\\s+", -1)).skip(1))
+        .map(Integer::parseUnsignedInt)
+        .toList();
   }
 
   /**
@@ -110,7 +148,8 @@ public record FileRights(int uid, int gid, List<Integer> groups) {
         false);
   }
 
-  private <T> T get(Supplier<T> call, T refused) {
+  /** Like {@link #reach}, with these rights. */
+  <T> T get(Supplier<T> call, T refused) {
     FileRights own = Own.RIGHTS;
     if (own.uid != 0) {
       return refused;

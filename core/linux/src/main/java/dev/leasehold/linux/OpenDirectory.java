@@ -10,6 +10,8 @@ import java.io.Closeable;
 import java.io.IOException;
 import java.io.Serial;
 import java.nio.channels.FileChannel;
+import java.nio.channels.SeekableByteChannel;
+import java.nio.channels.WritableByteChannel;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
@@ -374,19 +376,45 @@ public final class OpenDirectory implements Closeable {
    * @throws NotRegularFileException if the name is anything else
    */
   public FileChannel read(String name) throws IOException {
+    int opened = openRegular(name, OpenFlags.READ_ONLY);
+    try {
+      return channelOf(opened, StandardOpenOption.READ);
+    } finally {
+      FileSystemCalls.close(opened);
+    }
+  }
+
+  /**
+   * Like {@link #read}, for a file that other hosts change. On NFS it uses direct I/O, for which
+   * the client declines a delegation. If this host died with a delegation, the next host to use the
+   * file would hang for the server's lease time (docs/spec/nfs.md).
+   */
+  public SeekableByteChannel readShared(String name) throws IOException {
+    return isOnNfs()
+        ? new DirectNfsChannel(
+            openRegular(name, OpenFlags.READ_ONLY | OpenFlags.DIRECT), path.resolve(name))
+        : read(name);
+  }
+
+  private boolean isOnNfs() throws IOException {
+    return call(() -> FileSystemCalls.fileSystemType(fd)) == FileSystemCalls.NFS;
+  }
+
+  private int openRegular(String name, int access) throws IOException {
     // Merely opening a device can have effects, such as arming a watchdog.
     if (find(name).filter(entry -> !entry.isRegularFile()).isPresent()) {
       throw new NotRegularFileException(path.resolve(name));
     }
     int flags = OpenFlags.NO_FOLLOW | OpenFlags.NON_BLOCKING | OpenFlags.NO_CTTY;
-    int opened = openName(name, OpenFlags.READ_ONLY | flags, 0);
+    int opened = openName(name, access | flags, 0);
     try {
       if (!describe(handleOf(opened)).isRegularFile()) {
         throw new NotRegularFileException(path.resolve(name));
       }
-      return channelOf(opened, StandardOpenOption.READ);
-    } finally {
+      return opened;
+    } catch (IOException | RuntimeException e) {
       FileSystemCalls.close(opened);
+      throw e;
     }
   }
 
@@ -491,15 +519,31 @@ public final class OpenDirectory implements Closeable {
    * @throws FileAlreadyExistsException if the name is taken, also by a link
    */
   public FileChannel create(String name, int permissions) throws IOException {
-    int flags = OpenFlags.READ_WRITE | OpenFlags.CREATE | OpenFlags.EXCLUSIVE;
-    int opened = openName(name, flags, permissions);
+    int opened = createName(name, OpenFlags.READ_WRITE, permissions);
     try {
-      // If the file system has no modes, the file has at most the permissions that were asked for.
-      int _ = call(() -> FileSystemCalls.fchmod(opened, permissions));
       return channelOf(opened, StandardOpenOption.WRITE);
     } finally {
       FileSystemCalls.close(opened);
     }
+  }
+
+  /**
+   * Like {@link #create}, for a file that other hosts read; see {@link #readShared}.
+   *
+   * @return a {@link FileChannel}, or else a channel whose writes need no flush
+   */
+  public WritableByteChannel createShared(String name, int permissions) throws IOException {
+    int direct = OpenFlags.READ_WRITE | OpenFlags.DIRECT | OpenFlags.SYNC;
+    return isOnNfs()
+        ? new DirectNfsChannel(createName(name, direct, permissions), path.resolve(name))
+        : create(name, permissions);
+  }
+
+  private int createName(String name, int access, int permissions) throws IOException {
+    int opened = openName(name, access | OpenFlags.CREATE | OpenFlags.EXCLUSIVE, permissions);
+    // If the file system has no modes, the file has at most the permissions that were asked for.
+    int _ = call(() -> FileSystemCalls.fchmod(opened, permissions));
+    return opened;
   }
 
   /**
@@ -618,7 +662,7 @@ public final class OpenDirectory implements Closeable {
   }
 
   /** Turns a negative errno into the exception, and the message, that the JDK has for it. */
-  private static int checked(int result, Path file) throws IOException {
+  static int checked(int result, Path file) throws IOException {
     if (result >= 0) {
       return result;
     }

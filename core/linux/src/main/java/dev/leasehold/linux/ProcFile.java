@@ -21,9 +21,6 @@ public final class ProcFile {
   /** For {@link #id}: the effective id. */
   public static final int EFFECTIVE = 2;
 
-  /** For {@link #id}: the file system id, with which the process accesses files. */
-  public static final int OF_FILES = 4;
-
   /** Lists the children of the calling thread. A kernel without PROC_CHILDREN has no such file. */
   public static final Path OWN_CHILDREN = Path.of("/proc/thread-self/children");
 

@@ -333,6 +333,21 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
                     "start the guest only on that host"));
   }
 
+  /**
+   * The paths of the files that the subject needs for itself. For a guest that is not defined on
+   * this host, they are taken from its leases.
+   */
+  List<String> exclusiveFiles(List<LeaseLine> leases) {
+    Optional<List<DomainDisk>> defined = isPath() ? Optional.empty() : GuestDisks.ofGuest(operand);
+    Stream<String> ofLeases =
+        leases.isEmpty() ? disk.stream() : leases.stream().flatMap(it -> it.disk().stream());
+    return defined
+        .map(disks -> disks.stream().filter(it -> !it.shared()).map(DomainDisk::path))
+        .orElse(ofLeases)
+        .filter(path -> path.startsWith("/"))
+        .toList();
+  }
+
   /** The names of the guest's leases, if it has a definition on this host. */
   private Optional<List<String>> definedLeases() {
     return GuestDisks.ofGuest(operand)

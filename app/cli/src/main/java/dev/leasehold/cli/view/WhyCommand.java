@@ -2,6 +2,7 @@
 package dev.leasehold.cli.view;
 
 import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.console.Briefly;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
@@ -13,6 +14,7 @@ import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.CommandSpec;
 import dev.leasehold.console.args.Option;
+import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.daemon.journal.LossReport;
 import dev.leasehold.daemon.verdict.HostStanding;
@@ -22,6 +24,7 @@ import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.daemon.verdict.StopOutcome;
 import dev.leasehold.guests.host.GuestFiles;
 import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.linux.ImageProbe;
 import dev.leasehold.ondisk.ShellWord;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -229,6 +232,7 @@ public final class WhyCommand implements Command {
                 "see whether a \"leasehold cleanup\" is stopped there"));
       }
     }
+    reasons.addAll(foreignLocks(subject, leases, view));
     down.ifPresent(reasons::addFirst);
     // For an HA guest that is down, the recorded state already says that it depends on one host.
     bound
@@ -252,6 +256,29 @@ public final class WhyCommand implements Command {
     return StatusVerdict.ok(
         subject.words() + (leases.isEmpty() ? " can be used: " + subject.nobody() : " is free"),
         "");
+  }
+
+  /** A verdict for each disk that has a file lock although nobody holds its lease. */
+  private static List<StatusVerdict> foreignLocks(
+      Subject subject, List<LeaseLine> leases, View view) {
+    List<String> held =
+        leases.stream()
+            .filter(
+                it -> it.fault().isPresent() || view.holders(it).stream().anyMatch(Holding::holds))
+            .map(LeaseLine::name)
+            .toList();
+    return subject.exclusiveFiles(leases).stream()
+        .filter(disk -> !held.contains(Disk.leaseName(disk)))
+        .filter(disk -> Briefly.call(() -> ImageProbe.isLocked(disk), false))
+        .map(
+            disk ->
+                StatusVerdict.critical(
+                    "disk %s has a file lock of a program without a lease, so QEMU cannot write to it"
+                        .formatted(Printable.line(disk)),
+                    "end that program, which \"lslocks\" names on its host. If no host has one, the"
+                        + " file server has kept the lock: reboot the host that used the disk"
+                        + " last"))
+        .toList();
   }
 
   /**

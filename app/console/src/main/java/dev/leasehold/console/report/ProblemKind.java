@@ -70,6 +70,9 @@ public enum ProblemKind {
   /** An I/O error, its own watchdog or a panic has stopped the CPUs of a guest of this host. */
   GUEST_HALTED(Severity.WARNING),
 
+  /** The QEMU of a guest of this host may no longer write one of its shared images. */
+  IMAGE_DENIED(Severity.CRITICAL),
+
   /** The guests of a host that is unresponsive or shut down are going to fail over. */
   FAILOVER_COMING(Severity.WARNING),
 

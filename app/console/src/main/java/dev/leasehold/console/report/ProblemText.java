@@ -106,6 +106,10 @@ public final class ProblemText {
               + " host in time. Power it off before its guests are started elsewhere";
       case GUEST_DOWN -> "guest %s, %s, is DOWN: %s".formatted(guest, howLost(problem), cause);
       case GUEST_HALTED -> "guest %s is halted, because %s".formatted(guest, cause);
+      case IMAGE_DENIED ->
+          ("guest %s gets I/O errors, because the owner or the mode of its image %s has changed;"
+                  + " run this, on the file server if that squashes root: %s")
+              .formatted(guest, problem.get(Field.FILE), problem.get(Field.REMEDY));
       case FAILOVER_COMING ->
           !problem.get(Field.REMEDY).isEmpty()
               ? "host %s %s; the restart of %s begins at %s; %s"

@@ -62,6 +62,7 @@ public record DaemonEvent(
           GUEST_SETTLED ->
           "guest " + facts.get("uuid");
       case GUEST_UNPROTECTED, SPLIT_BRAIN, GUEST_PROTECTED -> "leases of " + facts.get("guest");
+      case IMAGE_DENIED, IMAGE_ACCESSIBLE -> "image " + facts.get("file");
       case AUTOSTART_SKIPPED -> "autostart " + facts.get("uuid");
       case DUPLICATE_UUID -> "copy of " + facts.get("uuid");
       case HOST_DRAINED, DRAIN_ENDED -> "drain";

@@ -103,6 +103,10 @@ public enum EventName {
   GUEST_HALTED(System.Logger.Level.WARNING, false),
   /** A guest that was halted runs again. */
   GUEST_RESUMED(System.Logger.Level.WARNING, true),
+  /** The QEMU of a guest may no longer write one of its shared images. */
+  IMAGE_DENIED(System.Logger.Level.ERROR, false),
+  /** After {@link #IMAGE_DENIED}, the QEMU may write the image again, or has ended. */
+  IMAGE_ACCESSIBLE(System.Logger.Level.WARNING, true),
   /** A guest that was lost is down, and this host does not start it. */
   GUEST_DOWN(System.Logger.Level.ERROR, false),
   /** A guest that was down was started elsewhere, or its failover was cancelled. */

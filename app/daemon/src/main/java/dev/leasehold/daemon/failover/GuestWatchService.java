@@ -36,7 +36,7 @@ import java.util.function.BiPredicate;
 
 /**
  * The daemon's connection to libvirt. It runs the {@link GuestWatch}, with or without HA, and
- * reports the guests that are halted. Thread-safe.
+ * reports the guests that are halted or are denied an image. Thread-safe.
  */
 public final class GuestWatchService implements Service, LeaseListener {
   /** The least pause between two rounds, because a hostile QEMU can send events at any rate. */
@@ -44,6 +44,7 @@ public final class GuestWatchService implements Service, LeaseListener {
 
   private static final Duration WHILE_BUSY = Duration.ofMillis(500);
   private static final Duration WHILE_IDLE = Duration.ofHours(1);
+  private static final Duration BETWEEN_IMAGE_CHECKS = Duration.ofSeconds(5);
 
   /**
    * For how long paused guests are resumed after an outage. A file server may refuse locks for its
@@ -55,6 +56,7 @@ public final class GuestWatchService implements Service, LeaseListener {
   private final BiPredicate<UUID, String> failsOver;
   private final Libvirt libvirt;
   private final GuestWatch watch;
+  private final DeniedImages images;
   private final Tasks.Signal woken;
   private volatile Optional<Libvirt.Subscription> subscription = Optional.empty();
   private volatile Optional<Long> outageEndedAt = Optional.empty();
@@ -74,6 +76,7 @@ public final class GuestWatchService implements Service, LeaseListener {
         Virsh.ofThisHost(
             config.libvirtUri(), context.environment().runDirectory().resolve("leasehold.libvirt"));
     this.watch = new GuestWatch(libvirt, new ThisHost());
+    this.images = new DeniedImages(ConfigFiles.RUNNING_GUESTS, context.events());
   }
 
   Libvirt libvirt() {
@@ -94,6 +97,18 @@ public final class GuestWatchService implements Service, LeaseListener {
     context.manager().addListener(this);
     subscription = Optional.of(libvirt.subscribe(watch));
     Threads.start("leasehold-guest-watch", this::keepWorking);
+    Threads.start("leasehold-images", this::keepCheckingImages);
+  }
+
+  private void keepCheckingImages() {
+    while (!closed) {
+      try {
+        images.poll();
+      } catch (RuntimeException e) {
+        context.log().warn("the images of guests cannot be checked: " + Reason.of(e));
+      }
+      context.tasks().sleep(BETWEEN_IMAGE_CHECKS);
+    }
   }
 
   private void keepWorking() {
@@ -119,6 +134,7 @@ public final class GuestWatchService implements Service, LeaseListener {
 
   @Override
   public void report(Report.Builder report) {
+    images.problems().forEach(report::addProblem);
     watch.halts().entrySet().stream()
         .sorted(Comparator.comparing(halt -> halt.getKey().name()))
         .forEach(halt -> report.addProblem(problemOf(halt.getKey(), halt.getValue())));

@@ -2,6 +2,9 @@
 package dev.leasehold.run.local;
 
 import dev.leasehold.linux.Threads;
+import dev.leasehold.linux.ffi.Errno;
+import dev.leasehold.linux.ffi.FileSystemCalls;
+import dev.leasehold.linux.ffi.OpenFlags;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -42,11 +45,29 @@ public final class DiskBarrier {
 
   private void pass(List<String> disks) {
     for (String disk : disks) {
-      while (!pass(Path.of(disk))) {
+      while (!(pass(Path.of(disk)) && answers(Path.of(disk)))) {
         Threads.sleep(500);
       }
     }
     passed = true;
+  }
+
+  /**
+   * Whether the file system of a disk answers a statfs(2). A cache can supply the result of each
+   * other call, even a refusal. For a disk that is missing or forbidden, its directory is asked.
+   */
+  private static boolean answers(Path file) {
+    int found = FileSystemCalls.open(file.toString(), OpenFlags.PATH | OpenFlags.CLOSE_ON_EXEC, 0);
+    long result = found;
+    if (found >= 0) {
+      result = FileSystemCalls.fileSystemType(found);
+      FileSystemCalls.close(found);
+    }
+    if (result == -Errno.ENOENT || result == -Errno.EACCES) {
+      Path directory = file.getParent();
+      return directory == null || answers(directory);
+    }
+    return result >= 0;
   }
 
   private static boolean pass(Path disk) {

@@ -161,10 +161,10 @@ final class LockspaceMonitor {
   }
 
   /**
-   * Cuts the holders off from their storage when that is due, so that their pending writes cannot
-   * land. As long as our record is renewed, nobody takes the leases, so the writes have time to
-   * land. But a caller that wants to leave or rejoin is not kept waiting for ever by a server that
-   * does not come back.
+   * Cuts the holders off from their network disks when that is due, so that their pending writes
+   * cannot land. As long as our record is renewed, nobody takes the leases, so the writes have time
+   * to land. But a caller that wants to leave or rejoin is not kept waiting for ever by a server
+   * that does not come back.
    */
   private void cutOff(Loss loss) {
     Duration patience =
@@ -180,8 +180,7 @@ final class LockspaceMonitor {
   private long graceEnds(Loss loss, boolean tellOnly) {
     int grace = services.config().get(Setting.GRACE_PERIOD);
     // The graceful period may use only half of the watchdog's time. The other half
-    // is for pending writes: unresponsive storage keeps a process from exiting,
-    // and has to be cut off before the reset.
+    // is for pending writes, which must have ended before the reset.
     int half = services.config().get(Setting.WATCHDOG_FIRE_TIMEOUT) / 2;
     return switch (loss.reason()) {
       case EXPIRED, CORRUPT, REPLACED -> lease.graceEnds(Math.min(grace, half));

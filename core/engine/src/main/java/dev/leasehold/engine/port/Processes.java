@@ -93,9 +93,9 @@ public interface Processes {
 
     /**
      * Tries to keep the process's writes from ever landing, because its leases are lost and it is
-     * being killed. This may cause errors for others that use the same storage on this host. Only
-     * {@link #settled} tells whether it succeeded. Returns at once; may be repeated, and may be
-     * called before the process has exited. Never call this while the leases are valid.
+     * being killed. That is possible for its own connections, but not for requests to a file
+     * server. Only {@link #settled} tells whether it succeeded. Returns at once; may be repeated,
+     * and may be called before the process has exited. Never call this while the leases are valid.
      */
     void cutOff();
 

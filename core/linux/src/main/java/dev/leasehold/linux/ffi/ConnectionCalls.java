@@ -8,7 +8,6 @@ import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.Set;
 
 /**
  * The kernel's list of TCP connections (sock_diag(7)). No call waits: the kernel answers while it
@@ -33,8 +32,6 @@ public final class ConnectionCalls {
   // Bytes of struct nlmsghdr and of struct inet_diag_sockid, and offsets in the latter.
   private static final int HEADER = 16;
   private static final int ID = 48;
-  private static final int PORT = 2;
-  private static final int ADDRESS = 20;
   private static final int COOKIE = 40;
 
   // Offsets in struct inet_diag_msg.
@@ -48,7 +45,7 @@ public final class ConnectionCalls {
   private static final int ROOM = 32_768;
 
   /** A mask with one bit for each state of TCP. */
-  public static final int ALL_STATES = 0xFFF;
+  private static final int ALL_STATES = 0xFFF;
 
   /** The kernel's number for the TCP state of a socket that waits for connections. */
   public static final int LISTEN = 10;
@@ -104,39 +101,6 @@ public final class ConnectionCalls {
     private byte[] id() {
       return Arrays.copyOfRange(bytes, ID_IN_ANSWER, ID_IN_ANSWER + ID);
     }
-
-    private boolean leadsTo(byte[] address, int port) {
-      byte[] id = id();
-      return ByteBuffer.wrap(id).getShort(PORT) == (short) port
-          && Arrays.equals(id, ADDRESS, ADDRESS + address.length, address, 0, address.length);
-    }
-  }
-
-  /**
-   * Finds the connections to a port of another host.
-   *
-   * @param address the host's address, 4 or 16 bytes
-   * @param states a bit for each state of TCP that is wanted
-   * @param destroy whether to destroy the connections that are found, which drops their unsent data
-   * @param found gets the {@linkplain Connection#cookie cookie} of each connection
-   * @return zero, or the negative errno; with {@code destroy} also if a connection could not be
-   *     destroyed
-   */
-  public static int find(byte[] address, int port, int states, boolean destroy, Set<Long> found) {
-    int family = address.length == 4 ? AF_INET : AF_INET6;
-    byte[] wanted = ByteBuffer.allocate(ID).putShort(PORT, (short) port).array();
-    List<Connection> all = new ArrayList<>();
-    int result = ask(request(BY_FAMILY, REQUEST_ALL, family, states, wanted), all);
-    for (Connection connection : all) {
-      // Not every kernel filters the connections by port.
-      if (connection.leadsTo(address, port)) {
-        found.add(connection.cookie());
-        if (destroy) {
-          result = Math.min(result, destroy(connection));
-        }
-      }
-    }
-    return result;
   }
 
   /**

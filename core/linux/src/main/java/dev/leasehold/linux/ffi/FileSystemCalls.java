@@ -12,11 +12,18 @@ import java.lang.foreign.MemorySegment;
  */
 public final class FileSystemCalls {
 
+  /** The {@link #fileSystemType} of NFS. */
+  public static final long NFS = 0x6969;
+
   /** struct statfs begins with the type; it has 120 bytes on all 64-bit machines, or fewer. */
   private static final int STATFS_SIZE = 256;
 
-  private static final int MNT_FORCE = 1;
-  private static final int UMOUNT_NOFOLLOW = 8;
+  private static final int R_OK = 4;
+  private static final int W_OK = 2;
+  private static final int AT_EACCESS = 0x200;
+  private static final int F_OFD_GETLK = 36;
+  private static final int F_WRLCK = 1;
+  private static final int F_UNLCK = 2;
   private static final int AT_FDCWD = -100;
   private static final int RENAME_NOREPLACE = 1;
   private static final int RESOLVE_NO_SYMLINKS = 4;
@@ -56,7 +63,7 @@ public final class FileSystemCalls {
     return callInt("fchmod", fd, mode);
   }
 
-  /** fstatfs(2): the type of the file system, such as 0x6969 for NFS. */
+  /** fstatfs(2): the type of the file system, such as {@link #NFS}. */
   public static long fileSystemType(int fd) {
     int[] statfs = new int[STATFS_SIZE / Integer.BYTES];
     int error = callInt("fstatfs", fd, statfs);
@@ -103,12 +110,18 @@ public final class FileSystemCalls {
     return callInt("renameat2", AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE);
   }
 
+  /** faccessat(2): whether this thread, with its present rights, may read and write a file. */
+  public static int checkReadAndWrite(String path) {
+    return callInt("faccessat", AT_FDCWD, path, R_OK | W_OK, AT_EACCESS);
+  }
+
   /**
-   * umount2(2) with MNT_FORCE: requests to the file server that wait for an answer end with an
-   * error. A mount with an open file stays, and the result is EBUSY; any other is unmounted.
+   * fcntl(2) with F_OFD_GETLK: whether anybody else has locked a part of the file; false on errors.
    */
-  public static int forceUnmount(String mountPoint) {
-    return callInt("umount2", mountPoint, MNT_FORCE | UMOUNT_NOFOLLOW);
+  public static boolean hasRangeLock(int fd) {
+    // struct flock begins with the type. Its other fields are zero, which means the whole file.
+    int[] lock = {F_WRLCK, 0, 0, 0, 0, 0, 0, 0};
+    return callInt("fcntl", fd, F_OFD_GETLK, lock) == 0 && (short) lock[0] != F_UNLCK;
   }
 
   /**

@@ -278,23 +278,14 @@ public final class SocketCalls {
   }
 
   /**
-   * Receives the next descriptor that {@link #sendDescriptor} has sent, closed on exec; negative if
-   * there is none.
+   * Returns a copy of the next descriptor that {@link #sendDescriptor} has sent, closed on exec,
+   * and leaves the message in the socket; negative if there is none.
    */
-  public static int receiveDescriptor(int socket) {
-    return receiveDescriptor(socket, 0);
-  }
-
-  /** Like {@link #receiveDescriptor}, but returns a copy, and leaves the message in the socket. */
   public static int peekDescriptor(int socket) {
-    return receiveDescriptor(socket, MSG_PEEK);
-  }
-
-  private static int receiveDescriptor(int socket, int flags) {
     try (Arena arena = Arena.ofConfined()) {
       MemorySegment rights = rights(arena, -Errno.EAGAIN);
       long message = message(arena, ".", rights).address();
-      int result = callInt("recvmsg", socket, message, flags | MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
+      int result = callInt("recvmsg", socket, message, MSG_PEEK | MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
       return result < 0 ? result : rights.get(JAVA_INT, CMSGHDR);
     }
   }

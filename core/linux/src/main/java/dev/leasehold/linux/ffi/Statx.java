@@ -13,6 +13,7 @@ public final class Statx {
   private static final int AT_EMPTY_PATH = 0x1000;
 
   private static final int STATX_BASIC_STATS = 0x7FF;
+  private static final int STATX_MODE_UID_GID = 0x1A;
   private static final int STATX_DIOALIGN = 0x2000;
 
   private static final int SIZE = 256;
@@ -41,6 +42,15 @@ public final class Statx {
   /** The status of the file at a path, following symbolic links. */
   public static StatResult ofPath(String path, Freshness freshness) {
     return statx(AT_FDCWD, path, freshness.flag);
+  }
+
+  /**
+   * Has the kernel fetch the owner and the mode of a file from its server. It asks for no times,
+   * for which NFS would first flush the file.
+   */
+  public static void refreshPermissions(String path) {
+    int _ =
+        callInt("statx", AT_FDCWD, path, Freshness.FRESH.flag, STATX_MODE_UID_GID, struct(SIZE));
   }
 
   /**

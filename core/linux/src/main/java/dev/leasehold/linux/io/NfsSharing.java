@@ -2,6 +2,7 @@
 package dev.leasehold.linux.io;
 
 import dev.leasehold.linux.ffi.FileStatus;
+import dev.leasehold.linux.ffi.FileSystemCalls;
 import dev.leasehold.linux.ffi.StatResult;
 import dev.leasehold.linux.ffi.Statx.Freshness;
 import java.util.Map;
@@ -18,8 +19,6 @@ import java.util.concurrent.ConcurrentHashMap;
  * set-group-ID bit. That bit means nothing on a file that cannot be executed.
  */
 final class NfsSharing {
-
-  private static final long NFS = 0x6969;
 
   private final FileCalls calls;
 
@@ -57,7 +56,7 @@ final class NfsSharing {
   private boolean onNfs(int fd, long device) {
     Boolean known = nfs.get(device);
     if (known == null) {
-      known = calls.fileSystemType(fd) == NFS;
+      known = calls.fileSystemType(fd) == FileSystemCalls.NFS;
       nfs.put(device, known);
     }
     return known;

@@ -12,7 +12,6 @@ import dev.leasehold.linux.writes.LateWrites;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.function.Consumer;
 
 /** The processes of this host by pidfd (Linux 5.3 or later). Thread-safe. */
 public final class LinuxProcesses implements Processes {
@@ -26,11 +25,6 @@ public final class LinuxProcesses implements Processes {
    */
   public LinuxProcesses(Tasks tasks) {
     this.tasks = tasks;
-  }
-
-  /** See {@link LateWrites#tellCuts}; to be called before any process is watched. */
-  public void tellCuts(Consumer<String> to) {
-    lateWrites.tellCuts(to);
   }
 
   /**

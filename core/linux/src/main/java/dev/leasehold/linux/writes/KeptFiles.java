@@ -1,23 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.linux.writes;
 
-import dev.leasehold.linux.Mounts.Mount;
 import dev.leasehold.linux.ffi.Descriptor;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileSystemCalls;
 import dev.leasehold.linux.ffi.SocketCalls;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.Arrays;
-import java.util.List;
 
 /**
- * Keeps NFS files open for another process, which may have to cut their server off ({@link
- * LateWrites#kept}). The files are opened while the server answers, because that is impossible
- * later. The descriptors wait in a socket as unread messages. So a process that has the socket
- * keeps the files open, but can start programs without hanging on the server
- * (docs/spec/late-writes.md 7). Thread-safe.
+ * Lets another process keep the NFS files of this process open. The descriptors wait in a socket as
+ * unread messages. So a process that has the socket keeps the files open, but can start programs
+ * without hanging on the server (docs/spec/late-writes.md 7). Thread-safe.
  */
 public final class KeptFiles implements AutoCloseable {
   /** The most descriptors that one message can carry (SCM_MAX_FD). */
@@ -25,23 +19,6 @@ public final class KeptFiles implements AutoCloseable {
 
   private final Descriptor entrance;
   private final Descriptor exit;
-
-  /** One kept file, as seen by the process that it was kept for. */
-  public interface Watch {
-    /**
-     * Whether the file's writers have exited and no write can land any more. Poll until it is true.
-     */
-    boolean settled();
-
-    /**
-     * Keeps pending writes from landing, because the leases are lost. Returns at once; may be
-     * repeated.
-     */
-    void cutOff();
-
-    /** Whether the pending requests were ended by force, and not answered by the server. */
-    boolean wasCutOff();
-  }
 
   /** Creates the socket, with no files in it yet. */
   public KeptFiles() throws IOException {
@@ -57,29 +34,6 @@ public final class KeptFiles implements AutoCloseable {
   /** The socket, to be inherited. */
   public int descriptor() {
     return exit.number();
-  }
-
-  /**
-   * Keeps a file, if it is on NFS and may be read. May hang.
-   *
-   * @return false if it does not exist yet
-   */
-  public boolean keep(String path) {
-    if (Files.notExists(Path.of(path))) {
-      return false;
-    }
-    OpenFiles.named(List.of(path)).distinct().stream()
-        .filter(file -> file.mount().filter(Mount::isNfs).isPresent())
-        .forEach(this::keep);
-    return true;
-  }
-
-  void keep(OpenFile file) {
-    int opened = Writer.open(file.path(), file);
-    if (opened >= 0) {
-      int _ = send(opened);
-      FileSystemCalls.close(opened);
-    }
   }
 
   /**

@@ -233,18 +233,6 @@ record OpenFiles(
         .map(mount -> new OpenFile(real, Optional.of(mount), mount.device(), false));
   }
 
-  /** The file on a server that this process has open by that number. Touches no storage. */
-  static Optional<OpenFile> own(int number) {
-    Path proc = Path.of("/proc/self");
-    try {
-      String path = Files.readSymbolicLink(proc.resolve("fd/" + number)).toString();
-      return mount(info(proc, number), Mounts.own())
-          .map(mount -> new OpenFile(path, Optional.of(mount), mount.device(), false));
-    } catch (IOException e) {
-      return Optional.empty();
-    }
-  }
-
   /**
    * The numbers of all descriptors of this process that are on NFS, or are sockets in which a
    * descriptor waits, as {@link Writer} keeps its files. Touches no storage.

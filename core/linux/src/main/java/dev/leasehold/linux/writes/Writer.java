@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.linux.writes;
 
+import dev.leasehold.linux.FileRights;
 import dev.leasehold.linux.Mounts.Mount;
 import dev.leasehold.linux.ProcFile;
 import dev.leasehold.linux.Target.Device;
@@ -45,12 +46,7 @@ import org.jspecify.annotations.Nullable;
  * <p>One lock guards all writers, that of {@link LateWrites}. No storage is touched while it is
  * held.
  */
-public final class Writer implements KeptFiles.Watch, AutoCloseable {
-  /**
-   * How many nanoseconds a file server that answers may take to write what it was sent, before it
-   * is cut off.
-   */
-  private static final long WRITE_PATIENCE = 6_000_000_000L;
+public final class Writer implements AutoCloseable {
 
   /**
    * For how many nanoseconds after a flush io_uring's writes to a device are assumed to be pending,
@@ -103,16 +99,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   private boolean closed;
   private long endedAt;
   private long flushedAt;
-  private boolean toCut;
-  private boolean forced;
-
-  /** Whether another process watched the files before, and may have been killed during a cut. */
-  private volatile boolean inherited;
-
-  /** The file that is being checked, and the time at which the wait for it began. */
-  private @Nullable OpenFile current;
-
-  private long currentSince;
+  private boolean isLost;
 
   /** The last scan of the process's descriptors; null until {@link #scan} is first called. */
   private @Nullable Scan scan;
@@ -134,9 +121,6 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
 
     /** The number of scans since the file was last seen open. */
     private int missed;
-
-    /** Whether the server refuses access to the file now, as after a failover of the server. */
-    private boolean refused;
   }
 
   /**
@@ -224,15 +208,6 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     }
   }
 
-  /** Makes this object track all writers of a file that is already open in this process. */
-  void inherit(OpenFile file, int descriptor) {
-    synchronized (owner) {
-      seen = true;
-      inherited = true;
-      files.computeIfAbsent(file, _ -> new Watched()).descriptor = descriptor;
-    }
-  }
-
   /** Records the files that the process has open for writing now. */
   void note(OpenFiles found) {
     Set<OpenFile> now = Set.copyOf(found.distinct());
@@ -279,7 +254,6 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
    * Whether the process has exited and none of its writes can reach a disk any more. Cheap; never
    * waits. Starts the background work that finds the answer.
    */
-  @Override
   public boolean settled() {
     synchronized (owner) {
       if (settled || toBeNamed || alive.getAsBoolean()) {
@@ -291,43 +265,28 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
         // The process's files are unknown. While this host still has its leases, the storage is
         // assumed to answer, so that earlier writes arrive within this time. After a loss, no time
         // is long enough.
-        settled = !toCut && now - endedAt > BLIND_PATIENCE;
+        settled = !isLost && now - endedAt > BLIND_PATIENCE;
         return settled;
       }
       drained |= files.isEmpty();
-      hasBacklog = !connections.areDrained(toCut);
-      settled = drained && !more && !hasBacklog && files.keySet().stream().allMatch(this::clear);
+      hasBacklog = !connections.areDrained(isLost);
+      settled = drained && !more && !hasBacklog;
       if (!drained) {
         work();
       }
-      cutIfUnresponsive();
       return settled;
     }
   }
 
-  private boolean clear(OpenFile file) {
-    return file.mount().isEmpty() || owner.mount(file).map(ServerMount::clear).orElse(true);
-  }
-
   /**
-   * Keeps pending writes from landing, because the leases are lost. Returns at once; may be
-   * repeated.
+   * Notes that the leases are lost. From now on, the connections that the process leaves behind are
+   * destroyed instead of waited for. Requests to a file server are still waited for, if need be
+   * until the watchdog resets this host
+   * (docs/decisions/0099-a-host-that-cannot-clean-up-is-reset.md).
    */
-  @Override
   public void cutOff() {
     synchronized (owner) {
-      if (!settled) {
-        toCut = true;
-        work();
-        cutIfUnresponsive();
-      }
-    }
-  }
-
-  @Override
-  public boolean wasCutOff() {
-    synchronized (owner) {
-      return forced;
+      isLost = true;
     }
   }
 
@@ -343,46 +302,6 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
           : Stream.concat(files.keySet().stream().map(OpenFile::where).distinct().sorted(), unknown)
               .collect(Collectors.joining(", "));
     }
-  }
-
-  /**
-   * Cuts off each server that does not answer. A server that answers is first given some seconds,
-   * in which the pending writes normally land or fail.
-   */
-  private void cutIfUnresponsive() {
-    if (!toCut || settled) {
-      return;
-    }
-    boolean isLate = current != null && System.nanoTime() - currentSince > WRITE_PATIENCE;
-    files.forEach(
-        (file, state) -> {
-          boolean hopeless = state.refused || (isLate && file.equals(current));
-          owner
-              .mount(file)
-              .filter(on -> !on.clear() || hopeless || (!drained && on.isUnresponsive()))
-              .ifPresent(owner::cut);
-        });
-  }
-
-  /**
-   * Whether a cut of this mount must wait for this writer, whose data the kernel may still have.
-   */
-  boolean isWaitedFor(ServerMount mount) {
-    synchronized (owner) {
-      if (!toCut
-          || settled
-          || files.keySet().stream().noneMatch(f -> owner.mount(f).equals(Optional.of(mount)))
-          || (drained && !alive.getAsBoolean())) {
-        return false;
-      }
-      work();
-      return true;
-    }
-  }
-
-  /** The server file systems that the process writes to, as {@code major:minor}. */
-  Stream<String> fileSystems() {
-    return files.keySet().stream().filter(file -> file.mount().isPresent()).map(OpenFile::device);
   }
 
   /**
@@ -403,9 +322,9 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
       boolean ended = !alive.getAsBoolean();
       Map<OpenFile, Watched> all;
       synchronized (owner) {
-        all = ended || toCut ? Map.copyOf(files) : Map.of();
+        all = ended ? Map.copyOf(files) : Map.of();
       }
-      boolean isEmpty = drain(all); // Drain before the exit too, to detect an unresponsive server.
+      boolean isEmpty = drain(all);
       synchronized (owner) {
         drained |= ended && isEmpty;
       }
@@ -413,7 +332,6 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
       boolean over;
       synchronized (owner) {
         atWork = false;
-        current = null;
         over = closed;
       }
       if (over) {
@@ -428,8 +346,6 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
       wanted = files.entrySet().stream().filter(Writer::toBeOpened).map(Map.Entry::getKey).toList();
     }
     for (OpenFile file : wanted) {
-      waitFor(file);
-      owner.pin(file);
       int opened = open(file);
       OptionalInt socket =
           file.mount().filter(Mount::isNfs).isPresent() ? park(opened) : OptionalInt.empty();
@@ -469,13 +385,6 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     Threads.start("leasehold-close", () -> close(descriptor));
   }
 
-  private void waitFor(OpenFile file) {
-    synchronized (owner) {
-      current = file;
-      currentSince = System.nanoTime();
-    }
-  }
-
   /**
    * Opens the very file that the process has open, if the process is alive, whatever the name leads
    * to now.
@@ -495,7 +404,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     int result = NOT_OPEN;
     for (boolean asItself : new boolean[] {false, true}) {
       // A server that squashes root may admit only the file's owner.
-      if (asItself && !reachFilesAsProcess()) {
+      if (asItself && !reachAsWriter(file)) {
         break;
       }
       for (String name : names) {
@@ -539,16 +448,15 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   }
 
   /**
-   * Gives this thread the file rights of the watched process. They need no reset: the thread ends
-   * soon.
+   * Gives this thread the file rights of the watched process, or after its exit those of the file's
+   * owner. They need no reset: the thread ends soon.
    */
-  private boolean reachFilesAsProcess() {
-    OptionalInt uid = ProcFile.id(ProcFile.of(pid), "Uid:", ProcFile.OF_FILES);
-    OptionalInt gid = ProcFile.id(ProcFile.of(pid), "Gid:", ProcFile.OF_FILES);
-    return uid.isPresent()
-        && gid.isPresent()
-        && AccountCalls.thisThreadReachesFilesAs(
-            uid.getAsInt(), gid.getAsInt(), AccountCalls.groups());
+  private boolean reachAsWriter(OpenFile file) {
+    return FileRights.ofProcess(pid)
+        .filter(_ -> alive.getAsBoolean())
+        .or(() -> FileRights.ofOwner(Path.of(file.path())))
+        .filter(it -> AccountCalls.thisThreadReachesFilesAs(it.uid(), it.gid(), it.groups()))
+        .isPresent();
   }
 
   /**
@@ -558,7 +466,6 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
   private boolean drain(Map<OpenFile, Watched> all) {
     boolean empty = true;
     for (Map.Entry<OpenFile, Watched> file : all.entrySet()) {
-      waitFor(file.getKey());
       empty &=
           file.getKey().mount().isPresent()
               ? drainFile(file.getKey(), file.getValue())
@@ -575,49 +482,52 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     if (descriptor < 0) {
       // The file cannot be opened. If that error came from the server, the server answers, and
       // earlier writes arrive in time.
-      return ANSWERS.contains(-descriptor) && mayTrustTime();
+      return isRefusal(descriptor) && mayTrustTime();
     }
     if (!state.isParked) {
-      return drainFile(file, state, descriptor);
+      return flush(file, descriptor);
     }
     int copy = SocketCalls.peekDescriptor(descriptor);
     if (copy < 0) {
       return false; // No descriptor is free just now.
     }
     try {
-      return drainFile(file, state, copy);
+      return flush(file, copy);
     } finally {
       closeLater(copy);
     }
   }
 
-  private boolean drainFile(OpenFile file, Watched state, int descriptor) {
+  private boolean flush(OpenFile file, int descriptor) {
     int flushed = FileSystemCalls.fsync(descriptor);
     try (Arena arena = Arena.ofConfined()) {
       long read = FileSystemCalls.pread(descriptor, arena.allocate(1), 0);
-      if (inherited && read >= 0) {
-        // Requests that were ended by force are not waited for, though their data may still be in a
-        // connection. This request is never answered from a cache, and is sent after that data.
-        read = FileSystemCalls.fileSystemType(descriptor);
-      }
-      if (flushed >= 0 && read >= 0) {
+      // A cache can satisfy both calls, but never statfs. While the server does not answer,
+      // libvirt's cleanup hangs, and would later take the image from the next holder.
+      long asked = FileSystemCalls.fileSystemType(descriptor);
+      if (flushed >= 0 && read >= 0 && asked >= 0) {
         return true;
       }
-      // A file that was removed or replaced on the server (ESTALE) is never read again.
-      boolean gone = ANSWERS.contains(Math.toIntExact(-read));
-      synchronized (owner) {
-        state.refused |= gone;
-        // Requests that were ended by force have failed, and have left the kernel's queues.
-        boolean byForce = toCut && !clear(file);
-        forced |= byForce;
-        return byForce || (gone && mayTrustTime());
-      }
+      // A file that was removed or replaced on the server (ESTALE) is never read again. On NFS,
+      // even a refused read has waited for the writes before it.
+      return (isRefusal(asked) || (asked >= 0 && isRefusal(read)))
+          && (file.mount().filter(Mount::isNfs).isPresent() ? hasWaited() : mayTrustTime());
     }
+  }
+
+  private static boolean isRefusal(long result) {
+    return ANSWERS.contains(Math.toIntExact(-result));
   }
 
   private boolean mayTrustTime() {
     synchronized (owner) {
-      return !toCut && endedAt != 0 && System.nanoTime() - endedAt > BLIND_PATIENCE;
+      return !isLost && hasWaited();
+    }
+  }
+
+  private boolean hasWaited() {
+    synchronized (owner) {
+      return endedAt != 0 && System.nanoTime() - endedAt > BLIND_PATIENCE;
     }
   }
 
@@ -652,7 +562,7 @@ public final class Writer implements KeptFiles.Watch, AutoCloseable {
     synchronized (owner) {
       long now = System.nanoTime();
       flushedAt = flushedAt == 0 ? now : flushedAt;
-      return now - flushedAt > (toCut ? BLIND_PATIENCE : DEVICE_PATIENCE);
+      return now - flushedAt > (isLost ? BLIND_PATIENCE : DEVICE_PATIENCE);
     }
   }
 

@@ -11,9 +11,6 @@ import dev.leasehold.linux.ffi.SocketCalls;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -47,61 +44,22 @@ class LateWritesTest {
     }
   }
 
-  /** Those who ask, and the thread that looks, take the same two locks. */
   @Test
-  void whoAsksAndWhoScansDoNotWaitForEachOther() throws Exception {
-    Path disk = Files.writeString(directory.resolve("disk"), "x");
-    OpenFile file = onServer(disk, "rw");
-    LateWrites lateWrites = new LateWrites();
-    Runnable ask =
-        () -> {
-          for (int i = 0; i < 500; i++) {
-            try (Writer writer = lateWrites.watch(Integer.MAX_VALUE, () -> false)) {
-              writer.note(new OpenFiles(Map.of(5, file), Set.of(file.device()), false, true));
-              while (!writer.settled()) {
-                Thread.yield();
-              }
-            }
-          }
-        };
-    Thread asking = Thread.ofPlatform().daemon().start(ask);
-    Thread scanning =
-        Thread.ofPlatform()
-            .daemon()
-            .start(
-                () -> {
-                  while (asking.isAlive()) {
-                    lateWrites.releaseUnused();
-                  }
-                });
-    assertThat(asking.join(Duration.ofMinutes(5))).isTrue(); // seconds, if the machine is quiet
-    scanning.join();
-  }
-
-  /** Whoever takes it over opens nothing: here it has not even a name in the end. */
-  @Test
-  void aFileThatWasKeptIsWatchedUntilItsWritersHaveEnded() throws Exception {
-    Path disk = Files.writeString(directory.toRealPath().resolve("disk"), "x");
+  void aFileWhoseServerAnswersIsSettledAfterTheLeasesAreLost() throws Exception {
+    OpenFile file = onServer(Files.writeString(directory.resolve("disk"), "x"));
     AtomicBoolean alive = new AtomicBoolean(true);
-    try (KeptFiles files = new KeptFiles()) {
-      assertThat(files.keep(disk + ".new")).isFalse();
-      assertThat(files.keep("" + disk)).isTrue();
-      assertThat(new LateWrites().kept(files.descriptor(), alive::get)).as("not on NFS").isEmpty();
+    try (Writer writer = new LateWrites().watch(Integer.MAX_VALUE, alive::get)) {
+      writer.note(new OpenFiles(Map.of(5, file), Set.of(file.device()), false, true));
+      writer.cutOff();
+      assertThat(writer.settled()).isFalse();
+      assertThat(writer.mayLandOn()).isEqualTo("nas:/images (nfs4)");
 
-      files.keep(onServer(disk, "rw"));
-      Path moved = Files.move(disk, disk.resolveSibling("moved"));
-      Map<String, KeptFiles.Watch> kept = new LateWrites().kept(files.descriptor(), alive::get);
-      assertThat(kept).containsOnlyKeys("" + moved);
-      Files.delete(moved);
-      try (Writer writer = (Writer) kept.values().iterator().next()) {
-        writer.cutOff();
-        assertThat(writer.settled()).isFalse();
-        alive.set(false);
-        while (!writer.settled()) {
-          Thread.sleep(1);
-        }
-        assertThat(writer.wasCutOff()).isFalse();
+      alive.set(false);
+
+      while (!writer.settled()) {
+        Thread.sleep(1);
       }
+      assertThat(writer.mayLandOn()).isEmpty();
     }
   }
 
@@ -126,26 +84,10 @@ class LateWritesTest {
     }
   }
 
-  private static OpenFile onServer(Path disk, String options) throws IOException {
+  private static OpenFile onServer(Path disk) throws IOException {
     String device = Device.of((long) Files.getAttribute(disk, "unix:dev")).toString();
-    Mount nfs = new Mount(1, device, "/nowhere", "nfs4", "nas:/images", options, true);
+    Mount nfs = new Mount(1, device, "/nowhere", "nfs4", "nas:/images", "rw", true);
     return new OpenFile(disk.toString(), Optional.of(nfs), device, true);
-  }
-
-  /** Else a host is reset, and nobody knows why. */
-  @Test
-  void whyAServerIsNotCutOffIsSaidOnce() throws Exception {
-    List<String> said = new ArrayList<>();
-    for (String options : List.of("proto=rdma,addr=192.0.2.7", "proto=tcp,addr=192.0.2.7")) {
-      ServerMount mount =
-          new ServerMount(onServer(directory, options).mount().orElseThrow(), said::add);
-      mount.cut(() -> true);
-      mount.cut(() -> true);
-      assertThat(mount.clear()).as("nothing was ended by force").isTrue();
-    }
-    assertThat(said).hasSize(2).allMatch(words -> words.startsWith("nas:/images cannot be cut"));
-    assertThat(said.getFirst()).contains("NFS over TCP");
-    assertThat(said.getLast()).contains("no connection");
   }
 
   /** Nobody knows what it wrote, so its lost leases must not be taken for free. */
