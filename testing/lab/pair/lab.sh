@@ -41,7 +41,7 @@
 #   EXTRA_LOCKD_CONF, EXTRA_SANLOCK_CONF  extra lines for the plugin config
 #   CONF_LINES     the lines of /etc/leasehold/leasehold.conf (default: no file)
 #   WDMD_FIRE      seconds: hosts have a watchdog that fires after so long (fakewdmd.py)
-#   LEASES_FS      a FUSE file system, called as PROGRAM BACKING MOUNTPOINT, through
+#   LEASES_FS      a FUSE file system, called as PROGRAM BACKING MOUNTPOINT [OPTION], through
 #                  which each host sees the lease directory and the images (../faultfs)
 #   QEMU_NOLOCK    1 (default): guests run through a wrapper that adds
 #                  "locking":"off" to QEMU's file nodes, so that the lock manager
@@ -108,10 +108,7 @@ log_filters = "1:locking 1:qemu.qemu_process 3:*"
 log_outputs = "1:file:/var/log/libvirt/libvirtd.log"
 X
     cat > "$H/etc/libvirt/qemu.conf" <<X
-user = "root"
-group = "root"
-dynamic_ownership = 0
-remember_owner = 0
+remember_owner = 0 # as on NFS, which has no trusted attributes
 security_driver = "none"
 namespaces = [ ]
 cgroup_controllers = [ ]
@@ -161,7 +158,7 @@ boot() { # boot HOST : create the namespaces
         wait_for "$h" leases 60 test -e /var/lib/libvirt/sanlock/.fault || die "no $LEASES_FS on $h"
         # Beside leases in FUSE, images on a local file system would count as disks that no other host sees.
         if [ "${IMAGES:-shared}" = shared ]; then
-            svc_spawn "$h" images "$LEASES_FS" "$SHARED/images" /var/lib/libvirt/images
+            svc_spawn "$h" images "$LEASES_FS" "$SHARED/images" /var/lib/libvirt/images allow_other,default_permissions
             wait_for "$h" images 60 test -e /var/lib/libvirt/images/.fault || die "no $LEASES_FS on $h"
         fi
     fi
@@ -253,6 +250,7 @@ up() {
     mkdir -p "$LAB" && : > "$LAB/.libvirt-lab"
     mkdir -p "$SHARED/leases" "$SHARED/images" "$SHARED/lockd" "$SHARED/sockets"
     chmod 755 "$LAB" "$SHARED" "$SHARED/images"
+    chmod 777 "$SHARED/sockets" # QEMU listens there for a migration
     mkhost a "$ma"; for h in ${HOSTS#a }; do mkhost $h "$mb"; done
     for h in $HOSTS; do boot $h; done
     for h in $HOSTS; do start_locks $h; done

@@ -19,13 +19,11 @@ truncate -s 510 $lib/boot-sector
 printf '\x55\xaa' >>$lib/boot-sector
 
 cat >>/etc/libvirt/qemu.conf <<X
-user = "root"
-group = "root"
-dynamic_ownership = 0
-remember_owner = 0
+remember_owner = 0 # as on NFS, which has no trusted attributes
 security_driver = "none"
 namespaces = [ ]
 cgroup_controllers = [ ]
+shared_filesystems = [ "/mnt/share" ]
 X
 echo "host_uuid = \"1111111$id-aaaa-4aaa-8aaa-0000000000a$id\"" >>/etc/libvirt/libvirtd.conf
 # An idle libvirtd would exit after two minutes.

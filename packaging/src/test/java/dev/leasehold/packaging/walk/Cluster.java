@@ -84,6 +84,8 @@ final class Cluster implements AutoCloseable {
     for (String directory : List.of("images", "leases", "packages", "sockets", "xml")) {
       Files.createDirectories(share().resolve(directory));
     }
+    // QEMU listens there for migrations.
+    Files.setAttribute(share().resolve("sockets"), "unix:mode", 0777);
     Path helpers = share().resolve("walk");
     Host.runOnThisMachine(
         List.of("cp", "-r", settings.sources() + "/testing/lab/walk", helpers.toString()));

@@ -56,7 +56,7 @@ final class Variables {
   /** Checks the pattern of a running guest, and lets its QEMU write the next one. */
   void writeNext(Host where) {
     assertNewest(where);
-    String socket = "/run/%s.qtest".formatted(guest.name);
+    String socket = "/var/lib/libvirt/qemu/%s.qtest".formatted(guest.name);
     if (!guest.monitor(where, "info chardev").contains(socket)) {
       guest.monitor(where, "chardev-add socket,id=qtest,server=on,wait=off,path=" + socket);
       guest.monitor(where, "object_add qtest,id=qtest,chardev=qtest,log=none");

@@ -129,7 +129,7 @@ class DrainRuns {
           lab.sh(
               "a",
               """
-              echo "<domainbackup mode='pull'><server transport='unix' socket='/run/nbd'/></domainbackup>" |
+              echo "<domainbackup mode='pull'><server transport='unix' socket='/var/lib/libvirt/qemu/nbd'/></domainbackup>" |
                 virsh backup-begin backup /dev/stdin
               virsh blockcopy copy vda %s/mirror.raw --transient-job
               """

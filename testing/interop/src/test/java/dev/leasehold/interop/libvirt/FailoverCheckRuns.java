@@ -104,7 +104,7 @@ class FailoverCheckRuns {
     lab.sh(
         "a",
         """
-        cd %s; mkdir logs; ip link add br7 type bridge
+        cd %s; mkdir -m 777 logs; ip link add br7 type bridge
         cp qemu-lab qemu-odd; sed s/qemu-lab/qemu-odd/ odd.xml >new.xml
         virsh undefine odd; virsh define new.xml
         echo '<secret><uuid>%2$s</uuid></secret>' | virsh secret-define /dev/stdin

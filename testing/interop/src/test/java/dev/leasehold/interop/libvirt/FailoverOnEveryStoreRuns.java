@@ -195,7 +195,7 @@ class FailoverOnEveryStoreRuns {
               host,
               "sh",
               "-c",
-              "setsid %s %s %s </dev/null >/dev/null 2>&1 &"
+              "setsid %s %s %s allow_other </dev/null >/dev/null 2>&1 &"
                   .formatted(LibvirtLab.faultFs(), backing, far))
           .succeeded();
       eventually(

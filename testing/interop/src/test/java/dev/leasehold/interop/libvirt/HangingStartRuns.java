@@ -18,7 +18,8 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Execution(ExecutionMode.CONCURRENT)
 class HangingStartRuns {
   /** A line of a shell script that waits for as long as the file /run/hang exists. */
-  private static final String HANG = "while [ -e /run/hang ]; do : >/run/hangs; sleep 1; done";
+  private static final String HANG =
+      "while [ -e /run/hang ]; do : >/var/lib/libvirt/qemu/hangs; sleep 1; done";
 
   private static final String IN_A_HOOK =
       """
@@ -104,6 +105,9 @@ class HangingStartRuns {
 
     lab.sh("a", ": >/run/hang");
     cluster.kill("KILL", "web");
-    cluster.await("a", "a start that hangs", () -> Files.exists(lab.file("a", "/run/hangs")));
+    cluster.await(
+        "a",
+        "a start that hangs",
+        () -> Files.exists(lab.file("a", "/var/lib/libvirt/qemu/hangs")));
   }
 }

@@ -216,9 +216,42 @@ class LibvirtFaultsTest {
     cluster.await("b", "a check that finds nothing unsafe", () -> unsafeFindingsOfB().isEmpty());
   }
 
+  @Test
+  @Order(8)
+  void aDeniedImageIsAnAlarmAndAForeignFileLockIsNamed() {
+    String image = LibvirtLab.IMAGES + "/denied.raw";
+    cluster.startOnA("denied");
+
+    lab.sh("b", "chmod 600 %1$s; chown root: %1$s".formatted(image));
+
+    assertThat(cluster.awaitEvent("a", "image_denied", "denied")).contains(image);
+    String remedy = "chown -h libvirt-qemu " + image;
+    assertThat(problems(cluster.report("a"), "image_denied", "remedy")).containsExactly(remedy);
+    lab.sh("a", remedy);
+    cluster.awaitEvent("a", "image_accessible", "denied");
+    assertThat(problems(cluster.report("a"), "image_denied", "guest")).isEmpty();
+
+    lab.destroy("a", "denied");
+    cluster.await(
+        "a",
+        "the release of the lease",
+        () -> lab.leasehold("a", "why", "denied").output().contains("can start"));
+    // A file lock on FUSE is seen only on the host that has taken it.
+    String whyWhileLocked =
+        """
+        import fcntl, subprocess, sys
+        image = open(sys.argv[1])
+        fcntl.lockf(image, fcntl.LOCK_SH, 1, 101)
+        subprocess.call([sys.argv[2], 'why', 'denied'])
+        """;
+    String why =
+        lab.on("a", "python3", "-c", whyWhileLocked, image, lab.leasehold().toString()).output();
+    assertThat(why).containsIgnoringWhitespaces(image + " has a file lock", "lslocks");
+  }
+
   /** Host c is drained until host a counts as dead, so that host b is the only other candidate. */
   @Test
-  @Order(8) // This test switches host a off.
+  @Order(9) // This test switches host a off.
   void aHostWhoseLibvirtdHangsTakesNoGuest() {
     cluster.startOnA("lost");
     lab.leasehold("c", "drain").succeeded();

@@ -98,6 +98,8 @@ final class LibvirtLab implements AutoCloseable {
   LibvirtLab(Path directory, Map<String, String> settings) throws IOException {
     this.directory = directory;
     this.settings = settings;
+    // QEMU's user must reach the sockets of migrations.
+    Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xr-x"));
     Files.writeString(
         leasehold(directory),
         "#!/bin/sh\nexec '" + String.join("' '", OurJvm.leasehold(List.of())) + "' \"$@\"\n");

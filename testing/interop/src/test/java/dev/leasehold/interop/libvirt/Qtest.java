@@ -25,7 +25,7 @@ final class Qtest implements AutoCloseable {
 
   /** Connects to a guest's QEMU, which gets its qtest socket at the first call. */
   static Qtest of(LibvirtLab lab, String host, String guest) throws IOException {
-    String socket = "/run/%s.qtest".formatted(guest);
+    String socket = "/var/lib/libvirt/qemu/%s.qtest".formatted(guest);
     if (!lab.monitor(host, guest, "info chardev").contains(socket)) {
       String chardev = "chardev-add socket,id=qtest,server=on,wait=off,path=" + socket;
       assertThat(lab.monitor(host, guest, chardev)).isBlank();

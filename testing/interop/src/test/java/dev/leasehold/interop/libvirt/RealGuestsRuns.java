@@ -153,7 +153,7 @@ class RealGuestsRuns {
       lab.virsh("b", "vol-path", "--pool", "default", "pooled.raw").failed();
 
       // Host b lacks the directory of this log, so its first try fails.
-      lab.sh("a", "mkdir /var/lib/libvirt/logs");
+      lab.sh("a", "mkdir -m 777 /var/lib/libvirt/logs");
       String log = "<serial type='file'><source path='/var/lib/libvirt/logs/ejected'/></serial>";
       start("ejected", cd(lab.disk("tools.iso")) + log, lab.disk("ejected.raw"));
       lab.sh("a", "virsh dumpxml ejected --inactive >" + IMAGES + "ejected.xml");
@@ -184,7 +184,7 @@ class RealGuestsRuns {
           "a",
           """
           virsh backup-begin backup /dev/stdin <<X
-          <domainbackup mode='pull'><server transport='unix' socket='/run/backup'/>
+          <domainbackup mode='pull'><server transport='unix' socket='/var/lib/libvirt/qemu/backup'/>
             <disks><disk name='vda' type='file'><scratch file='/var/lib/libvirt/scratch'/></disk></disks>
           </domainbackup>
           X
@@ -220,7 +220,9 @@ class RealGuestsRuns {
 
     private void aCdIsEjectedByHand() {
       await("the first try fails", () -> lab.log("b").contains("/var/lib/libvirt/logs"));
-      lab.sh("b", "virsh change-media ejected hda --eject --config; mkdir /var/lib/libvirt/logs");
+      lab.sh(
+          "b",
+          "virsh change-media ejected hda --eject --config; mkdir -m 777 /var/lib/libvirt/logs");
       awaitRestart("ejected");
       assertThat(lab.sh("b", "virsh dumpxml ejected; virsh dumpxml ejected --inactive"))
           .doesNotContain("tools.iso");

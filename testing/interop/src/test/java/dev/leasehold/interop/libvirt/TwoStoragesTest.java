@@ -35,7 +35,7 @@ class TwoStoragesTest {
     Path backing =
         Files.createDirectories(lab.leases().resolveSibling("backing/leases")).getParent();
     far = Files.createDirectory(lab.leases().resolveSibling("far")).toString();
-    String mount = LibvirtLab.faultFs() + " " + backing + " " + far;
+    String mount = LibvirtLab.faultFs() + " " + backing + " " + far + " allow_other";
     for (String host : HOSTS) {
       lab.on(host, "sh", "-c", "setsid " + mount + " </dev/null >/dev/null 2>&1 &").succeeded();
       eventually(
@@ -132,7 +132,7 @@ class TwoStoragesTest {
         .contains("acquire done -226");
 
     storage("hang");
-    // They cannot end: unlike NFS, this file system cannot be cut off.
+    // The guests cannot end while their file system hangs.
     lab.awaitLog("a", "guest both is killed");
     lab.awaitLog("b", "guest moves is killed");
     assertThat(lab.leasehold("a", "status", "--no-wait").failed().output())
