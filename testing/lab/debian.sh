@@ -25,6 +25,10 @@ storage='ceph-mon ceph-osd ceph-mds ceph-mgr ceph-fuse ceph-common qemu-block-ex
   libvirt-daemon-driver-storage-iscsi libvirt-daemon-driver-storage-logical glusterfs-server glusterfs-client tgt open-iscsi
   multipath-tools lvm2 drbd-utils ocfs2-tools udev kmod nftables strace e2fsprogs socat attr fuse3'
 storage_services='glusterd tgt iscsid iscsid.socket open-iscsi multipathd o2cb ocfs2 ceph.target ceph-crash'
+# The suite "trixie-stock" is Debian 13 for the whole machines of stock.sh, with a kernel, AppArmor, sshd and NFS.
+stock='linux-image-amd64 initramfs-tools lz4 udev kmod e2fsprogs apparmor ifupdown openssh-server libpam-systemd systemd-container
+  nfs-common nfs-kernel-server swtpm swtpm-tools ovmf ipxe-qemu virt-install qemu-system-modules-spice netcat-openbsd attr lvm2 strace'
+stock_services='nfs-server nfs-blkmap fsidd apt-daily.timer apt-daily-upgrade.timer e2scrub_reap e2scrub_all.timer fstrim.timer'
 
 usage() { sed -nE '3,15s/^# ?//p' "$0"; exit 64; }
 group() { stat -c "lab-%i" "$LAB/$1"; } # its control group; other labs may have a host of the same name
@@ -44,6 +48,7 @@ tree() {
   case $suite in
   trixie-tools) extended_tree "$tree" "$tools" ''; return ;;
   trixie-storage) extended_tree "$tree" "$storage" "$storage_services"; return ;;
+  trixie-stock) extended_tree "$tree" "$stock" "$stock_services" 'sanlock lvm2-lockd'; return ;;
   esac
   mirror=$("$here/mirror.sh") || exit
   [ "$suite" = bookworm ] || later+=' openjdk-25-jre-headless'
@@ -65,7 +70,8 @@ tree() {
   : >"$tree/made"; echo "$tree"
 }
 
-# extended_tree TREE PACKAGES SERVICES: makes a copy of Debian 13 with more packages, in which these services are disabled.
+# extended_tree TREE PACKAGES SERVICES [LATER]: makes a copy of Debian 13 with more packages, in which these services are disabled.
+# A host can install the packages LATER without a network.
 extended_tree() {
   local tree=$1 more=${2//$'\n'/} disabled=$3 plain
   plain=$("$0" tree trixie) || exit
@@ -76,6 +82,7 @@ extended_tree() {
     unshare --mount sh -ec 'mount -t proc proc "$0/proc"; mount --rbind /dev "$0/dev"; exec chroot "$0" sh -ec "$1"' "$tree/root" "
       export DEBIAN_FRONTEND=noninteractive INITRD=No; apt-get -qq update
       apt-get -qq -y --no-install-recommends install $more; apt-get clean
+      apt-get -qq -y --no-install-recommends --download-only install ${4-}
       for service in $disabled; do systemctl -q disable \$service || true; done" &&
     rm "$tree/root/usr/sbin/policy-rc.d"
   } </dev/null >"$tree/log" 2>&1 || { tail -n 20 "$tree/log" >&2; exit 1; }

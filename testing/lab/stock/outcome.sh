@@ -1,0 +1,99 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# How a scene waits and judges. The file "disks" has each state of the guests' counters that the NAS has seen (watch-disks).
+
+guests=(web1 vault db2)
+declare -A column=([owner]=2 [boots]=3 [writes]=4 [errors]=5 [uefi_boots]=6 [tpm_resets]=7)
+
+say() { echo "$(date +%T) $*"; }
+note() { say "$*"; echo "$*" >>notes; } # also for the table of results
+fail() { note "$*"; exit 1; }
+is_plain() { [ -n "$plain" ]; }
+
+within() { # SECONDS WHAT COMMAND...: repeats the command until it succeeds
+  local end=$((SECONDS + $1))
+  until "${@:3}"; do
+    [ $SECONDS -lt $end ] || fail "waited $1 s in vain for $2"
+    sleep "${poll:-1}"
+  done
+}
+
+prints() { # HOST COMMAND PATTERN: whether the command's output has the pattern, wherever its lines are wrapped
+  on "$1" "$2" >printed 2>&1 || true
+  tr -s ' \n' ' ' <printed | grep -qE -- "$3" && cat printed
+}
+# Each command takes an emulated host some seconds, so it is not repeated often.
+await_output() { poll=10 within "${4:-300}" "\"$3\" from \"$2\" on $1" prints "$1" "$2" "$3"; } # HOST COMMAND PATTERN [SECONDS]
+
+count() { # GUEST COLUMN: the last value that the NAS has seen
+  awk -v guest="$1" -v column="${column[$2]}" 'BEGIN { last = 0 } $1 == guest && NF >= 7 { last = $column } END { print last }' disks
+}
+exceeds() { [ "$(count "$1" "$2")" -gt "$3" ]; } # GUEST COLUMN NUMBER
+
+# Waits until each guest has written twice more. A single write could be the last one of a QEMU that has ended.
+all_write() {
+  local guest
+  local -A had
+  for guest in "${guests[@]}"; do had[$guest]=$(count "$guest" writes); done
+  for guest in "${guests[@]}"; do within 600 "writes of $guest" exceeds "$guest" writes $((had[$guest] + 1)); done
+}
+
+await_restart() { # GUEST
+  local from=$SECONDS
+  within 600 "a restart of $1" exceeds "$1" boots "$(count "$1" boots)"
+  note "$1 restarted after $((SECONDS - from)) s"
+}
+
+await_recovery() {
+  local from=$SECONDS
+  all_write
+  note "all wrote $((SECONDS - from)) s after the fault"
+}
+
+await_protection() {
+  is_plain && return
+  await_output kvm1 'leasehold status' 'because kvm2 promise' 600
+  await_output kvm2 'leasehold status' 'because kvm1 promise'
+}
+
+has_booted() { [ "$(boots "$1")" -gt 0 ]; } # HOST
+runs() { on "$1" "pgrep -f 'name gues[t]=$2,'" >/dev/null; } # HOST GUEST
+
+undisturbed() { # HOST-OR-GUEST...: fails if one of them has booted during the scene
+  local name
+  for name; do
+    case $name in
+      kvm?) ! has_booted "$name" || fail "$name was reset" ;;
+      *) ! exceeds "$name" boots 1 || fail "$name was restarted" ;;
+    esac
+  done
+}
+
+# A guest's counters only rise. If they fall, a write of an earlier QEMU has landed on top of a later one.
+late_writes() {
+  awk 'NF >= 7 { if ($3 < boots[$1] || $4 < writes[$1]) print $1; boots[$1] = $3; writes[$1] = $4 }' disks | sort -u | xargs
+}
+
+judge_disks() {
+  local guest
+  [ -z "$(late_writes)" ] || fail "a late write has landed on $(late_writes)"
+  for guest in "${guests[@]}"; do
+    [ "$(count "$guest" owner)" = libvirt-qemu ] || fail "the image of $guest belongs to $(count "$guest" owner)"
+  done
+}
+
+# What must be true at the end of every scene that has guests.
+judge() {
+  local guest host processes=
+  judge_disks
+  all_write
+  judge_disks
+  for host in kvm1 kvm2; do
+    ! kill -0 "$(cat $host.pid)" 2>/dev/null || processes+=$(on $host 'ps -eo args')
+  done
+  for guest in "${guests[@]}"; do
+    ! exceeds "$guest" errors 0 || fail "$guest has had $(count "$guest" errors) I/O errors"
+    [ "$(grep -c -- "-name guest=$guest," <<<"$processes")" = 1 ] || fail "$guest does not have exactly one QEMU"
+  done
+  note "boots of kvm1 and kvm2: $(boots kvm1), $(boots kvm2)"
+}

@@ -1,0 +1,229 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# The scenes. Each begins with web1 and vault on kvm1 and db2 on kvm2, ends at its first failed command, and is then judged (outcome.sh).
+# The comment behind a function's name is its line in the help.
+
+release=(
+  {setup,drain,reboot,power-cut,storage-cable,switch-off}{,@squash} {storage-cable,switch-off}@nfs3 late-write{,@nfs3}
+  short-cable nas-cable nas-reboot reinstall image-owner uefi fast-failover two-stores lvmlockd compare-and-write
+)
+comparable=(storage-cable short-cable switch-off late-write nas-cable nas-reboot) # These can be played with plain libvirt, too.
+without_site=(lvmlockd compare-and-write) # These begin with machines that have only booted.
+
+scene_setup() { # After the README's two commands, "check" has nothing to add, and a second start is refused.
+  on_both 'leasehold check' | tee checked
+  ! grep -qiE '^ *(warning|unsafe)' checked || fail 'check leaves something to do by hand'
+  on kvm2 virsh dumpxml --inactive db2 | on kvm1 virsh define /dev/stdin
+  prints kvm1 'virsh start db2' 'in use by guest db2.* kvm2' || fail 'a second start of db2 was not refused by its lease'
+  undisturbed "${guests[@]}"
+}
+
+scene_drain() { # kvm1 is drained, and its guests migrate.
+  on kvm1 leasehold drain
+  runs kvm2 web1
+  runs kvm2 vault
+  all_write
+  undisturbed "${guests[@]}"
+}
+
+scene_reboot() { # kvm2 is rebooted in order.
+  on kvm2 systemctl --no-block reboot || true
+  await_restart db2
+  await_protection
+  undisturbed kvm1 web1 vault
+}
+
+scene_power_cut() { # kvm2 loses its power, and boots after the failover.
+  cut_power kvm2
+  await_restart db2
+  power_on kvm2
+  await_protection
+  undisturbed kvm1 web1 vault
+}
+
+scene_storage_cable() { # kvm2 loses its storage cable, and gets it back after the failover and a boot without the share.
+  cable kvm2 san off
+  if is_plain; then sleep 150; else await_restart db2; fi
+  ! has_booted kvm2 || within 400 'the end of the boot of kvm2' grep -aq 'Started.*libvirtd.service' kvm2.console
+  cable kvm2 san on
+  await_protection
+  await_output kvm2 'virsh pool-list' 'images active' 60
+  undisturbed kvm1 web1 vault
+}
+
+scene_short_cable() { # The same, but the cable is back when db2 has just been killed.
+  cable kvm2 san off
+  if is_plain; then sleep 100; else poll=3 within 300 'the loss of the leases' on kvm2 'grep -q holder_killed /var/lib/leasehold/daemon/events'; fi
+  cable kvm2 san on
+  await_recovery
+  await_protection
+  undisturbed kvm1 kvm2 web1 vault
+}
+
+scene_switch_off() { # The one switch is off for 150 s.
+  switch off
+  sleep 150
+  switch on
+  await_recovery
+  await_protection
+}
+
+# A program that writes counters like a guest. Unlike QEMU it locks nothing, so no file server would refuse its late write.
+start_job() { # HOST ITS-NUMBER-OF-BOOTS
+  local disk=/mnt/share/images/job.qcow2 run=
+  is_plain || run="leasehold run --disk $disk --wait 10m --"
+  on "$1" 'install /dev/stdin /usr/local/bin/write-counters' <"$here/stock/write-counters"
+  on "$1" "systemd-run --unit job $run write-counters $disk $2"
+  within 600 "a write of the job on $1" exceeds job boots $(($2 - 1))
+}
+
+scene_late_write() { # kvm1 loses its cable while writes of guests and of a "leasehold run" are pending. Plain libvirt fails here.
+  on nas 'umask 0; truncate -s 1M /srv/share/images/job.qcow2'
+  start_job kvm1 1
+  cable kvm1 san off
+  if is_plain; then on kvm1 'sleep 10; systemctl kill -s KILL job'; else await_restart web1; fi
+  start_job kvm2 2
+  cable kvm1 san on
+  sleep 130 # The longest pause between two retransmissions of TCP is 120 s.
+  await_protection
+  undisturbed kvm2 db2
+}
+
+scene_nas_cable() { # The NAS loses its cable for 150 s, and both daemons are killed meanwhile.
+  cable nas san off
+  sleep 75
+  is_plain || on_both 'systemctl kill -s KILL --kill-whom=main leasehold'
+  sleep 75
+  cable nas san on
+  await_recovery
+  await_protection
+  undisturbed kvm1 kvm2 "${guests[@]}"
+}
+
+scene_nas_reboot() { # The NAS is off for two minutes.
+  cut_power nas
+  sleep 120
+  power_on nas
+  await_recovery
+  await_protection
+  undisturbed kvm1 kvm2 "${guests[@]}"
+}
+
+scene_reinstall() { # kvm2 dies with its share mounted. On kvm1 the package is reinstalled, and the daemon restarted and killed.
+  local delegated
+  on kvm2 leasehold check
+  # shellcheck disable=SC2016 # for the shell of the NAS
+  delegated=$(on nas 'for inode in $(awk -F "[ :]+" "/DELEG/ { print \$8 }" /proc/locks); do find /srv/share/leases -inum $inode; done')
+  echo "$delegated"
+  cut_power kvm2
+  on kvm1 'systemctl restart leasehold && sleep 20 && systemctl restart leasehold && apt-get install -y --reinstall /root/packages/leasehold_*.deb' ||
+    fail 'kvm1 has not completed the restarts'
+  all_write
+  on kvm1 'systemctl kill -s KILL --kill-whom=main leasehold'
+  sleep 70 # A watchdog that nobody feeds has fired by then.
+  undisturbed kvm1 web1 vault
+  [ -z "$delegated" ] || fail "the hosts had $(wc -l <<<"$delegated") delegations in the lease directory"
+}
+
+scene_image_owner() { # An image is given to root, as by a libvirt that cleans up late. Then the NAS locks that of a stopped guest.
+  local image=/srv/share/images/db2.qcow2 from
+  on kvm2 virsh suspend db2 # so that it counts no errors
+  on nas chown root: $image
+  from=$SECONDS
+  within 60 'the alarm' on kvm2 'grep image_denied /var/lib/leasehold/daemon/events'
+  note "the alarm came after $((SECONDS - from)) s"
+  await_output kvm2 'leasehold status' 'chown -h libvirt-qemu /mnt/share/images/db2.qcow2' 30
+  on nas chown libvirt-qemu: $image
+  within 60 'the end of the alarm' on kvm2 'grep image_accessible /var/lib/leasehold/daemon/events'
+  on kvm2 virsh destroy db2
+  on nas "systemd-run --unit locker qemu-io -c 'sleep 900000' $image"
+  await_output kvm2 'leasehold why db2' 'file lock' 60
+  on nas systemctl stop locker
+  await_output kvm2 'leasehold why db2' 'can start' 60
+  on kvm2 virsh start db2
+}
+
+scene_uefi() { # A guest with UEFI and a TPM fails over under AppArmor, and finds the state of both.
+  local resets
+  make_uefi_disk
+  on kvm2 virsh destroy db2
+  guests=(web1 vault uefi)
+  create_guest kvm2 uefi uefi.raw --memory 256 --tpm default --network none \
+    --boot uefi,firmware.feature0.name=secure-boot,firmware.feature0.enabled=no
+  all_write
+  resets=$(count uefi tpm_resets)
+  sleep 60 # The manual allows a minute for a change of firmware state to be recorded.
+  cut_power kvm2
+  await_restart uefi
+  [ "$(count uefi uefi_boots)" = 2 ] || fail 'the guest has lost its UEFI variable'
+  exceeds uefi tpm_resets "$resets" || fail 'the guest has lost the state of its TPM'
+  prints kvm1 'ps -eo label,args' '\(enforce\) [^ ]* -name guest=uefi' >/dev/null || fail 'AppArmor does not confine the guest'
+}
+
+scene_fast_failover() { # With fast_failover, kvm1 loses both cables, and its hardware watchdog must reset it before the failover.
+  local from
+  on nas 'nfsconf --set nfsd lease-time 20 && nfsconf --set nfsd grace-time 20 && systemctl restart nfs-server' # as the manual says
+  all_write
+  on kvm1 leasehold settings fast_failover 1
+  await_output kvm1 'leasehold status' 'without a promise for 16 s'
+  await_output kvm2 'leasehold status' 'without a promise for 16 s'
+  sleep 60 # A daemon that has just started leaves the guests of other hosts alone.
+  undisturbed kvm1 kvm2 "${guests[@]}"
+  cable kvm1 san off
+  cable kvm1 lan off
+  from=$SECONDS
+  within 120 'the reset of kvm1' has_booted kvm1
+  undisturbed web1 vault
+  note "kvm1 booted after $((SECONDS - from)) s"
+  within 600 'a restart of web1' exceeds web1 boots 1
+  note "web1 restarted after $((SECONDS - from)) s"
+  cable kvm1 san on
+  cable kvm1 lan on
+  await_protection
+  undisturbed kvm2 db2
+}
+
+scene_two_stores() { # A second store on a logical volume fails on kvm1. Its guest fails over, and the guests on NFS keep running.
+  on kvm1 'vgcreate vg /dev/vdb && lvcreate -L 256M -n leases vg && lvcreate -L 4M -n mail vg'
+  on kvm2 vgchange -ay vg
+  on kvm1 leasehold stores add /dev/vg/leases
+  make_boot_sector
+  on kvm1 dd of=/dev/vg/mail conv=fsync <guest.raw
+  on kvm1 virt-install --name mail --memory 128 --import --osinfo debian12 --noautoconsole --disk /dev/vg/mail
+  await_output kvm2 'leasehold check' '4 of 4 HA guests would fail over'
+  sleep 60 # A host that has just joined a store leaves the guests of other hosts alone.
+  on kvm1 dmsetup wipe_table --force vg-leases
+  poll=5 within 600 'the failover of mail' runs kvm2 mail
+  ! runs kvm1 mail || fail 'mail runs on both hosts'
+  undisturbed kvm1 kvm2 "${guests[@]}"
+}
+
+scene_lvmlockd() { # lvmlockd uses Leasehold on kvm1 and sanlock's daemon on kvm2. The daemon of kvm1 is killed, and then kvm1 dies.
+  local host from
+  copy_packages kvm1
+  on_both '{ [ -e /dev/watchdog ] || modprobe softdog; } && apt-get install -y --no-install-recommends sanlock lvm2-lockd'
+  on kvm1 'systemctl stop lvmlockd sanlock && apt-get install -y /root/packages/*.deb && /usr/lib/leasehold/take-over sanlock'
+  for host in kvm1 kvm2; do
+    on $host "echo 'local { host_id = ${number[$host]} } global { use_lvmlockd = 1 }' >/etc/lvm/lvmlocal.conf && systemctl start wdmd sanlock lvmlockd"
+  done
+  on kvm1 'systemctl is-active leasehold && vgcreate --shared vg /dev/vdb && lvcreate -aey -l 1 -n one vg && echo written | dd of=/dev/vg/one conv=fsync'
+  on kvm2 'vgchange --lockstart vg && lvcreate -aey -l 1 -n two vg'
+  on kvm1 'systemctl kill -s KILL --kill-whom=main leasehold'
+  sleep 160 # A lease that nobody renews has expired by then.
+  prints kvm2 'lvchange -aey vg/one' 'locked by other host'
+  prints kvm1 'lvchange -aey vg/two' 'locked by other host'
+  undisturbed kvm1 kvm2
+  cut_power kvm1
+  from=$SECONDS
+  poll=5 within 300 'the volume of kvm1' on kvm2 lvchange -aey vg/one
+  note "kvm2 got the volume after $((SECONDS - from)) s"
+  [ $((SECONDS - from)) -ge 120 ] || fail 'that is before the lease has expired'
+  on kvm2 grep -aq ^written /dev/vg/one
+}
+
+scene_compare_and_write() { # Leasehold and sanlock 5 exclude each other on a SCSI disk that has COMPARE AND WRITE.
+  copy_packages kvm1
+  on kvm1 'apt-get install -y /root/packages/*.deb'
+  tar -c -C "$("$here/packages.sh" sid)" . | on kvm1 'mkdir /opt/five && tar -x -C /opt/five'
+  on kvm1 'cat >compare-and-write && bash compare-and-write' <"$here/stock/compare-and-write"
+}
