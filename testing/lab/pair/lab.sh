@@ -108,7 +108,8 @@ log_filters = "1:locking 1:qemu.qemu_process 3:*"
 log_outputs = "1:file:/var/log/libvirt/libvirtd.log"
 X
     cat > "$H/etc/libvirt/qemu.conf" <<X
-remember_owner = 0 # as on NFS, which has no trusted attributes
+# Hosts must not see each other's notes of an image's owner. Like NFS, the FUSE file system keeps none.
+$( [ -n "${LEASES_FS:-}" ] || echo 'remember_owner = 0' )
 security_driver = "none"
 namespaces = [ ]
 cgroup_controllers = [ ]

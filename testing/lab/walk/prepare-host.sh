@@ -19,7 +19,6 @@ truncate -s 510 $lib/boot-sector
 printf '\x55\xaa' >>$lib/boot-sector
 
 cat >>/etc/libvirt/qemu.conf <<X
-remember_owner = 0 # as on NFS, which has no trusted attributes
 security_driver = "none"
 namespaces = [ ]
 cgroup_controllers = [ ]
