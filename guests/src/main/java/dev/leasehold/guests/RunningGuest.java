@@ -102,7 +102,10 @@ public record RunningGuest(String name, int pid, List<String> disks, List<String
     return allWriters(directory, new HashMap<>());
   }
 
-  /** Like {@link #allWriters(Path)}, for a poller; see {@link #writers(Path, Map)}. */
+  /**
+   * The running or paused guests with writable disks. Only changed status files are read, because
+   * the caller keeps {@code files} from one call to the next.
+   */
   public static List<RunningGuest> allWriters(Path directory, Map<String, StatusFile> files) {
     return writers(directory, files, _ -> true);
   }

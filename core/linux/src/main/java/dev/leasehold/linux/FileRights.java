@@ -148,7 +148,7 @@ public record FileRights(int uid, int gid, List<Integer> groups) {
         false);
   }
 
-  /** Like {@link #reach}, with these rights. */
+  /** Makes a system call as this user; returns {@code refused} if this process may not do so. */
   <T> T get(Supplier<T> call, T refused) {
     FileRights own = Own.RIGHTS;
     if (own.uid != 0) {

@@ -37,7 +37,8 @@ public final class ImageProbe {
     }
     try {
       Path handle = Path.of("/proc/self/fd/" + found);
-      // Merely opening a device can have effects, and a server that squashes root admits the owner.
+      // A device is not opened, because that can have effects. The second try is made as the
+      // file's owner, because a server that squashes root may refuse the first.
       return Files.isRegularFile(handle)
           && (hasLock(handle)
               || FileRights.ofOwner(handle)

@@ -46,7 +46,7 @@ final class LockRecoveryPart {
     }
   }
 
-  /** Adds the step that undoes {@link #addTo}. */
+  /** Adds the step that switches the recovery of locks off, if a setup has switched it on. */
   static void addRemovalTo(Plan plan, SetupHost machine) {
     Path parameter = machine.file(OutageCheck.RECOVER_LOST_LOCKS);
     if (Files.exists(machine.file(FILE))) {

@@ -48,7 +48,10 @@ final class DeniedImages {
     return problems;
   }
 
-  /** Checks all images, and records each change as an event. Blocks while a storage does. */
+  /**
+   * Checks whether each QEMU may still write its images, and records an event when an alarm begins
+   * or ends. Blocks while the storage of an image hangs.
+   */
   void poll() {
     List<Problem> before = problems;
     problems = find();

@@ -163,8 +163,8 @@ final class LockspaceMonitor {
   /**
    * Cuts the holders off from their network disks when that is due, so that their pending writes
    * cannot land. As long as our record is renewed, nobody takes the leases, so the writes have time
-   * to land. But a caller that wants to leave or rejoin is not kept waiting for ever by a server
-   * that does not come back.
+   * to land. But a caller that wants to leave or rejoin is not kept waiting for ever by the server
+   * of a network disk that does not come back.
    */
   private void cutOff(Loss loss) {
     Duration patience =
