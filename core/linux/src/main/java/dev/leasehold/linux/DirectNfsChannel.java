@@ -79,7 +79,7 @@ final class DirectNfsChannel implements SeekableByteChannel {
 
   @Override
   public long size() throws IOException {
-    return Files.size(Path.of("/proc/self/fd/" + fd));
+    return Files.size(OpenDirectory.handleOf(fd));
   }
 
   @Override

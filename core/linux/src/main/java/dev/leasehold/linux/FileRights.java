@@ -148,8 +148,8 @@ public record FileRights(int uid, int gid, List<Integer> groups) {
         false);
   }
 
-  /** Makes a system call as this user; returns {@code refused} if this process may not do so. */
-  <T> T get(Supplier<T> call, T refused) {
+  /** Like {@link #reach}, with these rights. */
+  public <T> T get(Supplier<T> call, T refused) {
     FileRights own = Own.RIGHTS;
     if (own.uid != 0) {
       return refused;

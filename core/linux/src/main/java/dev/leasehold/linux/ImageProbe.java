@@ -36,7 +36,7 @@ public final class ImageProbe {
       return false;
     }
     try {
-      Path handle = Path.of("/proc/self/fd/" + found);
+      Path handle = OpenDirectory.handleOf(found);
       // A device is not opened, because that can have effects. The second try is made as the
       // file's owner, because a server that squashes root may refuse the first.
       return Files.isRegularFile(handle)

@@ -611,7 +611,8 @@ public final class OpenDirectory implements Closeable {
     return handleOf(fd);
   }
 
-  private static Path handleOf(int descriptor) {
+  /** The name that leads to the very file of a descriptor. */
+  static Path handleOf(int descriptor) {
     return Path.of("/proc/self/fd", Integer.toString(descriptor));
   }
 

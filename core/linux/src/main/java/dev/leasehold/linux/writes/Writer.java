@@ -6,7 +6,6 @@ import dev.leasehold.linux.Mounts.Mount;
 import dev.leasehold.linux.ProcFile;
 import dev.leasehold.linux.Target.Device;
 import dev.leasehold.linux.Threads;
-import dev.leasehold.linux.ffi.AccountCalls;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileSystemCalls;
 import dev.leasehold.linux.ffi.OpenFlags;
@@ -401,17 +400,22 @@ public final class Writer implements AutoCloseable {
       // The process has exited, so open the file by its name.
     }
     names.add(file.path());
+    int result = openAny(names, file);
+    if (result >= 0 || result == NOTHING_WRITTEN) {
+      return result;
+    }
+    // A server that squashes root may admit only the file's owner.
+    return rightsOfWriter(file)
+        .map(it -> it.get(() -> openAny(names, file), result))
+        .orElse(result);
+  }
+
+  private static int openAny(List<String> names, OpenFile file) {
     int result = NOT_OPEN;
-    for (boolean asItself : new boolean[] {false, true}) {
-      // A server that squashes root may admit only the file's owner.
-      if (asItself && !reachAsWriter(file)) {
+    for (String name : names) {
+      result = open(name, file);
+      if (result >= 0 || result == NOTHING_WRITTEN) {
         break;
-      }
-      for (String name : names) {
-        result = open(name, file);
-        if (result >= 0 || result == NOTHING_WRITTEN) {
-          return result;
-        }
       }
     }
     return result;
@@ -447,16 +451,11 @@ public final class Writer implements AutoCloseable {
     }
   }
 
-  /**
-   * Gives this thread the file rights of the watched process, or after its exit those of the file's
-   * owner. They need no reset: the thread ends soon.
-   */
-  private boolean reachAsWriter(OpenFile file) {
+  /** The file rights of the watched process, or after its exit those of the file's owner. */
+  private Optional<FileRights> rightsOfWriter(OpenFile file) {
     return FileRights.ofProcess(pid)
         .filter(_ -> alive.getAsBoolean())
-        .or(() -> FileRights.ofOwner(Path.of(file.path())))
-        .filter(it -> AccountCalls.thisThreadReachesFilesAs(it.uid(), it.gid(), it.groups()))
-        .isPresent();
+        .or(() -> FileRights.ofOwner(Path.of(file.path())));
   }
 
   /**
