@@ -79,7 +79,7 @@ make_network() {
 }
 
 # The processor offers AMD's virtualization and hides the hypervisor, so the hosts have KVM and look like physical machines.
-# It lacks cmpxchg16b, at which a kernel has once had a double fault in QEMU 7.2.
+# Their kernels avoid cmpxchg16b, at which one of them has had a double fault in QEMU 7.2.
 power_on() { # MACHINE [OPTION OF QEMU...]
   local machine=$1 n=${number[$1]} own=(-m 2560 -drive "file=$PWD/shared.raw,format=raw,if=virtio,cache=unsafe,file.locking=off")
   case $machine in
@@ -87,16 +87,16 @@ power_on() { # MACHINE [OPTION OF QEMU...]
     kvm1) own+=(-device i6300esb) ;;
   esac
   truncate -s 2G shared.raw
-  qemu-system-x86_64 -machine pc -accel tcg,tb-size=1500 -cpu Opteron_G3,+svm,+npt,+ssse3,+sse4.1,+sse4.2,-misalignsse,-cx16,-hypervisor \
+  qemu-system-x86_64 -machine pc -accel tcg,tb-size=1500 -cpu Opteron_G3,+svm,+npt,+ssse3,+sse4.1,+sse4.2,-misalignsse,-hypervisor \
     -nodefaults -display none -device virtio-rng-pci -uuid "4c4c4544-0042-3510-8052-b4c04f38433$n" \
     -smbios type=0,vendor=Lab -smbios "type=1,manufacturer=Lab,product=Server,serial=S$n" -kernel "$LAB/kernel" -initrd "$LAB/initrd" \
-    -append "root=/dev/vda rootfstype=ext4 ro console=ttyS0 net.ifnames=0 $for_speed" \
+    -append "root=/dev/vda rootfstype=ext4 ro console=ttyS0 net.ifnames=0 clearcpuid=cx16 $for_speed" \
     -chardev "file,id=console,path=$machine.console,append=on" -serial chardev:console -monitor "unix:$machine.monitor,server,nowait" \
     -drive "file=$PWD/$machine.qcow2,if=virtio,cache=unsafe" "${own[@]}" \
     -netdev "user,id=ssh,restrict=on,ipv6=off,hostfwd=tcp:127.0.0.1:220$n-:22" -device virtio-net-pci,netdev=ssh,romfile= \
     -netdev "tap,id=lan,ifname=$machine-lan,script=no,downscript=no" -device "virtio-net-pci,netdev=lan,romfile=,mac=52:54:00:01:00:0$n" \
     -netdev "tap,id=san,ifname=$machine-san,script=no,downscript=no" -device "virtio-net-pci,netdev=san,romfile=,mac=52:54:00:02:00:0$n" \
-    -pidfile "$machine.pid" -daemonize "${@:2}" </dev/null
+    -D "$PWD/$machine.errors" -pidfile "$machine.pid" -daemonize "${@:2}" </dev/null
 }
 
 cut_power() { # MACHINE

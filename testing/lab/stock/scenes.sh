@@ -148,7 +148,8 @@ scene_uefi() { # A guest with UEFI and a TPM fails over under AppArmor, and find
   make_uefi_disk
   on kvm2 virsh destroy db2
   guests=(web1 vault uefi)
-  create_guest kvm2 uefi uefi.raw --memory 256 --tpm default --network none \
+  # This guest runs without KVM, because the emulator of its host aborts at an assertion when OVMF runs under nested KVM (QEMU 7.2).
+  create_guest kvm2 uefi uefi.raw --virt-type qemu --vcpus 1 --memory 256 --tpm default --network none --graphics none --controller usb,model=none \
     --boot uefi,firmware.feature0.name=secure-boot,firmware.feature0.enabled=no
   all_write
   resets=$(count uefi tpm_resets)
