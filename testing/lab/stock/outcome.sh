@@ -56,8 +56,12 @@ await_protection() {
   await_output kvm2 'leasehold status' 'because kvm1 promise'
 }
 
+# The clocks jump when a snapshot is loaded, so for up to a minute each host takes the other's offer for outdated.
+await_offers() { await_output kvm1 'leasehold check' '3 of 3 HA guests would fail over'; }
+
 has_booted() { [ "$(boots "$1")" -gt 0 ]; } # HOST
 runs() { on "$1" "pgrep -f 'name gues[t]=$2,'" >/dev/null; } # HOST GUEST
+defined() { on "$1" virsh list --all --persistent --name "${@:2}" | sort | xargs; } # HOST [OPTION]: prints the names of its guests
 
 undisturbed() { # HOST-OR-GUEST...: fails if one of them has booted during the scene
   local name

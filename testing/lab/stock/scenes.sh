@@ -5,12 +5,13 @@
 
 release=(
   {setup,drain,reboot,power-cut,storage-cable,switch-off}{,@squash} {storage-cable,switch-off}@nfs3 late-write{,@nfs3}
-  short-cable nas-cable nas-reboot reinstall image-owner uefi fast-failover two-stores lvmlockd compare-and-write
+  patch-day short-cable nas-cable nas-reboot reinstall image-owner removed-files uefi fast-failover two-stores lvmlockd compare-and-write
 )
 comparable=(storage-cable short-cable switch-off late-write nas-cable nas-reboot) # These can be played with plain libvirt, too.
 without_site=(lvmlockd compare-and-write) # These begin with machines that have only booted.
 
 scene_setup() { # After the README's two commands, "check" has nothing to add, and a second start is refused.
+  await_offers
   on_both 'leasehold check' | tee checked
   ! grep -qiE '^ *(warning|unsafe)' checked || fail 'check leaves something to do by hand'
   on kvm2 virsh dumpxml --inactive db2 | on kvm1 virsh define /dev/stdin
@@ -19,10 +20,27 @@ scene_setup() { # After the README's two commands, "check" has nothing to add, a
 }
 
 scene_drain() { # kvm1 is drained, and its guests migrate.
+  await_offers
   on kvm1 leasehold drain
   runs kvm2 web1
   runs kvm2 vault
   all_write
+  undisturbed "${guests[@]}"
+}
+
+scene_patch_day() { # One host after the other is drained and rebooted, and gets its guests back.
+  local host
+  await_offers
+  for host in kvm1 kvm2; do
+    on $host leasehold drain
+    [ -z "$(defined $host)" ] || fail "$host still defines $(defined $host)"
+    on $host systemctl --no-block reboot || true
+    within 300 "the boot of $host" has_booted $host
+    await_protection
+    on $host leasehold drain --end --bring-back
+  done
+  [ "$(defined kvm1)/$(defined kvm2)" = 'vault web1/db2' ] || fail "kvm1 defines $(defined kvm1), and kvm2 $(defined kvm2)"
+  [ "$(defined kvm1 --autostart)/$(defined kvm2 --autostart)" = web1/db2 ] || fail 'an autostart setting has changed'
   undisturbed "${guests[@]}"
 }
 
@@ -38,6 +56,7 @@ scene_power_cut() { # kvm2 loses its power, and boots after the failover.
   await_restart db2
   power_on kvm2
   await_protection
+  poll=5 within 120 'the removal of db2 from kvm2' on kvm2 test ! -e /etc/libvirt/qemu/db2.xml
   undisturbed kvm1 web1 vault
 }
 
@@ -141,6 +160,19 @@ scene_image_owner() { # An image is given to root, as by a libvirt that cleans u
   on nas systemctl stop locker
   await_output kvm2 'leasehold why db2' 'can start' 60
   on kvm2 virsh start db2
+}
+
+scene_removed_files() { # A job on the NAS deletes the lease of db2, and then renames its image.
+  local lease from=$SECONDS image=/srv/share/images/db2.qcow2
+  lease=/srv/share/leases/$(printf /mnt/share/images/db2.qcow2 | md5sum | head -c 32)
+  on nas "rm $lease && mv $image $image.old"
+  poll=3 within 60 'the lease' on nas test -e "$lease"
+  note "the lease was back after $((SECONDS - from)) s"
+  poll=3 within 60 'the alarm' on kvm2 'grep image_removed /var/lib/leasehold/daemon/events'
+  on nas mv $image.old $image
+  on kvm2 virsh dumpxml --inactive db2 | on kvm1 virsh define /dev/stdin
+  prints kvm1 'virsh start db2' 'in use by guest db2.* kvm2' || fail 'a second start of db2 was not refused by its lease'
+  undisturbed "${guests[@]}"
 }
 
 scene_uefi() { # A guest with UEFI and a TPM fails over under AppArmor, and finds the state of both.

@@ -75,7 +75,7 @@ scene_drain() {
 
 drain() {
   local output
-  output=$(on $holder 'leasehold drain && leasehold drain --end') || fail "the drain of $holder has failed: $output"
+  output=$(on $holder 'leasehold drain && leasehold drain --end </dev/null') || fail "the drain of $holder has failed: $output"
   swap_roles
   write_next_block $holder
   note "a drain has moved web to $holder"

@@ -36,6 +36,7 @@ play() {
     for scene in ${SCENES:-$scenes}; do
       [ "$(type -t "scene_$scene")" = function ] || broken "there is no scene $scene. The usual ones are: $scenes"
       note "--- ${scene//_/ }"
+      define_guest $other web 1 # a failover or a drain has undefined it there
       "scene_$scene"
       judge_disk
     done

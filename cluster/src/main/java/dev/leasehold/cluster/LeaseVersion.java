@@ -4,6 +4,7 @@ package dev.leasehold.cluster;
 import dev.leasehold.lease.LeaseOwners;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.LeaderRecord;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -28,8 +29,10 @@ public record LeaseVersion(Member owner, long lver, boolean free) {
    *
    * @param ballot the outcome of a ballot for a later version than the leader record's. That ballot
    *     is unfinished, or a late write has set the leader record back
+   * @param sharers the hosts that hold the lease in shared mode, alive or not
    */
-  public record WithBallot(LeaseVersion leader, Optional<LeaseVersion> ballot) {
+  public record WithBallot(
+      LeaseVersion leader, Optional<LeaseVersion> ballot, List<Member> sharers) {
 
     /** Converts a lease that was read; empty if the lease was never taken. */
     static Optional<WithBallot> of(LeaseOwners lease) {
@@ -42,7 +45,9 @@ public record LeaseVersion(Member owner, long lver, boolean free) {
                           new Member(it.owner().hostId(), it.owner().generation()),
                           it.lver(),
                           it.givenUp()));
-      return LeaseVersion.of(lease.leader()).map(leader -> new WithBallot(leader, ballot));
+      List<Member> sharers =
+          lease.sharers().stream().map(it -> new Member(it.hostId(), it.generation())).toList();
+      return LeaseVersion.of(lease.leader()).map(leader -> new WithBallot(leader, ballot, sharers));
     }
 
     /** Returns the newest version. The next holder gets the version after it. */

@@ -9,6 +9,7 @@ import dev.leasehold.engine.LockspaceOnDisk;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.LeaseException;
@@ -17,6 +18,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
@@ -151,6 +153,22 @@ public final class StoreWatch {
   /** Reads which guest has run last on the disk of a lease; empty if the lease does not say. */
   public Optional<LastWriter> lastWriter(String lease) throws IOException {
     return read(() -> manager.leases().lastWriter(store.lease(lease)));
+  }
+
+  /** Reads the notes of a lease's last exclusive holder, and of its last shared holders. */
+  public List<HolderNote> notes(String lease) throws IOException {
+    return read(() -> Optional.of(manager.leases().notes(store.lease(lease)))).orElse(List.of());
+  }
+
+  /**
+   * Returns for how long a host had been up at its last renewal, whose timestamp counts from its
+   * boot.
+   */
+  public Optional<Duration> uptime(Member host) {
+    return manager.lockspaces().hostsIfKnown(lockspace).stream()
+        .filter(it -> it.hostId() == host.hostId() && it.generation() == host.generation())
+        .map(it -> Duration.ofSeconds(it.timestamp()))
+        .findFirst();
   }
 
   @FunctionalInterface

@@ -200,7 +200,11 @@ final class DaemonCommand implements Command {
       services.add(
           context ->
               new LibvirtService(
-                  context, leases, cluster.getFirst(), restarts.getFirst().witness()));
+                  context,
+                  leases,
+                  cluster.getFirst(),
+                  restarts.getFirst().witness(),
+                  watch.getFirst().libvirt()));
     }
     services.add(
         context ->

@@ -16,6 +16,7 @@ import dev.leasehold.cli.libvirt.CheckCommand;
 import dev.leasehold.cli.libvirt.DrainCommand;
 import dev.leasehold.cli.libvirt.GuestsCommand;
 import dev.leasehold.cli.libvirt.HaCommand;
+import dev.leasehold.cli.libvirt.MigrateCommand;
 import dev.leasehold.cli.setup.SetupCommand;
 import dev.leasehold.cli.verify.VerifyStorageCommand;
 import dev.leasehold.cli.view.EventsCommand;
@@ -76,6 +77,7 @@ public final class Main {
         "Maintenance and fencing",
         List.of(
             new DrainCommand(),
+            new MigrateCommand(),
             new MaintenanceCommand(),
             new FencedCommand(),
             new RetireCommand(),

@@ -21,12 +21,15 @@ import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.guests.check.LockSocket;
 import dev.leasehold.guests.check.ReplicationCheck;
 import dev.leasehold.guests.leases.DiskLeases;
 import dev.leasehold.guests.leases.Guest;
 import dev.leasehold.guests.leases.Log;
+import dev.leasehold.guests.libvirt.Libvirt;
+import dev.leasehold.guests.libvirt.LibvirtException;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
 import dev.leasehold.linux.Account;
@@ -46,6 +49,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
@@ -78,6 +82,7 @@ public final class LibvirtService implements Service {
   private final Cluster cluster;
   private final OutageReporter outages;
   private final DiskLeases leases;
+  private final Libvirt libvirt;
   private volatile Optional<VirtlockdServer> server = Optional.empty();
   private volatile Optional<Path> made = Optional.empty();
   private volatile Optional<LastingListener> socket = Optional.empty();
@@ -94,7 +99,9 @@ public final class LibvirtService implements Service {
       DaemonContext context,
       LeaseholdConfig config,
       ClusterService clusterService,
-      DiskLeases.Witness witness) {
+      DiskLeases.Witness witness,
+      Libvirt libvirt) {
+    this.libvirt = libvirt;
     this.context = context;
     this.config = config;
     this.clusterService = clusterService;
@@ -145,6 +152,12 @@ public final class LibvirtService implements Service {
     }
 
     @Override
+    public void leaseRestored(ResourceLocation lease, String words) {
+      Map<String, Object> facts = Map.of("file", lease.disks().getFirst().path());
+      context.events().add(EventName.LEASE_RESTORED, lease.id().lockspace(), facts, words);
+    }
+
+    @Override
     public void removed(StoreAddress store) {
       Log.super.removed(store);
       context.restart().removed(Name.of(store.lockspace()));
@@ -177,20 +190,31 @@ public final class LibvirtService implements Service {
     Threads.start("leasehold-directory", this::watch);
     Threads.start("leasehold-layers", this::watchLayers);
     if (context.environment().ownsState()) {
-      Threads.start("leasehold-unknown-guests", this::adoptGuests);
+      Threads.start("leasehold-unknown-guests", this::watchGuestsWithoutLeases);
     }
   }
 
   /**
    * Acquires leases for running guests that have never asked for them, but only once libvirt uses
-   * lockd. Before the setup the lease directory may not be the right one.
+   * lockd. Before the setup the lease directory may not be the right one. Pauses each guest that
+   * runs with the disk of another guest.
    */
-  private void adoptGuests() {
+  private void watchGuestsWithoutLeases() {
     while (!closed) {
       if (leases.hasUnknownGuests() && LockSocket.usesLockd()) {
         leases.adoptUnknownGuests();
       }
+      leases.secondWriters().forEach(this::pause);
       context.tasks().sleep(UNKNOWN_GUESTS);
+    }
+  }
+
+  private void pause(Guest guest) {
+    try {
+      libvirt.suspend(guest.uuid());
+      context.log().warn(guest + " was paused, because another guest writes to one of its disks");
+    } catch (LibvirtException e) {
+      context.log().debug(guest + " cannot be paused, so its split brain continues: " + e.words());
     }
   }
 

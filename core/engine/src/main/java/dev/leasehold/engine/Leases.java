@@ -8,6 +8,7 @@ import dev.leasehold.engine.holder.Lifetime;
 import dev.leasehold.engine.holder.Restrictions;
 import dev.leasehold.engine.resource.AcquireRequest;
 import dev.leasehold.engine.resource.AcquireResult;
+import dev.leasehold.engine.resource.CreatePolicy;
 import dev.leasehold.engine.resource.ForceMode;
 import dev.leasehold.engine.resource.GrantedLease;
 import dev.leasehold.engine.resource.LeaseHolder;
@@ -16,6 +17,7 @@ import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.LeaseOwners;
+import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.LastWriter;
@@ -288,6 +290,37 @@ public interface Leases {
    * @throws LeaseException ENOENT if the holder does not have the lease; faults of the storage
    */
   void setLastWriter(HolderId holder, ResourceId resource, LastWriter writer) throws LeaseException;
+
+  // ---- lease files that were removed ----
+
+  /**
+   * Whether the file of a held lease was removed or replaced. Blocks on storage.
+   *
+   * @throws LeaseException if that cannot be found out, or if the lockspace's own file is gone
+   */
+  boolean hasLostFile(ResourceId resource) throws LeaseException;
+
+  /**
+   * Makes the name of a held lease lead to that lease again. A missing file is put back, held and
+   * in its version. If another file has the name, the lease in that file is acquired. Blocks on
+   * storage.
+   *
+   * @param policy gives the owner and the permissions of a new file
+   * @return false if nothing had to be done, or if the lease is not held or is being changed
+   * @throws LeaseException a code that {@linkplain ErrorCode#isInUse says so} if another host holds
+   *     the other file; faults of the storage
+   */
+  boolean restoreFile(ResourceId resource, CreatePolicy policy) throws LeaseException;
+
+  /** Knows of holders on other hosts by other means than their lease files. Must not block. */
+  @FunctionalInterface
+  interface CreationGuard {
+    /** Says why a lease whose file is missing may still be held; empty if it may be created. */
+    Optional<String> objectionTo(ResourceId lease);
+  }
+
+  /** Sets the guard that is asked before a missing lease is created. Its objection is an EPERM. */
+  void guardCreation(CreationGuard guard);
 
   // ---- the engine as a whole ----
 

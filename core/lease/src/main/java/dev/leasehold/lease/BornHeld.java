@@ -59,6 +59,18 @@ public record BornHeld(SortedMap<Long, byte[]> pieces, PaxosHold hold) {
     return new BornHeld(pieces, new PaxosHold(mode, leader, dblock, geometry, dblock.mbal()));
   }
 
+  /** Builds a new file for a lease that this host holds, because the old file was removed. */
+  public static BornHeld again(PaxosHold held, Member member) {
+    Geometry geometry = held.geometry();
+    ModeBlock mode =
+        held.mode() == HoldMode.SHARED ? ModeBlock.shared(member.generation()) : ModeBlock.NONE;
+    byte[] own = new byte[geometry.sectorSize()];
+    new HostSector(held.dblock(), mode).encode(MemorySegment.ofArray(own), 0, own.length);
+    SortedMap<Long, byte[]> pieces = AreaImages.resource(geometry, held.leader()).pieces();
+    pieces.put(geometry.hostSectorOffset(member.hostId()), own);
+    return new BornHeld(pieces, held);
+  }
+
   private static MemorySegment segment(SortedMap<Long, byte[]> pieces, long offset) {
     return MemorySegment.ofArray(Objects.requireNonNull(pieces.get(offset)));
   }

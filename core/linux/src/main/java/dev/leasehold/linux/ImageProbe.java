@@ -5,22 +5,55 @@ import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileSystemCalls;
 import dev.leasehold.linux.ffi.OpenFlags;
 import dev.leasehold.linux.ffi.Statx;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.stream.Stream;
 
 /**
- * Finds what keeps a QEMU from an image although no lease does: the image's permissions, and file
- * locks. It neither reads nor changes the image. Each method blocks for as long as the storage
- * does, and must be called on a platform thread.
+ * Finds what keeps a QEMU from an image although no lease does: the image's permissions, its
+ * removal, and file locks. It neither reads nor changes the image. Each method blocks for as long
+ * as the storage does, and must be called on a platform thread.
  */
 public final class ImageProbe {
+  /** The result of {@link #inodeOf} for a name that leads to no file. */
+  public static final long MISSING = -Errno.ENOENT;
+
+  private static final int MAX_DESCRIPTORS = 4096;
+
   private ImageProbe() {}
+
+  /**
+   * Returns the inode number to which a name leads now, {@link #MISSING}, or another negative
+   * errno.
+   */
+  public static long inodeOf(String path, FileRights user) {
+    return user.get(
+        () -> {
+          // NFS caches names until it sees that their directory has changed.
+          long _ = Statx.refresh(path.substring(0, path.lastIndexOf('/') + 1));
+          return Statx.refresh(path);
+        },
+        (long) -Errno.EPERM);
+  }
+
+  /** Whether a process has a file with this inode number open, or has ended. */
+  public static boolean isOpenIn(int pid, long inode) {
+    try (Stream<Path> descriptors = Files.list(ProcFile.of(pid).resolve("fd"))) {
+      return descriptors
+          .limit(MAX_DESCRIPTORS)
+          .anyMatch(it -> Statx.refresh(it.toString()) == inode);
+    } catch (IOException | UncheckedIOException e) {
+      return true;
+    }
+  }
 
   /** Whether a user is denied to read or to write a file. False if that cannot be found out. */
   public static boolean isDenied(String path, FileRights user) {
     return user.get(
         () -> {
-          Statx.refreshPermissions(path);
+          long _ = Statx.refresh(path);
           return FileSystemCalls.checkReadAndWrite(path) == -Errno.EACCES;
         },
         false);

@@ -15,6 +15,8 @@ public enum Action {
   /** Has libvirt enable autostart, which the guest had on its last host. */
   ENABLE_AUTOSTART,
 
+  /** Removes the definition that this host was left with when Leasehold moved the guest away. */
+  UNDEFINE,
   /** Kills a process that the other hosts are going to restart, because its lease is lost. */
   KILL,
 

@@ -59,16 +59,14 @@ final class AutostartRules {
         && !RecordedLeases.liveness(record, hosts).isGone()) {
       return Verdict.STARTS;
     }
-    if (!record.wantsFailover()
-        || found.policies().isHaOff(record)
-        || found.leases().untouched().isEmpty()) {
+    if (!record.wantsFailover() || found.policies().isHaOff(record) || found.leases().isSettled()) {
       return found.leases().wasUsedElsewhere() ? Verdict.MOVED : Verdict.STARTS;
     }
     boolean mayBeStoppedOnPurpose =
         found.isTakenInHand()
             || (end == End.NONE
                 && view.note()
-                    .endingOf(record.run().pid())
+                    .endingOf(record.run().id())
                     .filter(it -> it.cause() != GuestNote.Cause.LEASES_LOST)
                     .isPresent());
     return RecordedLeases.seemsLost(record, hosts) && !mayBeStoppedOnPurpose

@@ -75,7 +75,7 @@ public record ClusterSnapshot(
   boolean mayRecordFirmware(GuestRecord record) {
     FirmwareVersion version = record.firmwareVersion();
     boolean holdsLeases =
-        record.isOf(version.machine(), version.pid())
+        record.isOf(version.machine(), version.run())
             && !RecordedLeases.liveness(record, hosts).isGone();
     return !hosts.liveness(version.member()).isGone() || holdsLeases || isAlive(version.machine());
   }

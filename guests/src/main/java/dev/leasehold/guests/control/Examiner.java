@@ -98,7 +98,12 @@ record Examiner(Ports ports, GuestLedger ledger) {
   private boolean isTakenInHand(GuestRecord record) throws IOException {
     if (!record.run().machine().equals(ports.settings().machine())
         || !record.wantsFailover()
-        || record.run().end() == End.DRAINED) {
+        || record.run().end() == End.DRAINED
+        || record
+            .leftovers()
+            .wasRemoved(
+                record.run().machine(),
+                ports.definitions().find(record.uuid(), record.guest().name()))) {
       return false;
     }
     List<String> now = definedDisks(record).orElse(List.of());

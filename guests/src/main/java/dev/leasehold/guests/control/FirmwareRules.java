@@ -3,6 +3,7 @@ package dev.leasehold.guests.control;
 
 import dev.leasehold.guests.record.FirmwareKind;
 import dev.leasehold.guests.record.FirmwareVersion;
+import dev.leasehold.guests.record.RunId;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.ShellWord;
@@ -87,7 +88,8 @@ record FirmwareRules(
 
   /** Whether a process has run after the run that has written a version of the firmware state. */
   static boolean isLater(LastWriter writer, FirmwareVersion version) {
-    boolean isSame = writer.hostName().equals(version.host()) && writer.pid() == version.pid();
+    boolean isSame =
+        writer.hostName().equals(version.host()) && RunId.of(writer).matches(version.run());
     return !isSame && writer.since().isAfter(version.since());
   }
 

@@ -58,6 +58,7 @@ final class GuestController {
   private final Examiner examiner;
   private final Starter starter;
   private final StartGate gate;
+  private final LeftoverRemoval leftover;
 
   private volatile Optional<Decision> decision = Optional.empty();
   private volatile Optional<Shown> shown = Optional.empty();
@@ -127,6 +128,7 @@ final class GuestController {
     this.stops = new StopRecorder(ports, ledger, cluster, runs, shared.slots());
     this.examiner = new Examiner(ports, ledger);
     this.starter = new Starter(ports, ledger, cluster);
+    this.leftover = new LeftoverRemoval(ports, ledger);
     this.gate = new StartGate(ports, this, ledger, runs, cluster, shared.autostarts());
     this.compareAt = ports.nanos();
     this.pausedUntil = compareAt;
@@ -140,6 +142,10 @@ final class GuestController {
 
   StartGate gate() {
     return gate;
+  }
+
+  LeftoverRemoval leftover() {
+    return leftover;
   }
 
   Optional<Decision> decision() {
@@ -264,7 +270,10 @@ final class GuestController {
     if (complete.isPresent()) {
       int pid = complete.get().guest().pid();
       if (!underWay.isStart()
-          && note().outage().filter(it -> it.run().run().pid() == pid).isEmpty()) {
+          && note()
+              .outage()
+              .filter(it -> it.run().run().id().matches(complete.get().id()))
+              .isEmpty()) {
         ledger.change(GuestNote::running);
       }
       arrival.filter(it -> it.guest().pid() == pid).ifPresent(this::tellArrived);
@@ -300,7 +309,7 @@ final class GuestController {
     }
     GuestNote.Cause cause =
         note()
-            .endingOf(guest.pid())
+            .endingOf(exit.last().id())
             .filter(it -> it.at().isEmpty() && it.cause() != GuestNote.Cause.OPEN)
             .map(GuestNote.Ending::cause)
             .orElseGet(() -> causeOf(exit.last(), losses));
@@ -310,7 +319,7 @@ final class GuestController {
                 Optional.of(
                     new GuestNote.Ending(
                         guest.name(),
-                        guest.pid(),
+                        exit.last().id(),
                         cause,
                         Optional.of(exit.last().disks()),
                         Optional.of(exit.at())))));
@@ -370,11 +379,12 @@ final class GuestController {
                 member,
                 false,
                 0,
-                guest.pid(),
+                stopped.get().id(),
                 now,
                 now,
                 false,
-                End.STORE_LOST),
+                End.STORE_LOST,
+                Optional.empty()),
             stopped.get().neededForRestart(heldByPid.getOrDefault(guest.pid(), List.of())));
     GuestNote.Outage outage = new GuestNote.Outage(run, stopped.get().images(images));
     ledger.change(it -> it.withOutage(Optional.of(outage)));
@@ -461,6 +471,7 @@ final class GuestController {
     GuestNote note = note();
     return next.downtime().isPresent()
         || isOwedAStart()
+        || leftover.isPending()
         || note.restart().isPresent()
         || note.ending().filter(it -> it.cause() == GuestNote.Cause.OPEN).isPresent()
         || snapshot
@@ -478,7 +489,7 @@ final class GuestController {
     Optional<GuestNote.Ending> open =
         note().ending().filter(it -> it.cause() == GuestNote.Cause.OPEN);
     Optional<GuestNote.Cause> cause =
-        open.flatMap(it -> ports.processes().endingOf(new Guest(uuid, it.name(), it.pid())))
+        open.flatMap(it -> ports.processes().endingOf(new Guest(uuid, it.name(), it.run().pid())))
             .map(
                 it ->
                     switch (it) {
@@ -531,16 +542,16 @@ final class GuestController {
         process.map(
             it ->
                 new GuestView.LocalProcess(
-                    it.guest().pid(),
+                    it.id(),
                     it.isStarting(),
                     it.isRunning(),
                     it.isSuspended(),
                     !leases.isEmpty(),
                     runs.written(it.guest().pid())));
-    boolean hasEnabledAutostart =
-        running.map(GuestView.LocalProcess::pid).equals(autostartEnabledFor);
+    boolean hasEnabledAutostart = running.map(it -> it.id().pid()).equals(autostartEnabledFor);
     GuestView.Progress progress =
-        new GuestView.Progress(decision, busy, comparison, hasEnabledAutostart, attempts);
+        new GuestView.Progress(
+            decision, busy, comparison, hasEnabledAutostart, leftover.isDue(), attempts);
     return new GuestView(
         uuid, here, snapshot, record(), running, note(), examination, progress, turn);
   }
@@ -664,6 +675,7 @@ final class GuestController {
         }
       }
       case ENABLE_AUTOSTART -> enableAutostart();
+      case UNDEFINE -> leftover.run();
       case EXAMINE -> examine(view);
       case FENCE -> askForFencing(view, chosen);
       case RECORD_HAND_OVER -> end(view.record().orElseThrow(), End.DRAINED);
@@ -698,6 +710,7 @@ final class GuestController {
             Action.NONE,
             GuestView.Comparison.NOT_DUE,
             true,
+            false,
             view.progress().attempts());
     GuestView fresh =
         new GuestView(
@@ -742,9 +755,6 @@ final class GuestController {
     } catch (IOException | RuntimeException e) {
       failure = Optional.of(String.valueOf(e.getMessage()));
     }
-    if (failure.isPresent() && chosen.action() == Action.RESTART) {
-      keepEndingOf(view.record().orElseThrow(), view.note().ending());
-    }
     GuestView.Attempts before = view.progress().attempts();
     int failures = before.failures() + (failure.isPresent() ? 1 : 0);
     long pause =
@@ -767,18 +777,6 @@ final class GuestController {
       return found.isEmpty()
           ? Optional.empty()
           : noteStart(starter.restart(lost, found.get().leases(), view.hosts().orElseThrow()));
-    }
-  }
-
-  /**
-   * Puts back the noted end of the lost run, if the exit of a failed restart has overwritten it.
-   * After a reboot, the new process may have the pid of the lost one, and its exit would then count
-   * as the end of the lost run.
-   */
-  private void keepEndingOf(GuestRecord lost, Optional<GuestNote.Ending> before) {
-    observe.run();
-    if (record().filter(lost::isOfSameRun).isPresent()) {
-      ledger.change(it -> it.endingOf(lost.run().pid()).isPresent() ? it.withEnding(before) : it);
     }
   }
 
@@ -887,6 +885,7 @@ final class GuestController {
             Action.NONE,
             GuestView.Comparison.NOT_DUE,
             true,
+            false,
             GuestView.Attempts.NONE);
     GuestView view =
         new GuestView(

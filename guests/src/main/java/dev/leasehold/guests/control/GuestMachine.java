@@ -37,6 +37,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -90,7 +91,7 @@ final class GuestMachine {
   private Decision withProcess(GuestView.LocalProcess process, Decision byRecord) {
     boolean isUnrecorded =
         !process.isStarting()
-            && !view.note().isCopy(process.pid())
+            && !view.note().isCopy(process.id().pid())
             && view.record().filter(it -> it.run().end() != End.ON_PURPOSE).isEmpty();
     Decision decision = isUnrecorded ? Decision.of(ACTIVE, PLAIN) : orByProcess(byRecord, process);
     if (isLeftOver(process)) {
@@ -104,7 +105,7 @@ final class GuestMachine {
   /** While the records cannot be read, a host still knows the guests that hold leases on it. */
   private Decision orByProcess(Decision byRecord, GuestView.LocalProcess process) {
     Optional<GuestRecord> own =
-        view.record().filter(it -> it.isOf(view.host().settings().machine(), process.pid()));
+        view.record().filter(it -> it.isOf(view.host().settings().machine(), process.id()));
     if (byRecord.reason() != CLUSTER_UNREADABLE
         || !process.hasLeases()
         || process.isStarting()
@@ -142,7 +143,7 @@ final class GuestMachine {
         && !process.hasLeases()
         && !process.isSuspended()
         && view.host().losses().stream()
-            .filter(loss -> !loss.isOver() && !loss.pids().contains(process.pid()))
+            .filter(loss -> !loss.isOver() && !loss.pids().contains(process.id().pid()))
             .anyMatch(
                 loss ->
                     RecordedLeases.owners(restartable.get())
@@ -174,8 +175,25 @@ final class GuestMachine {
       decision = RestartRules.afterOutage(view, view.note().outage().get().run(), byRecord);
     } else if (view.note().autostart().isPresent() && view.host().hasLibvirtAnswered()) {
       decision = AutostartRules.catchUp(view, byRecord);
+    } else if (mayUndefine(byRecord)) {
+      decision = byRecord.doing(Action.UNDEFINE);
     }
     return orComparing(decision, Action.RECORD_STOP);
+  }
+
+  /**
+   * Whether the guest has settled on another host, so that the definition that it has left here can
+   * go.
+   */
+  private boolean mayUndefine(Decision byRecord) {
+    return view.progress().mayHaveLeftover()
+        && view.host().mayStart()
+        && view.hosts().isPresent()
+        && byRecord.action() == Action.NONE
+        && Set.of(RUNNING, PAUSED, STOPPED).contains(byRecord.state())
+        && view.record()
+            .filter(it -> it.isDefinedElsewhere(view.host().settings().machine()))
+            .isPresent();
   }
 
   // ---- the state of the guest, by its record ----
@@ -234,7 +252,7 @@ final class GuestMachine {
     return record.run().end() == End.NONE
         && view.isOfThisMachine(record)
         && view.note()
-            .endingOf(record.run().pid())
+            .endingOf(record.run().id())
             .filter(it -> it.cause() != GuestNote.Cause.LEASES_LOST)
             .isPresent();
   }
@@ -244,7 +262,7 @@ final class GuestMachine {
    * Action#RECORD_STOP} has recorded the cause.
    */
   private Decision justEnded(GuestRecord record, Liveness liveness) {
-    GuestNote.Ending ending = view.note().endingOf(record.run().pid()).orElseThrow();
+    GuestNote.Ending ending = view.note().endingOf(record.run().id()).orElseThrow();
     if (ending.at().filter(it -> view.host().now().isBefore(it.plus(USUAL_DELAY))).isPresent()
         && !liveness.isGone()) {
       return unchanged();

@@ -3,6 +3,7 @@ package dev.leasehold.guests.control;
 
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.End;
+import dev.leasehold.guests.record.RunId;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -76,15 +77,15 @@ public record GuestNote(
    * @param at when it exited; empty if no daemon saw it end
    */
   public record Ending(
-      String name, int pid, Cause cause, Optional<List<String>> disks, Optional<Instant> at) {
+      String name, RunId run, Cause cause, Optional<List<String>> disks, Optional<Instant> at) {
 
     /** Returns the end of a process of which only the cause is known. */
-    public static Ending unseen(String name, int pid, Cause cause) {
-      return new Ending(name, pid, cause, Optional.empty(), Optional.empty());
+    public static Ending unseen(String name, RunId run, Cause cause) {
+      return new Ending(name, run, cause, Optional.empty(), Optional.empty());
     }
 
     Ending because(Cause known) {
-      return new Ending(name, pid, known, disks, at);
+      return new Ending(name, run, known, disks, at);
     }
   }
 
@@ -106,8 +107,8 @@ public record GuestNote(
   public record Autostart(String name, boolean isOnce, boolean needsLeases) {}
 
   /** Returns the end of a process; empty if it runs, or if its end was not noted. */
-  Optional<Ending> endingOf(int pid) {
-    return ending.filter(it -> it.pid() == pid);
+  Optional<Ending> endingOf(RunId run) {
+    return ending.filter(it -> it.run().matches(run));
   }
 
   boolean isCopy(int pid) {

@@ -8,6 +8,7 @@ import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.state.StoredTime;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestStore;
+import dev.leasehold.guests.record.RunId;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -93,7 +94,8 @@ public record GuestNotes(Records lasting, Records untilBoot) {
             it -> {
               fields
                   .put("name", it.name())
-                  .put("pid", it.pid())
+                  .put("pid", it.run().pid())
+                  .put("pid_start", it.run().startTicks())
                   .put("cause", it.cause())
                   .putAll("ended", it.at().stream().toList());
               it.disks()
@@ -126,7 +128,7 @@ public record GuestNotes(Records lasting, Records untilBoot) {
               Optional.of(
                   new GuestNote.Ending(
                       fields.text("name"),
-                      fields.get("pid", Integer::parseInt),
+                      RunId.in(fields),
                       fields.get("cause", GuestNote.Cause::valueOf),
                       fields.find("disks").map(_ -> fields.all("disk")),
                       fields.find("ended", StoredTime::parse))));

@@ -12,6 +12,7 @@ import dev.leasehold.guests.record.GuestRecord.RecordedLease;
 import dev.leasehold.guests.record.GuestRecord.Traits;
 import dev.leasehold.guests.record.GuestStore.Kept;
 import dev.leasehold.guests.record.PathLinks;
+import dev.leasehold.guests.record.RunId;
 import dev.leasehold.guests.record.Unfit;
 import java.io.IOException;
 import java.time.Instant;
@@ -28,6 +29,9 @@ public interface GuestProcess {
 
   /** Returns the guest, with the pid of this process. */
   Guest guest();
+
+  /** Returns the pid and the start time of the process. */
+  RunId id();
 
   /** Whether libvirt is still setting the process up, or loading its memory. */
   boolean isStarting();

@@ -20,7 +20,7 @@ public enum GuestReason {
   CLUSTER_UNREADABLE("this host cannot read the records of guests"),
   NO_RECORD("it has no record that this host can read"),
   END_UNRECORDED("its QEMU has exited, and the cause is not recorded yet"),
-  DISKS_RELEASED("it has released its disks, or they were used since"),
+  DISKS_RELEASED("it has released its disks, or has run since without a record"),
   AUTOSTART_DUE("its autostart has yet to start it"),
 
   // ---- guests that are lost, or may be, and are not restarted ----
@@ -62,6 +62,10 @@ public enum GuestReason {
       "it was lost while its disks were changing (a snapshot, a block job or a hot plug), or"
           + " somebody has used one of them since; its images were %s. Make sure that its"
           + " definition names the images with its newest data, and start it by hand"),
+  DISKS_USED(
+      "a command or another guest may have written to its disks since, or their lease files were"
+          + " removed; start it by hand if its disks are sound, or else end this alarm: leasehold"
+          + " guests %s --forget"),
   BOUND("it has %s, which stays with host %s; bring that host back"),
   NOT_FENCED("host %s has no watchdog. Once its power is off, run: leasehold fenced %s"),
   STORE_LOST_NOT_FENCED(

@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.control;
 
+import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.guests.leases.Guest;
 import dev.leasehold.guests.record.Definition;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.RecordedLease;
 import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -295,7 +298,26 @@ public final class GuestScheduler {
     woken.raise();
   }
 
-  // ---- the engine's reports, which must not block ----
+  // ---- the engine's calls, which must not block ----
+
+  /**
+   * Says why a lease whose file is missing must not be created: a record names a holder on another
+   * host, which is not proven dead. The engine itself knows the holders on this host.
+   */
+  public Optional<String> objectionToCreating(ResourceId missing) {
+    Optional<MembershipView> hosts = cluster.last().map(ClusterSnapshot::hosts);
+    Optional<Member> me = ports.cluster().primary().member();
+    return controllers.values().stream()
+        .flatMap(it -> it.record().stream())
+        .filter(it -> RecordedLeases.mayHold(it, missing.resource().toString(), hosts))
+        .filter(it -> me.filter(own -> it.isAtHome(ports.settings().machine(), own)).isEmpty())
+        .findFirst()
+        .map(
+            it ->
+                "guest %s on host %s may still hold it. That host puts the file back within a minute. If the guest does not run there: leasehold guests %s --forget"
+                    .formatted(
+                        it.guest().name(), it.run().host(), ShellWord.of(it.guest().name())));
+  }
 
   /** Notes that this host may soon stop the guests of a store that is in an outage. */
   public void leasesAreAtRisk() {

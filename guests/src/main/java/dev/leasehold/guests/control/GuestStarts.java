@@ -3,6 +3,7 @@ package dev.leasehold.guests.control;
 
 import dev.leasehold.guests.leases.Guest;
 import dev.leasehold.guests.libvirt.LibvirtException;
+import dev.leasehold.guests.record.Definition;
 import dev.leasehold.guests.record.GuestStore.Kept;
 import java.io.IOException;
 import java.time.Instant;
@@ -73,4 +74,10 @@ public interface GuestStarts {
 
   /** Enables the autostart of a persistent guest. */
   void enableAutostart(UUID guest) throws LibvirtException;
+
+  /**
+   * Puts this host's definition of a guest aside, and undefines the guest. Its firmware state
+   * stays.
+   */
+  void undefine(UUID guest, Definition.Local left) throws IOException;
 }

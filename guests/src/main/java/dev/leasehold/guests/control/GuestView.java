@@ -4,6 +4,7 @@ package dev.leasehold.guests.control;
 import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.guests.record.FailoverObstacle;
 import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.RunId;
 import dev.leasehold.lease.Member;
 import java.time.Duration;
 import java.time.Instant;
@@ -84,7 +85,7 @@ public record GuestView(
    * @param written the last record that this daemon has written of it
    */
   public record LocalProcess(
-      int pid,
+      RunId id,
       boolean isStarting,
       boolean isRunning,
       boolean isSuspended,
@@ -98,12 +99,15 @@ public record GuestView(
    * @param underWay the action that it is carrying out
    * @param comparison whether the guest is to be compared with its record
    * @param hasEnabledAutostart whether libvirt was asked to enable autostart for this process
+   * @param mayHaveLeftover whether the record names a definition of this host as a leftover, and
+   *     this daemon has not dealt with it yet
    */
   public record Progress(
       Optional<Decision> last,
       Action underWay,
       Comparison comparison,
       boolean hasEnabledAutostart,
+      boolean mayHaveLeftover,
       Attempts attempts) {}
 
   /** Whether a guest is to be compared with its record, and how urgent that is. */
@@ -136,8 +140,8 @@ public record GuestView(
    * @param isOpen whether a further start may begin
    * @param earlierGuest a guest of an earlier group of {@code restart_first} that is yet to run
    * @param takesReservedRoom whether the guest would use memory that is kept for other guests
-   * @param meetsMate whether this host has, or is to get, another guest of the same {@code --apart}
-   *     group
+   * @param isPoorChoice whether this host has, or is to get, another guest of the same {@code
+   *     --apart} group, or has no carrier on the guest's network
    * @param mayAskForFencing false if another guest has just asked for the fencing of its host
    */
   public record Turn(
@@ -146,7 +150,7 @@ public record GuestView(
       boolean isOpen,
       Optional<String> earlierGuest,
       boolean takesReservedRoom,
-      boolean meetsMate,
+      boolean isPoorChoice,
       boolean mayAskForFencing) {
 
     /** The turn of a guest that waits for no start. */

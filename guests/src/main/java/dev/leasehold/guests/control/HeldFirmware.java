@@ -6,6 +6,7 @@ import dev.leasehold.guests.record.FirmwareVersion;
 import dev.leasehold.guests.record.GuestArchive;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestStore.Kept;
+import dev.leasehold.guests.record.RunId;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.Set;
@@ -21,7 +22,7 @@ final class HeldFirmware {
   private final Ports ports;
   private Optional<Held> held = Optional.empty();
 
-  private record Held(int pid, LocalDefinitions.OpenFirmware files) {}
+  private record Held(RunId run, LocalDefinitions.OpenFirmware files) {}
 
   HeldFirmware(Ports ports) {
     this.ports = ports;
@@ -31,9 +32,9 @@ final class HeldFirmware {
    * Takes over the open firmware files of a process, and closes the files that were held until now.
    * The process must still have been alive after its files were opened.
    */
-  synchronized void hold(int pid, LocalDefinitions.OpenFirmware files) {
+  synchronized void hold(RunId run, LocalDefinitions.OpenFirmware files) {
     held.ifPresent(it -> it.files().close());
-    held = Optional.of(new Held(pid, files));
+    held = Optional.of(new Held(run, files));
   }
 
   /**
@@ -53,7 +54,7 @@ final class HeldFirmware {
   synchronized void releaseUnlessNeeded(UUID guest, Optional<GuestRecord> record) {
     if (held.isPresent()
         && record.filter(this::isAwaitedBy).isEmpty()
-        && !ports.processes().isAlive(guest, held.get().pid())) {
+        && !ports.processes().isAlive(guest, held.get().run().pid())) {
       held.get().files().close();
       held = Optional.empty();
     }
@@ -67,6 +68,6 @@ final class HeldFirmware {
     Optional<FirmwareVersion> version = record.firmware().filter(it -> !it.isFinal());
     return held.isPresent()
         && version.isPresent()
-        && version.get().isOf(ports.settings().machine(), held.get().pid());
+        && version.get().isOf(ports.settings().machine(), held.get().run());
   }
 }

@@ -9,6 +9,9 @@ import dev.leasehold.cluster.StoreWatch;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestRecord.RecordedLease;
+import dev.leasehold.guests.record.RunId;
+import dev.leasehold.ondisk.HolderNote;
+import dev.leasehold.ondisk.LastWriter;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -25,6 +28,8 @@ import java.util.Optional;
  * restart the guest (the record's starter) has acquired it: the record would have been replaced if
  * the guest had run then. After a failed restart, it is also so if the next version has only a
  * ballot that its host has abandoned: a lease is granted only after its leader record is written.
+ * Finally it is so if the holder notes show that the later versions went to shared holders, such as
+ * a backup, or to a start of this very guest whose CPUs have never run.
  *
  * <p>A lease that is free in the recorded version needs an explanation. A host that loses one store
  * stops the guest, and releases its leases in the other stores as it does after a shutdown. It
@@ -38,20 +43,44 @@ import java.util.Optional;
  * @param isStillHeld whether the recorded run holds one of its leases
  * @param wasUsedElsewhere whether a lease was last held by a host other than the recorded one and
  *     this one. The guest may have run there under another UUID, or without a record
+ * @param isSettled whether a person is known to have stopped or started the guest: the recorded run
+ *     has released its leases without another explanation, or a later process of the guest has run
  */
 public record LeaseEvidence(
-    List<RecordedLease> untouched, boolean inUse, boolean isStillHeld, boolean wasUsedElsewhere) {
+    List<RecordedLease> untouched,
+    boolean inUse,
+    boolean isStillHeld,
+    boolean wasUsedElsewhere,
+    boolean isSettled) {
   /** The evidence of a guest whose leases were not read. */
-  static final LeaseEvidence NONE = new LeaseEvidence(List.of(), false, false, false);
+  static final LeaseEvidence NONE = new LeaseEvidence(List.of(), false, false, false, false);
+
+  /** What the holders of a lease have done since the recorded run. */
+  enum LaterUse {
+    /** There was no such holder, or the lease does not say who it was. */
+    UNKNOWN,
+    /** Another guest has used the disk, or a command has had it for itself. */
+    OTHER_WRITER,
+    HARMLESS,
+    GUEST_HAS_RUN
+  }
+
+  /** What was read of one lease. */
+  record Reading(WithBallot state, LaterUse use) {}
 
   /** Reads the leases of a record. Blocks on storage. */
   static LeaseEvidence read(GuestRecord record, MembershipView hosts, ClusterWatch stores)
       throws IOException {
-    Map<RecordedLease, WithBallot> states = new LinkedHashMap<>();
+    Map<RecordedLease, Reading> states = new LinkedHashMap<>();
     for (RecordedLease lease : record.leases()) {
       Optional<StoreWatch> store = stores.require(lease.lockspace(), lease.disk());
       if (store.isPresent()) {
-        read(record, lease, store.get()).ifPresent(state -> states.put(lease, state));
+        Optional<WithBallot> state = read(record, lease, store.get());
+        if (state.isPresent()) {
+          states.put(
+              lease,
+              new Reading(state.get(), laterUse(record, lease, state.get().newest(), store.get())));
+        }
       }
     }
     return of(record, hosts, states);
@@ -59,7 +88,7 @@ public record LeaseEvidence(
 
   /**
    * Reads a lease. Its leader record is enough, unless a restart may have left an unfinished
-   * ballot, or a late write has set the leader record back.
+   * ballot, or the lease has another version than the recorded one.
    */
   private static Optional<WithBallot> read(
       GuestRecord record, RecordedLease lease, StoreWatch store) throws IOException {
@@ -67,14 +96,58 @@ public record LeaseEvidence(
       return store.wholeLease(lease.name());
     }
     Optional<LeaseVersion> leader = store.leader(lease.name());
-    return leader.filter(it -> it.lver() < lease.lver()).isPresent()
+    return leader.filter(it -> it.lver() != lease.lver()).isPresent()
         ? store.wholeLease(lease.name())
-        : leader.map(it -> new WithBallot(it, Optional.empty()));
+        : leader.map(it -> new WithBallot(it, Optional.empty(), List.of()));
+  }
+
+  private static LaterUse laterUse(
+      GuestRecord record, RecordedLease lease, LeaseVersion newest, StoreWatch store)
+      throws IOException {
+    if (newest.lver() <= lease.lver() && !record.tried()) {
+      return LaterUse.UNKNOWN;
+    }
+    List<HolderNote> notes = store.notes(lease.name());
+    Optional<HolderNote> exclusive = notes.stream().filter(it -> !it.shared()).findFirst();
+    Optional<HolderNote> own =
+        exclusive.filter(it -> it.guestUuid().equals(Optional.of(record.uuid())));
+    // A guest that has shared the disk has an overlay on it, which a restart would destroy.
+    boolean hasOverlay =
+        notes.stream()
+            .anyMatch(
+                it ->
+                    it.lver() > lease.lver()
+                        && it.guestUuid()
+                            .filter(other -> !other.equals(record.uuid()))
+                            .isPresent());
+    if (hasOverlay
+        || (own.isEmpty() && exclusive.filter(it -> it.lver() >= lease.lver()).isPresent())) {
+      return LaterUse.OTHER_WRITER;
+    }
+    Optional<LastWriter> writer =
+        store.lastWriter(lease.name()).filter(it -> it.guest().equals(record.uuid()));
+    if (writer.isEmpty() || newest.lver() <= lease.lver()) {
+      return LaterUse.UNKNOWN;
+    }
+    if (!writer.get().hostName().equals(record.run().host())
+        || !RunId.of(writer.get()).matches(record.run().id())) {
+      // A restart that fails at the last moment has made itself the last writer, too.
+      return !record.tried() && writer.get().since().isAfter(record.run().noted())
+          ? LaterUse.GUEST_HAS_RUN
+          : LaterUse.UNKNOWN;
+    }
+    // A start replaces the note of an earlier writer. Only a person may decide that.
+    long latestOwn = record.tried() ? lease.lver() + 1 : Long.MAX_VALUE;
+    // sanlock's daemon writes no notes, so at least the newest version must have one.
+    return notes.stream().anyMatch(it -> it.lver() == newest.lver())
+            && own.filter(it -> it.lver() <= latestOwn).isPresent()
+        ? LaterUse.HARMLESS
+        : LaterUse.UNKNOWN;
   }
 
   /** Judges the leases of a record that still exist. */
   static LeaseEvidence of(
-      GuestRecord record, MembershipView hosts, Map<RecordedLease, WithBallot> states) {
+      GuestRecord record, MembershipView hosts, Map<RecordedLease, Reading> states) {
     End end = record.run().end();
     boolean isExplained = record.tried() || end.isUnintended() || end == End.STORE_LOST;
     List<RecordedLease> stillHeld =
@@ -82,6 +155,7 @@ public record LeaseEvidence(
             .filter(
                 it ->
                     it.getValue()
+                        .state()
                         .newest()
                         .equals(
                             new LeaseVersion(
@@ -91,28 +165,39 @@ public record LeaseEvidence(
     boolean hasLostPrimary = stillHeld.stream().anyMatch(it -> it.additional().isEmpty());
     List<RecordedLease> untouched = new ArrayList<>();
     boolean inUse = false;
+    boolean isSettled = false;
     boolean wasUsedElsewhere = false;
-    for (Map.Entry<RecordedLease, WithBallot> found : states.entrySet()) {
+    for (Map.Entry<RecordedLease, Reading> found : states.entrySet()) {
       RecordedLease lease = found.getKey();
-      WithBallot state = found.getValue();
+      WithBallot state = found.getValue().state();
+      LaterUse use = found.getValue().use();
       LeaseVersion newest = state.newest();
       Optional<MembershipView> store = hosts.in(lease.lockspace());
       boolean mayBeHeld =
           !newest.free() && store.filter(it -> it.liveness(newest.owner()).isGone()).isEmpty();
       long lastHost = state.leader().owner().hostId();
       wasUsedElsewhere |=
-          lastHost != record.ownerOf(lease).hostId()
+          use != LaterUse.HARMLESS
+              && lastHost != record.ownerOf(lease).hostId()
               && store.filter(it -> it.me().hostId() == lastHost).isEmpty();
       boolean mayBeFree = isExplained || (hasLostPrimary && lease.additional().isPresent());
+      // A lease whose file was removed counts its versions anew, so the owner must agree too.
+      boolean isRecordedVersion =
+          newest.lver() == lease.lver()
+              && (record.tried() || newest.owner().equals(record.ownerOf(lease)));
       boolean isNext = newest.lver() == lease.lver() + 1;
       boolean isStarters = isNext && record.starterOf(lease).equals(Optional.of(newest.owner()));
       // The write of a ballot can land after its host has recorded that the restart failed.
       boolean isAbandoned = isNext && state.leader().lver() == lease.lver() && !mayBeHeld;
       boolean isUntouched =
-          stillHeld.contains(lease)
-              || (mayBeFree && newest.lver() == lease.lver())
-              || isAbandoned
-              || isStarters;
+          use != LaterUse.OTHER_WRITER
+              && (stillHeld.contains(lease)
+                  || (mayBeFree && isRecordedVersion)
+                  || isAbandoned
+                  || isStarters
+                  || use == LaterUse.HARMLESS);
+      isSettled |=
+          !isUntouched && ((isRecordedVersion && !mayBeFree) || use == LaterUse.GUEST_HAS_RUN);
       if (isUntouched) {
         untouched.add(lease.with(newest.lver(), Optional.empty()));
       }
@@ -123,8 +208,16 @@ public record LeaseEvidence(
               && isUntouched
               && store.filter(it -> it.me().equals(newest.owner())).isPresent();
       inUse |= mayBeHeld && state.ballot().isEmpty() && !isLeftToThisHost;
+      inUse |=
+          state.sharers().stream()
+              .anyMatch(host -> store.filter(it -> it.liveness(host).isGone()).isEmpty());
     }
-    return new LeaseEvidence(untouched, inUse, !stillHeld.isEmpty(), wasUsedElsewhere);
+    return new LeaseEvidence(
+        untouched,
+        inUse,
+        !stillHeld.isEmpty(),
+        wasUsedElsewhere,
+        isSettled && untouched.isEmpty() && states.size() == record.leases().size());
   }
 
   /** Whether all leases of a record are untouched. */

@@ -4,6 +4,7 @@ package dev.leasehold.guests.control;
 import dev.leasehold.guests.leases.Guest;
 import dev.leasehold.guests.libvirt.GuestWatch;
 import dev.leasehold.guests.libvirt.Halt;
+import dev.leasehold.guests.record.RunId;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -44,6 +45,9 @@ public interface LocalProcesses {
    * Whether a process is alive, even if libvirt does not describe it. A hostile one can block this.
    */
   boolean isAlive(UUID guest, int pid);
+
+  /** Returns the pid of a process, with its start time unless it has exited. */
+  RunId idOf(Guest guest);
 
   /** Makes sure that {@link #poll} reports the exit of a process that is about to be recorded. */
   void watch(GuestProcess process);

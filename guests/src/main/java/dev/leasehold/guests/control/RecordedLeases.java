@@ -6,6 +6,7 @@ import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestRecord.InStore;
 import dev.leasehold.guests.record.GuestRecord.RecordedLease;
 import dev.leasehold.lease.HoldMode;
@@ -61,6 +62,25 @@ public final class RecordedLeases {
   static boolean seemsLost(GuestRecord guest, MembershipView hosts) {
     return guest.wantsFailover()
         && (guest.run().end().isUnintended() || liveness(guest, hosts).isGone());
+  }
+
+  /**
+   * Whether the recorded run of a guest may still write under the lease with this name.
+   *
+   * @param hosts empty if the liveness of the hosts is not known yet
+   */
+  static boolean mayHold(GuestRecord guest, String name, Optional<MembershipView> hosts) {
+    End end = guest.run().end();
+    return (end == End.NONE || end == End.STORE_LOST)
+        && !guest.tried()
+        && guest.leases().stream()
+            .filter(lease -> lease.name().equals(name))
+            .anyMatch(
+                lease ->
+                    hosts
+                        .flatMap(it -> it.in(lease.lockspace()))
+                        .filter(it -> it.liveness(guest.ownerOf(lease)).isGone())
+                        .isEmpty());
   }
 
   /** Returns a guest's host as a member of each of the guest's stores. */

@@ -4,6 +4,7 @@ package dev.leasehold.guests.control;
 import static dev.leasehold.guests.control.GuestReason.BOUND;
 import static dev.leasehold.guests.control.GuestReason.DISKS_CHANGING;
 import static dev.leasehold.guests.control.GuestReason.DISKS_RELEASED;
+import static dev.leasehold.guests.control.GuestReason.DISKS_USED;
 import static dev.leasehold.guests.control.GuestReason.EARLIER_GROUP;
 import static dev.leasehold.guests.control.GuestReason.EXAMINING;
 import static dev.leasehold.guests.control.GuestReason.FAILOVER_PAUSED;
@@ -57,7 +58,7 @@ import java.util.stream.Stream;
  *
  * <p><b>A guest is lost</b> if its record says so ({@link RecordedLeases#seemsLost}), and its
  * leases are still as the record has them: the guest has not released them on purpose, and nobody
- * has acquired them since ({@link LeaseEvidence}).
+ * can have written to its disks since ({@link LeaseEvidence}).
  *
  * <p>Hosts do not talk to each other. Each goes through the lost guests in the same order, and
  * starts those for which it has room and gets the claim. The claim is a lease that lets only one
@@ -68,10 +69,10 @@ final class RestartRules {
   static final Duration HOME_FIRST = Duration.ofSeconds(60);
 
   /**
-   * How long a host that has another guest of the same {@code --apart} group leaves a guest to the
-   * other hosts. The hosts see the end of a lease up to two io timeouts apart.
+   * How long a host that is a {@linkplain GuestView.Turn#isPoorChoice poor choice} leaves a guest
+   * to the other hosts. The hosts see the end of a lease up to two io timeouts apart.
    */
-  private static final Duration APART = Duration.ofSeconds(30);
+  private static final Duration BETTER_HOST_FIRST = Duration.ofSeconds(30);
 
   /**
    * How long other hosts get to start a guest that this host cannot start, before this host reports
@@ -113,8 +114,8 @@ final class RestartRules {
     if (found.fault().isPresent()) {
       return again(found, blocked(UNREADABLE, found.fault().get().words()));
     }
-    if (found.leases().untouched().isEmpty()) {
-      return Decision.of(STOPPED, DISKS_RELEASED); // This is final, because versions only grow.
+    if (found.leases().isSettled()) {
+      return Decision.of(STOPPED, DISKS_RELEASED); // The guest is not examined again.
     }
     if (found.policies().isHaOff(record) || found.isTakenInHand() || isSuspendedHere()) {
       return unexamined().doing(Action.CANCEL_FAILOVER);
@@ -147,7 +148,7 @@ final class RestartRules {
    */
   static boolean isRestartedByFailover(GuestView view, GuestRecord run) {
     return view.record()
-        .filter(it -> it.wantsFailover() && it.isOf(run.run().machine(), run.run().pid()))
+        .filter(it -> it.wantsFailover() && it.isOf(run.run().machine(), run.run().id()))
         .isPresent();
   }
 
@@ -258,7 +259,7 @@ final class RestartRules {
   private boolean isSuspendedHere() {
     return record.run().end() == End.NONE
         && view.process()
-            .filter(it -> record.isOf(host.settings().machine(), it.pid()) && it.isSuspended())
+            .filter(it -> record.isOf(host.settings().machine(), it.id()) && it.isSuspended())
             .isPresent();
   }
 
@@ -375,6 +376,9 @@ final class RestartRules {
   /** Says why the guest may not be started here, and what to do. */
   private Optional<Decision> refusal(Examination found) {
     String here = host.settings().name();
+    if (found.leases().untouched().isEmpty()) {
+      return Optional.of(blocked(DISKS_USED, ShellWord.of(record.guest().name())));
+    }
     if (host.obstacle().isPresent()) {
       return Optional.of(blocked(HOST_UNFIT, here, host.obstacle().get().words()));
     }
@@ -476,7 +480,8 @@ final class RestartRules {
     if (view.turn().takesReservedRoom()) {
       return Optional.of(waiting(LEFT_TO_OTHERS));
     }
-    if (!view.turn().meetsMate() || host.isOver(downtime.leftSince().orElse(host.nanos()), APART)) {
+    if (!view.turn().isPoorChoice()
+        || host.isOver(downtime.leftSince().orElse(host.nanos()), BETTER_HOST_FIRST)) {
       return Optional.empty();
     }
     Decision left = waiting(LEFT_TO_OTHERS);

@@ -203,7 +203,7 @@ final class RunRecorder {
   boolean isCopy(Guest guest, GuestProcess process, Optional<GuestRecord> stored)
       throws IOException {
     Optional<GuestRecord> original =
-        stored.filter(it -> it.isListed() && !it.isOf(ports.settings().machine(), guest.pid()));
+        stored.filter(it -> it.isListed() && !it.isOf(ports.settings().machine(), process.id()));
     boolean wasCopy = ledger.note().isCopy(guest.pid());
     boolean isCopy =
         original.isPresent()
@@ -276,9 +276,7 @@ final class RunRecorder {
       this.stored = stored;
       this.hasNewLease = hasNewLease;
       this.before = stored.or(() -> written(guest.pid()));
-      // After a reboot, a new process may have the pid of the recorded one.
-      boolean isNew = wasBornHere(guest.pid()) && written(guest.pid()).isEmpty();
-      this.own = before.filter(it -> !isNew && it.isOf(ports.settings().machine(), guest.pid()));
+      this.own = before.filter(it -> it.isOf(ports.settings().machine(), process.id()));
       this.leases = process.neededForRestart(ports.leasesOf(guest.pid()));
       this.hasAllLeases =
           !leases.isEmpty()
@@ -361,7 +359,7 @@ final class RunRecorder {
               hasAllLeases ? me : own.orElseThrow().run().member(),
               ports.site().hasWatchdog(),
               ports.site().fireTimeout(),
-              guest.pid(),
+              process.id(),
               runOnThisMachine().map(Run::since).orElse(now),
               withSameDisks().map(it -> it.run().noted()).orElse(now),
               process.isPaused(),
@@ -390,7 +388,7 @@ final class RunRecorder {
     private Optional<FirmwareVersion> ownVersion() {
       return before
           .map(GuestRecord::firmwareVersion)
-          .filter(it -> it.isOf(ports.settings().machine(), guest.pid()) && !it.isFinal());
+          .filter(it -> it.isOf(ports.settings().machine(), process.id()) && !it.isFinal());
     }
 
     private Optional<FirmwareVersion> firmwareVersion(Packing packed) {
@@ -412,7 +410,7 @@ final class RunRecorder {
                           ports.settings().machine(),
                           ports.settings().name(),
                           me,
-                          guest.pid(),
+                          process.id(),
                           ownVersion().map(FirmwareVersion::since).orElse(packed.at()),
                           packed.at(),
                           packed.firmware(),
@@ -475,7 +473,7 @@ final class RunRecorder {
         if (!stored.equals(Optional.of(record))) {
           if (hasAllLeases) {
             ports.processes().watch(process);
-            // The pid may be that of an earlier process, whose end must not count for this one.
+            // The new record makes the end of the guest's earlier process obsolete.
             ledger.change(it -> it.withEnding(Optional.empty()));
           }
           ledger.write(record, files.archive());
@@ -483,7 +481,7 @@ final class RunRecorder {
         // This closes the firmware files of the guest's previous process, so it comes after the
         // write.
         // If the write fails, those files may have the only copy of the guest's last state.
-        opened.ifPresent(it -> heldFirmware.hold(guest.pid(), it));
+        opened.ifPresent(it -> heldFirmware.hold(process.id(), it));
         opened = Optional.empty();
         packing = Optional.of(next);
         return packing;
@@ -520,7 +518,9 @@ final class RunRecorder {
       }
       if (ledger
           .read()
-          .map(it -> it.isOf(ports.settings().machine(), guest.pid()) || it.tried())
+          .map(
+              it ->
+                  it.isOf(ports.settings().machine(), ports.processes().idOf(guest)) || it.tried())
           .orElse(true)) {
         store.remove(guest.uuid());
       }

@@ -67,6 +67,7 @@ public final class StartGate {
    * @return false if the start must wait, so that this method is called again in a moment
    */
   public boolean admits(Guest guest) throws LeaseFailure {
+    controller.leftover().admit(guest);
     controller.catchUpBefore(guest);
     if (ledger.note().autostart().isEmpty() || ports.starts().hasLibvirtAnswered()) {
       if (!isAutostart(guest)) {
@@ -417,7 +418,7 @@ public final class StartGate {
   private void record(Guest guest, String disk) throws LeaseFailure {
     try {
       if (runs.keep(guest, true)
-          .filter(it -> it.isOf(ports.settings().machine(), guest.pid()))
+          .filter(it -> it.isOf(ports.settings().machine(), ports.processes().idOf(guest)))
           .isPresent()) {
         ledger.change(it -> it.withRestart(Optional.empty()));
       }

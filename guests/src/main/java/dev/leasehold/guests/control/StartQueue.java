@@ -135,7 +135,10 @@ final class StartQueue {
         placement.filter(it -> it.takesReservedRoom(record.orElseThrow(), room, waits)).isPresent(),
         placement
             .filter(
-                it -> it.meetsMate(record.orElseThrow(), guestsHere(cluster.orElseThrow()), waits))
+                it ->
+                    it.isLastChoice(record.orElseThrow())
+                        || it.meetsMate(
+                            record.orElseThrow(), guestsHere(cluster.orElseThrow()), waits))
             .isPresent(),
         !fencingAskedAt.keySet().containsAll(overdue));
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.control;
 
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.guests.leases.Guest;
 import dev.leasehold.guests.libvirt.LibvirtException;
@@ -9,6 +10,8 @@ import dev.leasehold.guests.record.FirmwareKind;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestStore.Kept;
+import dev.leasehold.guests.record.GuestStore.Offer;
+import dev.leasehold.guests.record.Leftovers;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
@@ -64,25 +67,82 @@ final class Starter {
     // The restart is counted first: if the guest crashes this host, nothing can be written later.
     Instant now = ports.clock().wallTime();
     List<Instant> restarts =
-        lost.run().end().isMaintenance()
+        !mayHaveCausedItsLoss(lost, hosts)
             ? lost.restarts()
             : Stream.concat(lost.recentRestarts(now).stream(), Stream.of(now)).toList();
-    GuestRecord begun = lost.attempted(leases.forStartBy(hosts), restarts, Optional.of(hosts.me()));
+    String machine = ports.settings().machine();
+    String former = lost.run().machine();
+    Leftovers left = former.equals(machine) ? lost.leftovers() : lost.leftovers().leaving(former);
+    GuestRecord begun =
+        lost.with(left).attempted(leases.forStartBy(hosts), restarts, Optional.of(hosts.me()));
     if (!ledger.replace(lost, begun)) {
       return Optional.empty();
     }
+    boolean hasOwnDefinition = definitionOf(lost).filter(it -> !left.has(machine, it)).isPresent();
     try {
       tellRestarted(lost, start(begun, hosts.me()));
       return Optional.empty();
     } catch (IOException e) {
       // The present versions are recorded, so that a later one is not attributed to this attempt.
       LeaseEvidence after = LeaseEvidence.read(begun, hosts, ports.cluster());
+      // The attempt has defined the guest here, and another host may start it.
+      Leftovers leftovers =
+          definitionOf(lost)
+              .filter(_ -> !hasOwnDefinition)
+              .map(it -> left.with(machine, it.written()))
+              .orElse(left);
       boolean _ =
           after.coversAll(begun)
               && ledger.replace(
-                  begun, begun.attempted(after.untouched(), lost.restarts(), Optional.empty()));
+                  begun,
+                  begun
+                      .with(leftovers)
+                      .attempted(after.untouched(), lost.restarts(), Optional.empty()));
       return Optional.of(wordsOf(e));
     }
+  }
+
+  /**
+   * Whether a restart counts towards the limit. It does after a crash of QEMU, and after the death
+   * of a single host. It does not if Leasehold has stopped the guest, or if all hosts were down.
+   */
+  private boolean mayHaveCausedItsLoss(GuestRecord lost, MembershipView hosts) {
+    GuestRecord.Run run = lost.run();
+    if (run.end() != End.NONE) {
+      return run.end() == End.CRASHED;
+    }
+    boolean hasStayedUp =
+        ports.booted().isBefore(run.noted()) || cluster.lastHeartbeat(lost).isPresent();
+    if (!run.machine().equals(ports.settings().machine())) {
+      // A guest that kills one host after the other can have them all down at the same time.
+      boolean isSuspect = !lost.recentRestarts(ports.clock().wallTime()).isEmpty();
+      return hasStayedUp || isSuspect || !wereOthersDownToo(run, hosts);
+    }
+    boolean wasKilledHere =
+        ledger
+            .note()
+            .endingOf(run.id())
+            .filter(it -> it.cause() == GuestNote.Cause.LEASES_LOST)
+            .isPresent();
+    return !wasKilledHere && !wereOthersDownToo(run, hosts);
+  }
+
+  /** Whether the cluster had other hosts during a run, and none of them has been up ever since. */
+  private boolean wereOthersDownToo(GuestRecord.Run run, MembershipView hosts) {
+    Duration sinceStart = Duration.between(run.noted(), ports.clock().wallTime());
+    List<Offer> others =
+        cluster.last().stream()
+            .flatMap(it -> it.facts().offers().stream())
+            .filter(it -> !it.machine().equals(run.machine()) && it.isFresh(run.noted()))
+            .toList();
+    return !others.isEmpty()
+        && others.stream()
+            .filter(
+                it ->
+                    hosts.liveness(it.member()) == Liveness.ALIVE
+                        || it.at().isAfter(ports.booted()))
+            .flatMap(it -> ports.cluster().primary().uptime(it.member()).stream())
+            .allMatch(uptime -> uptime.compareTo(sinceStart) < 0);
   }
 
   /**
@@ -95,17 +155,11 @@ final class Starter {
             .readKept()
             .filter(it -> it.record().equals(begun))
             .orElseThrow(() -> new IOException("its record was changed meanwhile"));
-    String machine = ports.settings().machine();
-    GuestStarts.Origin origin =
-        begun.isAfterRebootOf(machine, me)
-            ? GuestStarts.Origin.REBOOT
-            : begun.isAtHome(machine, me)
-                ? GuestStarts.Origin.THIS_HOST
-                : GuestStarts.Origin.OTHER_HOST;
     FirmwareFiles firmware = ports.definitions().firmware(kept);
     // This comes first, because a new definition of the guest would make its files suspect.
     Set<FirmwareKind> fromRecord = firmwareFromRecord(begun, firmware);
-    GuestStarts.Restart restart = ports.starts().prepare(kept, origin, cluster.lostAt(begun));
+    GuestStarts.Restart restart =
+        ports.starts().prepare(kept, originOf(begun, me), cluster.lostAt(begun));
     firmware.restore(kept.archive(), fromRecord);
     ledger.change(it -> it.withRestart(Optional.of(begun)));
     try {
@@ -125,6 +179,20 @@ final class Starter {
     return restart.leftOut();
   }
 
+  private GuestStarts.Origin originOf(GuestRecord lost, Member me) {
+    String machine = ports.settings().machine();
+    if (!lost.isAtHome(machine, me) || lost.leftovers().wasRemoved(machine, definitionOf(lost))) {
+      return GuestStarts.Origin.OTHER_HOST;
+    }
+    return lost.isAfterRebootOf(machine, me)
+        ? GuestStarts.Origin.REBOOT
+        : GuestStarts.Origin.THIS_HOST;
+  }
+
+  private Optional<Definition.Local> definitionOf(GuestRecord guest) {
+    return ports.definitions().find(guest.uuid(), guest.guest().name());
+  }
+
   private Set<FirmwareKind> firmwareFromRecord(GuestRecord lost, FirmwareFiles firmware)
       throws IOException {
     String name = lost.guest().name();
@@ -139,7 +207,7 @@ final class Starter {
             false,
             Optional.empty(),
             firmware.copies(),
-            ports.definitions().find(lost.uuid(), name).map(Definition.Local::written),
+            definitionOf(lost).map(Definition.Local::written),
             ports.booted(),
             Optional.empty());
     return switch (rules.judge()) {
@@ -158,7 +226,9 @@ final class Starter {
             it.withEnding(
                 Optional.of(
                     GuestNote.Ending.unseen(
-                        process.name(), process.pid(), GuestNote.Cause.CRASHED))));
+                        process.name(),
+                        ports.processes().idOf(process),
+                        GuestNote.Cause.CRASHED))));
   }
 
   /** Puts a record back that was replaced for a start which has failed after all. */

@@ -13,6 +13,7 @@ import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestRecord.Run;
 import dev.leasehold.guests.record.GuestRecord.Traits;
 import dev.leasehold.guests.record.GuestStore.Kept;
+import dev.leasehold.guests.record.RunId;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
@@ -48,7 +49,7 @@ final class StopRecorder {
   private final PackingSlots slots;
 
   private Optional<Compared> compared = Optional.empty();
-  private Optional<Integer> warnedOfPid = Optional.empty();
+  private Optional<RunId> warnedOfRun = Optional.empty();
 
   /** What the last call has found, so that the next one need not read the storage. */
   private record Compared(
@@ -156,7 +157,7 @@ final class StopRecorder {
             && ports.processes().isAlive(guest, record.run().pid()))
         || (hasOwnFirmware(record)
             && !version.isFinal()
-            && ports.processes().isAlive(guest, version.pid()))
+            && ports.processes().isAlive(guest, version.run().pid()))
         || ports.processes().hasProcess(guest, record.guest().name());
   }
 
@@ -171,9 +172,12 @@ final class StopRecorder {
         && run.end() == End.NONE
         && ports.cluster().primary().member().equals(Optional.of(run.member()))
         && ports.site().losses().stream().noneMatch(loss -> loss.pids().contains(run.pid()))) {
-      GuestNote.Ending unseen =
-          GuestNote.Ending.unseen(record.guest().name(), run.pid(), GuestNote.Cause.OPEN);
-      ledger.change(it -> it.withEnding(it.endingOf(run.pid()).or(() -> Optional.of(unseen))));
+      GuestNote.Cause cause =
+          ports.processes().isHostShuttingDown()
+              ? GuestNote.Cause.HOST_SHUTDOWN
+              : GuestNote.Cause.OPEN;
+      GuestNote.Ending unseen = GuestNote.Ending.unseen(record.guest().name(), run.id(), cause);
+      ledger.change(it -> it.withEnding(it.endingOf(run.id()).or(() -> Optional.of(unseen))));
     }
   }
 
@@ -186,7 +190,7 @@ final class StopRecorder {
     Optional<GuestNote.Ending> ofRun =
         ending.filter(
             it ->
-                known.isOf(ports.settings().machine(), it.pid()) && known.run().end() == End.NONE);
+                known.isOf(ports.settings().machine(), it.run()) && known.run().end() == End.NONE);
     if (ofRun.isPresent() && mayHaveNewerRecord(known, ofRun.get())) {
       return false;
     }
@@ -335,21 +339,23 @@ final class StopRecorder {
     FirmwareVersion recorded = record.firmware().get();
     Optional<FirmwareVersion> version = Optional.of(recorded);
     Optional<LastWriter> later =
-        ending.filter(it -> !recorded.isOf(host.machine(), it.pid())).isPresent()
+        ending.filter(it -> !recorded.isOf(host.machine(), it.run())).isPresent()
             ? ledger.lastWriter(record.leases()).filter(it -> FirmwareRules.isLater(it, recorded))
             : Optional.empty();
     if (later.isPresent()) {
       version =
           later
               .filter(
-                  it -> it.hostName().equals(host.name()) && it.pid() == ending.orElseThrow().pid())
+                  it ->
+                      it.hostName().equals(host.name())
+                          && RunId.of(it).matches(ending.orElseThrow().run()))
               .map(
                   it ->
                       new FirmwareVersion(
                           host.machine(),
                           host.name(),
                           ports.cluster().primary().member().orElse(recorded.member()),
-                          (int) it.pid(),
+                          RunId.of(it),
                           it.since(),
                           it.since(),
                           Map.of(),
@@ -366,7 +372,7 @@ final class StopRecorder {
    */
   static FirmwareVersion untilExit(FirmwareVersion version, Optional<GuestNote.Ending> ending) {
     return ending
-        .filter(it -> it.pid() == version.pid() && !version.isFinal())
+        .filter(it -> it.run().matches(version.run()) && !version.isFinal())
         .flatMap(GuestNote.Ending::at)
         .map(version::lastingUntil)
         .orElse(version);
@@ -382,8 +388,8 @@ final class StopRecorder {
     List<FirmwareFiles.Copy> own =
         FirmwareRules.ownCopies(copies, version, definedAt, ports.booted());
     boolean isUnrecordedRun =
-        !kept.record().isOf(version.machine(), version.pid())
-            && !kept.record().firmwareVersion().isOf(version.machine(), version.pid());
+        !kept.record().isOf(version.machine(), version.run())
+            && !kept.record().firmwareVersion().isOf(version.machine(), version.run());
     if (isUnrecordedRun && own.size() < copies.size()) {
       return kept; // The files of that run are gone, and the archive must not pass for their state.
     }
@@ -409,8 +415,8 @@ final class StopRecorder {
       return new Kept(
           kept.record().with(version.savedAfterEnd(changed).lastingUntil(until)), archive);
     } catch (IOException e) {
-      if (!warnedOfPid.equals(Optional.of(version.pid()))) {
-        warnedOfPid = Optional.of(version.pid());
+      if (!warnedOfRun.equals(Optional.of(version.run()))) {
+        warnedOfRun = Optional.of(version.run());
         ports.warn(
             "guest %s has %s, so other hosts do not start it"
                 .formatted(kept.record().guest().name(), Reason.of(e)));

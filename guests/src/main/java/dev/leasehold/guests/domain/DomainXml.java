@@ -95,6 +95,36 @@ public final class DomainXml {
                         withoutPrivateData(devices).children().stream().map(DomainXml::device))));
   }
 
+  /**
+   * Removes the watchdog of the q35 chipset if it has its default action. libvirt 9.1 and later add
+   * it to each definition by themselves, and earlier versions refuse it, although their guests have
+   * it too.
+   */
+  public DomainXml withoutImpliedDevices() {
+    return new DomainXml(withoutImplied(root));
+  }
+
+  /** Like {@link #withoutImpliedDevices()}, for the text of a definition or of a snapshot. */
+  public static String withoutImpliedDevices(String xml) {
+    return XmlElement.parse(xml)
+        .filter(it -> it.withDescendants().anyMatch(DomainXml::isImplied))
+        .map(it -> withoutImplied(it).toXml())
+        .orElse(xml);
+  }
+
+  private static XmlElement withoutImplied(XmlElement element) {
+    return element
+        .changing("devices", devices -> devices.without(DomainXml::isImplied))
+        .changing("domain", DomainXml::withoutImplied)
+        .changing("inactiveDomain", DomainXml::withoutImplied);
+  }
+
+  private static boolean isImplied(XmlElement device) {
+    return device.name().equals("watchdog")
+        && device.attribute("model").equals("itco")
+        && device.attribute("action").equals("reset");
+  }
+
   private static boolean isDynamic(XmlElement label) {
     return label.attribute("type").equals("dynamic") && !label.has("baselabel");
   }

@@ -13,8 +13,11 @@ import java.util.stream.Stream;
  *
  * @param hugePageKiB the size of the guest's huge pages, or 0 for the host's default size; empty if
  *     it has none
+ * @param hardware the definition without the names, addresses and disks of this one guest, so that
+ *     many guests have the same text
  */
-public record HostNeeds(List<Need> needs, Emulation emulation, Optional<Long> hugePageKiB) {
+public record HostNeeds(
+    List<Need> needs, Emulation emulation, Optional<Long> hugePageKiB, String hardware) {
   /** The directories below which libvirt creates subdirectories by itself. */
   private static final List<String> LIBVIRTS_OWN =
       List.of("/var/lib/libvirt/qemu/", "/run/libvirt/", "/var/run/libvirt/", "/var/log/libvirt/");
@@ -77,7 +80,26 @@ public record HostNeeds(List<Need> needs, Emulation emulation, Optional<Long> hu
   /** Reads the needs of a {@code <domain>}; empty if the text is no XML. */
   public static Optional<HostNeeds> parse(String xml) {
     return XmlElement.parse(xml)
-        .map(domain -> new HostNeeds(needs(domain), emulation(domain), hugePageKiB(domain)));
+        .map(
+            domain ->
+                new HostNeeds(
+                    needs(domain), emulation(domain), hugePageKiB(domain), hardware(domain)));
+  }
+
+  private static String hardware(XmlElement domain) {
+    Set<String> own =
+        Set.of("name", "uuid", "title", "description", "metadata", "genid", "sysinfo");
+    return domain
+        .without(it -> own.contains(it.name()))
+        .changing("os", os -> os.without(it -> Set.of("smbios", "nvram").contains(it.name())))
+        .changing(
+            "devices",
+            devices ->
+                devices
+                    .without(it -> it.name().equals("disk"))
+                    .changing("interface", card -> card.without(it -> it.name().equals("mac"))))
+        .toXml()
+        .intern();
   }
 
   private static List<Need> needs(XmlElement domain) {

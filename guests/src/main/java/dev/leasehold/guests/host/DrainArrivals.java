@@ -55,7 +55,7 @@ public final class DrainArrivals {
               .filter(it -> it.uuid().equals(guest))
               .findAny()
               .orElseThrow(() -> new IOException("the guest's record cannot be read on this host"));
-      LogicalVolumes.HOST.activate(record.guest().identities());
+      Destination.activateVolumes(record);
       return "";
     } catch (IOException e) {
       return Reason.of(e);

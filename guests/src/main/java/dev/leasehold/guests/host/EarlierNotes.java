@@ -14,6 +14,7 @@ import dev.leasehold.guests.record.GuestRecord.InStore;
 import dev.leasehold.guests.record.GuestRecord.RecordedLease;
 import dev.leasehold.guests.record.GuestRecord.Run;
 import dev.leasehold.guests.record.GuestRecord.Traits;
+import dev.leasehold.guests.record.RunId;
 import dev.leasehold.lease.Member;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -110,10 +111,11 @@ public final class EarlierNotes {
                 named.or(
                     () ->
                         note.ending()
-                            .filter(it -> it.pid() == pid)
+                            .filter(it -> it.run().pid() == pid)
                             .flatMap(GuestNote.Ending::disks));
             return note.withEnding(
-                Optional.of(new GuestNote.Ending("", pid, cause, disks, Optional.empty())));
+                Optional.of(
+                    new GuestNote.Ending("", RunId.ofPid(pid), cause, disks, Optional.empty())));
           });
     }
   }

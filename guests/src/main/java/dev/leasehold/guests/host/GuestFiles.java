@@ -19,6 +19,7 @@ import dev.leasehold.guests.domain.SnapshotList;
 import dev.leasehold.guests.domain.TrustedDefinitions;
 import dev.leasehold.guests.domain.TrustedDefinitions.Vetted;
 import dev.leasehold.guests.record.GuestArchive;
+import dev.leasehold.guests.record.RunId;
 import dev.leasehold.guests.record.Unfit;
 import dev.leasehold.linux.ProcFile;
 import java.io.ByteArrayInputStream;
@@ -44,7 +45,7 @@ import java.util.stream.Stream;
  *
  * @param name the guest's name, which is also that of its files
  */
-public record GuestFiles(String name, DomainStatus status) {
+public record GuestFiles(String name, DomainStatus status, RunId id) {
 
   /** Where libvirt keeps definitions. */
   public static final Path DEFINITIONS = ConfigFiles.LIBVIRT.resolve("qemu");
@@ -70,6 +71,15 @@ public record GuestFiles(String name, DomainStatus status) {
   private static final String XML = ".xml";
   private static final DiskFacts FACTS = new DiskFacts();
   private static final Path VARIABLES = Path.of("/var/lib/libvirt/qemu/nvram");
+
+  /** Describes the process of a status file, and asks the kernel for its start time. */
+  public GuestFiles(String name, DomainStatus status) {
+    this(name, status, idOf(status.pid()));
+  }
+
+  static RunId idOf(int pid) {
+    return new RunId(pid, ProcFile.startTicks(pid).orElse(0));
+  }
 
   /** Returns the guest with this name, if it has a process. */
   public static Optional<GuestFiles> of(String name) {

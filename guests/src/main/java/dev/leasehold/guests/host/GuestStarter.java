@@ -2,7 +2,6 @@
 package dev.leasehold.guests.host;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.state.AtomicFile;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.port.Processes;
@@ -11,7 +10,6 @@ import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.control.GuestStarts;
 import dev.leasehold.guests.domain.DomainXml;
 import dev.leasehold.guests.domain.LibvirtFiles;
-import dev.leasehold.guests.domain.SnapshotList;
 import dev.leasehold.guests.domain.TrustedDefinitions.Vetted;
 import dev.leasehold.guests.leases.DiskLeases;
 import dev.leasehold.guests.leases.Guest;
@@ -20,11 +18,10 @@ import dev.leasehold.guests.libvirt.Availability;
 import dev.leasehold.guests.libvirt.GuestWatch;
 import dev.leasehold.guests.libvirt.Libvirt;
 import dev.leasehold.guests.libvirt.LibvirtException;
+import dev.leasehold.guests.record.Definition;
 import dev.leasehold.guests.record.DiskIdentity;
 import dev.leasehold.guests.record.FailoverObstacle;
-import dev.leasehold.guests.record.GuestArchive;
 import dev.leasehold.guests.record.GuestRecord;
-import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.guests.record.GuestStore.Kept;
 import dev.leasehold.linux.ProcFile;
 import java.io.IOException;
@@ -33,8 +30,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -80,6 +75,11 @@ public record GuestStarter(
   @Override
   public void enableAutostart(UUID guest) throws LibvirtException {
     libvirt.setAutostart(guest, true);
+  }
+
+  @Override
+  public void undefine(UUID guest, Definition.Local left) throws IOException {
+    new OldDefinitions(libvirt, state).undefine(guest, left, engine.clock().wallTime());
   }
 
   @Override
@@ -143,17 +143,12 @@ public record GuestStarter(
     } else {
       LogicalVolumes.HOST.activate(data);
     }
-    refreshPools(kept); // A pool of logical volumes lists only the active ones.
+    // This follows the activation, because a pool of logical volumes lists only the active ones.
+    Destination here = new Destination(libvirt);
+    here.refreshPools(plan.xml());
     if (!isHome) {
-      if (inventory
-          .definedName(record.uuid())
-          .filter(it -> !it.equals(record.guest().name()))
-          .isPresent()) {
-        libvirt.rename(
-            record.uuid(), record.guest().name()); // The guest was renamed since it ran here.
-      }
       define(record, plan, edited.isPresent());
-      listSnapshots(kept).ifPresent(log::warn);
+      here.listSnapshots(kept).ifPresent(log::warn);
     }
     return new Prepared(this, record, plan, how);
   }
@@ -181,49 +176,6 @@ public record GuestStarter(
     public boolean abandon(Consumer<Guest> killing) {
       return !starter.isCalledOff.getAsBoolean() && starter.abandon(record, killing);
     }
-  }
-
-  /** Refreshes the pools in which libvirt does not know a volume that another host has made. */
-  private void refreshPools(GuestStore.Kept kept) throws IOException {
-    for (String volume : StartPlan.volumesIn(kept.archive())) {
-      int slash = volume.indexOf('/');
-      try {
-        libvirt.findVolume(volume.substring(0, slash), volume.substring(slash + 1));
-      } catch (LibvirtException e) {
-        requireAnswer(e); // After a refusal, the start says what is wrong.
-      }
-    }
-  }
-
-  private static void requireAnswer(LibvirtException e) throws LibvirtException {
-    if (!e.isRefusal()) {
-      throw e;
-    }
-  }
-
-  /**
-   * Gives libvirt the list of a guest's snapshots. A snapshot that libvirt refuses does not keep
-   * the guest down.
-   *
-   * @return a warning with the first refusal; the children of a refused snapshot are refused too
-   */
-  private Optional<String> listSnapshots(GuestStore.Kept kept) throws IOException {
-    byte[] listed = kept.archive().xml(GuestArchive.SNAPSHOTS).orElse(new byte[0]);
-    List<String> causes = new ArrayList<>();
-    for (SnapshotList.Snapshot snapshot : SnapshotList.parse(listed).snapshots()) {
-      try {
-        libvirt.redefineSnapshot(kept.record().uuid(), snapshot.xml(), snapshot.isCurrent());
-      } catch (LibvirtException e) {
-        requireAnswer(e);
-        causes.add(e.words());
-      }
-    }
-    return causes.stream()
-        .findFirst()
-        .map(
-            cause ->
-                "libvirt on this host does not list %d of the snapshots of guest %s, whose data is unchanged: %s"
-                    .formatted(causes.size(), kept.record().guest().name(), cause));
   }
 
   /** The processes that libvirt has registered for a guest. No file of QEMU's user names them. */
@@ -306,23 +258,15 @@ public record GuestStarter(
       List<String> disks = record.guest().disks();
       boolean staysAsEdited = isEdited && here.equals(kept);
       if (!staysAsEdited && (!here.containsAll(disks) || kept.containsAll(disks))) {
-        putAside(GuestFiles.defined(name), defined.get());
+        new OldDefinitions(libvirt, state)
+            .keepBeforeReplacing(name)
+            .map(ReplacedFile::words)
+            .ifPresent(log::info);
         libvirt.define(plan.persistent().orElseThrow());
       }
       if (record.guest().autostart()) {
         libvirt.setAutostart(record.uuid(), true);
       }
-    }
-  }
-
-  private void putAside(Path file, byte[] next) throws IOException {
-    byte[] old = Files.exists(file) ? Files.readAllBytes(file) : next;
-    if (!Arrays.equals(old, next)) {
-      Path copy =
-          Files.createDirectories(state.resolve("guests/replaced"))
-              .resolve("%s.%08x".formatted(file.getFileName(), Arrays.hashCode(old)));
-      AtomicFile.replace(copy, old, 0600);
-      log.info(new ReplacedFile(file, copy).words());
     }
   }
 }

@@ -17,6 +17,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -43,6 +44,7 @@ public final class HostInventory {
 
   private final Path root;
   private final Map<Need, Optional<FailoverObstacle>> lacks = new HashMap<>();
+  private final Map<Need, Optional<String>> deadLinks = new HashMap<>();
   private final Map<String, List<String>> tables = new HashMap<>();
 
   private final DirectoryScan<Guests> definitions;
@@ -211,6 +213,46 @@ public final class HostInventory {
         "create " + name + " on that host");
   }
 
+  /** Names a bridge or an interface among these needs that has no carrier. */
+  Optional<String> deadLink(List<Need> needs) {
+    for (Need need : needs) {
+      Optional<String> link =
+          deadLinks.computeIfAbsent(need, it -> linkOf(it).filter(this::lacksCarrier));
+      if (link.isPresent()) {
+        return link;
+      }
+    }
+    return Optional.empty();
+  }
+
+  private Optional<String> linkOf(Need need) {
+    return switch (need.kind()) {
+      case NETWORK -> LibvirtFiles.hostBridgeOf(networks(), need.name());
+      case INTERFACE -> Optional.of(need.name());
+      default -> Optional.empty();
+    };
+  }
+
+  /**
+   * Whether an interface, or each uplink of a bridge, lacks its carrier. The bridge's own carrier
+   * says nothing, because the tap of any guest keeps it up. A bridge without an uplink is isolated
+   * on purpose.
+   */
+  private boolean lacksCarrier(String link) {
+    String devices = "sys/class/net/";
+    if (!link.matches("[!-.0-~]{1,15}")) {
+      return false;
+    }
+    Predicate<String> isTap = name -> !lines(devices + name + "/tun_flags").isEmpty();
+    Path ports = root.resolve(devices + link + "/brif");
+    if (!Files.isDirectory(ports)) {
+      return lines(devices + link + "/carrier").contains("0") && !isTap.test(link);
+    }
+    List<String> uplinks = namesIn(ports).stream().filter(isTap.negate()).toList();
+    return !uplinks.isEmpty()
+        && uplinks.stream().noneMatch(it -> lines(devices + it + "/carrier").contains("1"));
+  }
+
   private boolean isListenedAt(long port) {
     return Stream.of("proc/net/tcp", "proc/net/tcp6")
         .flatMap(table -> lines(table).stream())
@@ -238,7 +280,7 @@ public final class HostInventory {
           try {
             return Files.readAllLines(root.resolve(file), StandardCharsets.ISO_8859_1);
           } catch (IOException e) {
-            return List.of(); // The kernel lacks IPv6, NUMA or huge pages.
+            return List.of(); // The kernel lacks IPv6, NUMA or huge pages, or an interface is down.
           }
         });
   }
@@ -290,14 +332,12 @@ public final class HostInventory {
     return Optional.ofNullable(defined().namesByUuid().get(uuid.toString()));
   }
 
-  /**
-   * Whether libvirt would refuse a guest, because another guest has its name, or runs with its
-   * UUID.
-   */
+  /** Whether libvirt would refuse a guest, because another guest has its name or its UUID. */
   boolean conflictsWith(UUID uuid, String name) {
     String id = uuid.toString();
     return defined().hasOtherCalled(name, id)
         || running().hasOtherCalled(name, id)
+        || !name.equals(definedName(uuid).orElse(name))
         || !name.equals(running().namesByUuid().getOrDefault(id, name));
   }
 

@@ -2,6 +2,7 @@
 package dev.leasehold.guests.host;
 
 import dev.leasehold.guests.domain.DomainCapabilities;
+import dev.leasehold.guests.domain.HostNeeds;
 import dev.leasehold.guests.domain.HostNeeds.Emulation;
 import dev.leasehold.guests.libvirt.Capabilities;
 import dev.leasehold.guests.libvirt.LibvirtException;
@@ -14,7 +15,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
-import java.util.function.Predicate;
 
 /**
  * Asks this host's libvirt in advance what it would say at the start of a guest
@@ -27,6 +27,12 @@ public final class Hypervisor {
 
   /** How long the answer to a question is cached if it was no. */
   private static final Duration NO = Duration.ofMinutes(1);
+
+  /**
+   * How long it is cached that libvirt accepts a definition. libvirt logs an error for each such
+   * question.
+   */
+  private static final Duration ACCEPTED = Duration.ofDays(1);
 
   /** How long libvirt is not asked again after it has given no answer. */
   private static final Duration BACKOFF = Duration.ofSeconds(5);
@@ -51,10 +57,10 @@ public final class Hypervisor {
   /** The answers to one kind of question, by what was asked. */
   private final class Answers<T> {
     private final Map<Object, Known<T>> known = new HashMap<>();
-    private final Predicate<T> isLasting;
+    private final Function<T, Duration> lifetime;
 
-    Answers(Predicate<T> isLasting) {
-      this.isLasting = isLasting;
+    Answers(Function<T, Duration> lifetime) {
+      this.lifetime = lifetime;
     }
 
     /**
@@ -78,7 +84,7 @@ public final class Hypervisor {
     private Optional<Known<T>> ask(Call<T> call) {
       try {
         T value = call.make();
-        long until = nanos.getAsLong() + (isLasting.test(value) ? YES : NO).toNanos();
+        long until = nanos.getAsLong() + lifetime.apply(value).toNanos();
         return Optional.of(new Known<>(Optional.of(value), "", until));
       } catch (LibvirtException e) {
         if (!e.isRefusal()) {
@@ -94,9 +100,11 @@ public final class Hypervisor {
 
   private final Capabilities libvirt;
   private final LongSupplier nanos;
-  private final Answers<DomainCapabilities> limits = new Answers<>(_ -> true);
-  private final Answers<Boolean> cpus = new Answers<>(has -> has);
-  private final Answers<Set<String>> lists = new Answers<>(_ -> false);
+  private final Answers<DomainCapabilities> limits = new Answers<>(_ -> YES);
+  private final Answers<Boolean> cpus = new Answers<>(has -> has ? YES : NO);
+  private final Answers<Set<String>> lists = new Answers<>(_ -> NO);
+  private final Answers<Optional<String>> objections =
+      new Answers<>(it -> it.isEmpty() ? ACCEPTED : NO);
   private long backoffUntil;
 
   /** The results of {@link #lacks(Emulation)}, which a round of checks needs for each guest. */
@@ -124,6 +132,22 @@ public final class Hypervisor {
       recentSince = now;
     }
     return recent.computeIfAbsent(guest, this::findLack);
+  }
+
+  /** Says why libvirt would not accept the {@linkplain HostNeeds#hardware hardware} of a guest. */
+  Optional<FailoverObstacle> refuses(String hardware) {
+    return objections.judge(
+        hardware,
+        () -> libvirt.objectionTo(hardware),
+        found ->
+            found
+                .value()
+                .flatMap(it -> it)
+                .flatMap(
+                    cause ->
+                        obstacle(
+                            "libvirt refuses its definition (" + cause + ")",
+                            "install the same libvirt and QEMU on all hosts")));
   }
 
   private Optional<FailoverObstacle> findLack(Emulation guest) {

@@ -3,9 +3,11 @@ package dev.leasehold.guests.host;
 
 import dev.leasehold.cluster.ClusterWatch;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.guests.domain.HostNeeds;
 import dev.leasehold.guests.host.GuestChecker.Examination;
 import dev.leasehold.guests.libvirt.Capabilities;
 import dev.leasehold.guests.record.FailoverObstacle;
+import dev.leasehold.guests.record.GuestArchive;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.guests.record.GuestStore.Kept;
@@ -13,6 +15,7 @@ import dev.leasehold.guests.record.Verdicts.Verdict;
 import dev.leasehold.linux.Mounts;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -75,7 +78,14 @@ public final class LocalCheck implements GuestChecker.Site {
     GuestRecord record = guest.record();
     if (record.run().machine().equals(machine)) {
       Verdict own = OwnGuestCheck.of(guest, Mounts.own(), inventory());
-      return _ -> own;
+      List<HostNeeds.Need> needs =
+          guest
+              .archive()
+              .xml(GuestArchive.RUNNING)
+              .flatMap(it -> HostNeeds.parse(new String(it, StandardCharsets.UTF_8)))
+              .map(HostNeeds::needs)
+              .orElse(List.of());
+      return host -> own.withDeadLink(host.deadLink(needs));
     }
     StartPlan plan = StartPlan.of(guest, false, leases);
     StartCheck check = new StartCheck(record, plan);
@@ -86,7 +96,8 @@ public final class LocalCheck implements GuestChecker.Site {
         Verdict.on(
                 record,
                 missingStore(record).or(() -> check.forecast(host, libvirt)).or(() -> ofVolumes))
-            .ejecting(ejects);
+            .ejecting(ejects)
+            .withDeadLink(check.deadLink(host));
   }
 
   /**

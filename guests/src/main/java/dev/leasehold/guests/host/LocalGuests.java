@@ -12,6 +12,7 @@ import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.guests.leases.Guest;
 import dev.leasehold.guests.libvirt.GuestWatch;
 import dev.leasehold.guests.libvirt.Halt;
+import dev.leasehold.guests.record.RunId;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.SystemProgram;
 import java.time.Instant;
@@ -70,7 +71,7 @@ public final class LocalGuests implements LocalProcesses {
    *
    * @param noted when libvirt had written that file
    * @param hasRun false for a process that has only tried to start. Its exit is not reported,
-   *     because after a boot it may have the pid of the process in the guest's record
+   *     because it must not replace the noted end of the guest's last run
    */
   private record Seen(GuestFiles guest, Optional<Instant> noted, boolean hasRun) {}
 
@@ -216,6 +217,11 @@ public final class LocalGuests implements LocalProcesses {
   @Override
   public boolean isAlive(UUID guest, int pid) {
     return DomainStatus.isQemuOf(guest, pid);
+  }
+
+  @Override
+  public RunId idOf(Guest guest) {
+    return GuestFiles.idOf(guest.pid());
   }
 
   @Override

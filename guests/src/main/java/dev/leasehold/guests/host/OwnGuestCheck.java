@@ -31,7 +31,12 @@ public final class OwnGuestCheck {
             .filter(size -> size > 0)
             .map(size -> new HugePages(size, Math.ceilDiv(memoryKiB, size)));
     GuestRecord record = kept.record();
-    return new Verdict(Verdicts.fingerprintOf(record), lastingLocks(record, mounts), pages, false);
+    return new Verdict(
+        Verdicts.fingerprintOf(record),
+        lastingLocks(record, mounts),
+        pages,
+        false,
+        Optional.empty());
   }
 
   /**

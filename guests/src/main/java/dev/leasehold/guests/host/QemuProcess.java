@@ -19,6 +19,7 @@ import dev.leasehold.guests.record.GuestRecord.RecordedLease;
 import dev.leasehold.guests.record.GuestRecord.Traits;
 import dev.leasehold.guests.record.GuestStore.Kept;
 import dev.leasehold.guests.record.PathLinks;
+import dev.leasehold.guests.record.RunId;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -47,6 +48,11 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
   @Override
   public Guest guest() {
     return new Guest(files.uuid(), files.name(), files.pid());
+  }
+
+  @Override
+  public RunId id() {
+    return files.id();
   }
 
   @Override

@@ -21,7 +21,7 @@ enum RebootStart {
   CREATE;
 
   /** Where libvirt keeps the files of {@code virsh managedsave}. */
-  private static final Path SAVED = Path.of("/var/lib/libvirt/qemu/save");
+  static final Path SAVED = Path.of("/var/lib/libvirt/qemu/save");
 
   /**
    * Chooses the start of the guest of a record.

@@ -46,7 +46,10 @@ public final class RemoteCheck {
           return unmet;
         }
       }
-      return hypervisor.lacks(needs.get().emulation()).map(FailoverObstacle::words);
+      return hypervisor
+          .lacks(needs.get().emulation())
+          .or(() -> hypervisor.refuses(needs.get().hardware()))
+          .map(FailoverObstacle::words);
     } catch (LibvirtException e) {
       return Optional.of(e.words());
     }

@@ -7,18 +7,15 @@ import dev.leasehold.guests.domain.HostNeeds.Kind;
 import dev.leasehold.guests.domain.HostNeeds.Need;
 import dev.leasehold.guests.record.FailoverObstacle;
 import dev.leasehold.guests.record.GuestRecord;
-import dev.leasehold.guests.record.GuestRecord.Traits;
 import dev.leasehold.ondisk.ShellWord;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
-import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
-import java.util.stream.Stream;
 
 /**
  * Decides why this host cannot start a guest. The failover check and the real failover both use
@@ -100,7 +97,7 @@ public final class StartCheck {
       return Optional.of(
           new FailoverObstacle("its definition here has other disks by now", "start it by hand"));
     }
-    if (host.conflictsWith(record.uuid(), name) || hasCopyHere(host)) {
+    if (host.conflictsWith(record.uuid(), name)) {
       return Optional.of(
           new FailoverObstacle(
               "another guest here has its name or its UUID", "undefine or rename the other guest"));
@@ -109,22 +106,11 @@ public final class StartCheck {
   }
 
   /**
-   * Whether this host defines the guest's UUID for another guest, such as a restored copy. A
-   * definition from before the guest was renamed names one of its images, and a failover renames
-   * it, too.
+   * Names a bridge or an interface of the guest that has no carrier here, which makes this host the
+   * last choice.
    */
-  private boolean hasCopyHere(HostInventory host) {
-    Traits guest = record.guest();
-    return host.definedName(record.uuid())
-        .filter(it -> !it.equals(guest.name()))
-        .map(GuestFiles::definedDisks)
-        .filter(
-            here -> !here.isEmpty()) // Without a disk of its own, nothing shows that it is a copy.
-        .filter(
-            here ->
-                Stream.of(guest.disks(), guest.below(), guest.former())
-                    .allMatch(it -> Collections.disjoint(it, here)))
-        .isPresent();
+  Optional<String> deadLink(HostInventory host) {
+    return host.deadLink(needs.needs());
   }
 
   private Optional<FailoverObstacle> firstUnmet(Function<Need, Optional<FailoverObstacle>> lack) {
@@ -162,7 +148,8 @@ public final class StartCheck {
   public Optional<FailoverObstacle> forecast(HostInventory host, Hypervisor libvirt) {
     return obstacle(host, false)
         .or(() -> libvirt.lacks(needs.emulation()))
-        .or(() -> firstUnmet(need -> unknownToFiles(need, host, libvirt)));
+        .or(() -> firstUnmet(need -> unknownToFiles(need, host, libvirt)))
+        .or(() -> libvirt.refuses(needs.hardware()));
   }
 
   /** Asks libvirt about a need on which its files say nothing. */

@@ -68,13 +68,14 @@ public record StartPlan(
       throws IOException {
     GuestRecord record = kept.record();
     DiskIdentities here = new DiskIdentities(leases);
-    Optional<byte[]> keptDefinition = kept.archive().xml(GuestArchive.DEFINED);
-    Optional<DomainXml> defined = keptDefinition.flatMap(DomainXml::parse);
+    Optional<String> persistent = persistentIn(kept.archive());
+    Optional<DomainXml> defined =
+        persistent.flatMap(it -> DomainXml.parse(it.getBytes(StandardCharsets.UTF_8)));
     byte[] untrusted = kept.archive().xml(GuestArchive.LEFT_OUT).orElse(new byte[0]);
     List<String> leftOut =
         new ArrayList<>(new String(untrusted, StandardCharsets.UTF_8).lines().toList());
 
-    DomainXml xml = running(kept.archive()).withoutAllocations();
+    DomainXml xml = running(kept.archive()).withoutAllocations().withoutImpliedDevices();
     if (defined.isPresent()) {
       xml = xml.withCpuModelOf(defined.get());
       if (xml.isFirstBootOf(defined.get())) {
@@ -100,7 +101,6 @@ public record StartPlan(
     }
 
     // The next "virsh start" would fail with a medium that is missing.
-    Optional<String> persistent = keptDefinition.map(it -> new String(it, StandardCharsets.UTF_8));
     for (Medium medium : defined.map(it -> it.media(POOLS_BESIDE)).orElse(List.of())) {
       if (here.faultOfMedium(record, medium.name(), isHome).isPresent()) {
         defined = defined.map(it -> it.ejecting(medium.drive()));
@@ -116,9 +116,13 @@ public record StartPlan(
     return new StartPlan(xml.text(), domain, persistent, List.copyOf(leftOut), ejects, refusal);
   }
 
-  /** The volumes that libvirt must know for the start, each as {@code POOL/VOLUME}. */
-  public static List<String> volumesIn(GuestArchive archive) throws IOException {
-    return running(archive).volumes();
+  /**
+   * Returns the persistent definition in an archive, in a form that an older libvirt accepts too.
+   */
+  public static Optional<String> persistentIn(GuestArchive archive) throws IOException {
+    return archive
+        .xml(GuestArchive.DEFINED)
+        .map(it -> DomainXml.withoutImpliedDevices(new String(it, StandardCharsets.UTF_8)));
   }
 
   private static DomainXml running(GuestArchive archive) throws IOException {

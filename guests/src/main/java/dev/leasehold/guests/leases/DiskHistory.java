@@ -47,6 +47,9 @@ final class DiskHistory {
   /** The overlay that each image's record is known to name; empty for a disk of the guest. */
   private final Map<String, String> recorded = new ConcurrentHashMap<>();
 
+  /** The record that each image is known to have, in case the file of its lease is removed. */
+  private final Map<String, LastWriter> known = new ConcurrentHashMap<>();
+
   /** The images whose records have named this very process. */
   private final Set<String> written = ConcurrentHashMap.newKeySet();
 
@@ -290,10 +293,11 @@ final class DiskHistory {
   private boolean make(Change change, Need lease) {
     try {
       Optional<LastWriter> last = manager.leases().lastWriter(lease.where());
+      Optional<LastWriter> base = last.or(() -> Optional.ofNullable(known.get(change.image())));
       Optional<LastWriter> next =
           change.runs()
-              ? last.filter(this::isOwn).or(() -> Optional.of(thisProcess()))
-              : last.filter(writer -> writer.guest().equals(guest.uuid()));
+              ? base.filter(this::isOwn).or(() -> Optional.of(thisProcess()))
+              : base.filter(writer -> writer.guest().equals(guest.uuid()));
       next = next.map(writer -> writer.withOverlay(change.overlay()));
       if (next.isPresent() && !next.equals(last)) {
         manager.leases().setLastWriter(holder, lease.id(), next.get());
@@ -301,12 +305,21 @@ final class DiskHistory {
       if (change.runs()) {
         written.add(change.image());
       }
+      next.ifPresent(it -> known.put(change.image(), it));
       recorded.put(change.image(), change.overlay());
       return true;
     } catch (LeaseException e) {
       services.log().debug(guest + ": the record of disk " + change.image() + ": " + e.detail());
       return false;
     }
+  }
+
+  /**
+   * Has the next {@link #update} write the record of an image again, because its lease has a new
+   * file.
+   */
+  void recordAgain(String image) {
+    recorded.remove(image);
   }
 
   private LastWriter thisProcess() {
@@ -333,5 +346,6 @@ final class DiskHistory {
     }
     lease.disk().ifPresent(recorded::remove);
     lease.disk().ifPresent(written::remove);
+    lease.disk().ifPresent(known::remove);
   }
 }

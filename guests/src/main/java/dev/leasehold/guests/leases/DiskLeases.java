@@ -9,6 +9,7 @@ import dev.leasehold.cluster.host.TimedCalls;
 import dev.leasehold.cluster.naming.LeaseNaming;
 import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.GrantedLease;
 import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.domain.DirectoryScan;
@@ -51,6 +52,7 @@ public final class DiskLeases implements AutoCloseable {
   private final World world;
   private final Witness witness;
   private final Log log;
+  private final Tasks.Signal closed;
 
   /**
    * What the leases of guests need from the host.
@@ -61,10 +63,7 @@ public final class DiskLeases implements AutoCloseable {
    * @param guests where libvirt keeps the status files of guests that have a process
    */
   public record World(
-      dev.leasehold.engine.port.Tasks tasks,
-      dev.leasehold.engine.port.Processes processes,
-      Clock clock,
-      Path guests) {
+      Tasks tasks, dev.leasehold.engine.port.Processes processes, Clock clock, Path guests) {
     /** The directory of status files of this host's libvirt. */
     public static final Path GUESTS = ConfigFiles.RUNNING_GUESTS;
   }
@@ -138,6 +137,7 @@ public final class DiskLeases implements AutoCloseable {
     this.config = config;
     this.world = world;
     this.log = log;
+    this.closed = world.tasks().newSignal();
     this.cluster = cluster;
     this.planner =
         new Planner(config, new LeaseNaming(config.leaseIdentity(), config.localDisks()), files);
@@ -157,7 +157,34 @@ public final class DiskLeases implements AutoCloseable {
   public void start() {
     holders.recover();
     follower.start();
+    world.tasks().start("lease files", this::watchLeaseFiles);
     DomainStatus.loadParser();
+  }
+
+  private void watchLeaseFiles() {
+    LeaseFileWatch watch = new LeaseFileWatch(manager, config.creation());
+    while (!closed.await(0, LeaseFileWatch.INTERVAL)) {
+      try {
+        watch.poll().forEach(this::tell);
+      } catch (RuntimeException e) {
+        log.say(System.Logger.Level.ERROR, "lease files: internal error, tried again: " + e);
+      }
+    }
+  }
+
+  private void tell(LeaseFileWatch.Loss loss) {
+    if (loss.fault().isEmpty()) {
+      log.leaseRestored(
+          loss.lease().where(),
+          loss.words()
+              + ", and this host has put its lease back; find what has done that, such as a job"
+              + " that deletes old files, and keep it out of the lease directory");
+    }
+    for (GuestHolder holder : guests()) {
+      if (holder.noteLoss(loss)) {
+        follower.wake(holder);
+      }
+    }
   }
 
   /**
@@ -371,6 +398,17 @@ public final class DiskLeases implements AutoCloseable {
     return status.isStarting() || !status.is(Operation.NONE);
   }
 
+  /**
+   * The guests that run with a disk whose exclusive lease another guest holds. Blocks on storage.
+   */
+  public List<Guest> secondWriters() {
+    return troubles().stream()
+        .filter(it -> it.kind() == Trouble.Kind.SPLIT_BRAIN)
+        .map(Trouble::guest)
+        .filter(guest -> holders.find(guest).filter(GuestHolder::isSecondWriter).isPresent())
+        .toList();
+  }
+
   /** The current problems with the leases of guests. */
   public List<Trouble> troubles() {
     return follower.troubles();
@@ -391,6 +429,7 @@ public final class DiskLeases implements AutoCloseable {
    */
   @Override
   public void close() {
+    closed.raise();
     follower.close();
   }
 }

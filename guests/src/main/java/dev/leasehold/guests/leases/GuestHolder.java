@@ -30,6 +30,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
@@ -78,6 +79,12 @@ final class GuestHolder {
   private final DiskHistory history;
   private final Announcements announcements = new Announcements();
   private final ReentrantLock turn = new ReentrantLock(true);
+
+  /** Why the process does not hold the file that has the name of one of its leases now. */
+  private final Map<ResourceId, LeaseFailure> lostFiles = new ConcurrentHashMap<>();
+
+  /** The disks that the guest has had ever since this daemon first compared its leases. */
+  private Optional<Set<Wanted.Key>> firstDisks = Optional.empty();
 
   /** The encoded announcements, as they were last passed to the engine. */
   private String memo;
@@ -530,6 +537,65 @@ final class GuestHolder {
   // ---- the comparison ----
 
   /**
+   * Notes that a lease file was removed or replaced, and returns whether this process has that
+   * lease.
+   */
+  boolean noteLoss(LeaseFileWatch.Loss loss) {
+    ResourceId lease = loss.lease().where().id();
+    if (held.mode(lease).isEmpty()) {
+      return false;
+    }
+    if (loss.fault().isPresent()) {
+      lostFiles.put(lease, Refusals.of(loss.words(), loss.fault().get()));
+    } else {
+      lostFiles.remove(lease);
+      history.recordAgain(loss.lease().diskPath().orElseThrow());
+    }
+    return true;
+  }
+
+  /**
+   * Whether the guest runs with a disk whose exclusive lease a guest on a live host holds. A
+   * migration does not count, because it passes the leases between two processes.
+   */
+  boolean isSecondWriter() {
+    turn.lock();
+    try {
+      GuestNeeds needs = needs(status());
+      return needs.runs()
+          && needs.status().filter(DomainStatus::migrates).isEmpty()
+          && !migration.isHeld()
+          && leases
+              .plan(
+                  needs.exclusive().stream().filter(this::isNewConflict).toList(),
+                  Terms.of(Check.NONE, NO_WAIT))
+              .values()
+              .stream()
+              .flatMap(List::stream)
+              .flatMap(need -> held.holdersOf(need.where()).stream())
+              .filter(it -> it.mode() == HoldMode.EXCLUSIVE && it.alive().orElse(it.local()))
+              .anyMatch(
+                  it ->
+                      it.guestUuid()
+                          .filter(uuid -> !it.local() || !uuid.equals(guest.uuid()))
+                          .isPresent());
+    } catch (LeaseFailure e) {
+      return false; // The comparison reports this failure.
+    } finally {
+      turn.unlock();
+    }
+  }
+
+  /**
+   * Whether a disk is new, or has lost its lease file. Of two guests that shared a disk before the
+   * setup, neither is the newcomer.
+   */
+  private boolean isNewConflict(Wanted disk) {
+    return firstDisks.filter(it -> !it.contains(disk.key())).isPresent()
+        || leases.heldFor(disk).stream().map(Need::id).anyMatch(lostFiles::containsKey);
+  }
+
+  /**
    * Corrects the difference between the guest's leases and its needs. Waits for no other holder.
    */
   Outcome reconcile() {
@@ -559,9 +625,12 @@ final class GuestHolder {
 
   private Outcome reconcile(GuestNeeds needs) throws LeaseFailure {
     hasWritten |= needs.runs() || (wasLetRun && !needs.is(Operation.MIGRATION_IN));
+    firstDisks = firstDisks.or(() -> Optional.of(new HashSet<>(needs.wanted().keySet())));
+    firstDisks.orElseThrow().retainAll(needs.wanted().keySet());
     Role role = role(needs);
     List<Wanted> late = new ArrayList<>();
-    List<LeaseFailure> failures = new ArrayList<>();
+    lostFiles.keySet().removeIf(lease -> held.mode(lease).isEmpty());
+    List<LeaseFailure> failures = new ArrayList<>(lostFiles.values());
     for (Wanted wanted : needs.wanted().values()) {
       try {
         if ((role == Role.OWNER || wanted.shared()) && takeMissing(needs, wanted)) {

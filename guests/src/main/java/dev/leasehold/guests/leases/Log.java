@@ -2,6 +2,7 @@
 package dev.leasehold.guests.leases;
 
 import dev.leasehold.cluster.ClusterLog;
+import dev.leasehold.engine.resource.ResourceLocation;
 
 /** The administrator's log of what happens to the leases of guests. Thread-safe. */
 @FunctionalInterface
@@ -19,5 +20,10 @@ public interface Log extends ClusterLog {
   /** Reports that a guest that ran without a lease has acquired it, or has ended. */
   default void protectedAgain(Guest guest, String words) {
     warn(words);
+  }
+
+  /** Reports that the file of a held lease was removed or replaced, and is in order again. */
+  default void leaseRestored(ResourceLocation lease, String words) {
+    say(System.Logger.Level.ERROR, words);
   }
 }

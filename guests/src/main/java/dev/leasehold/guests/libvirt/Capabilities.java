@@ -3,6 +3,7 @@ package dev.leasehold.guests.libvirt;
 
 import dev.leasehold.guests.domain.DomainCapabilities;
 import dev.leasehold.guests.domain.HostNeeds.Emulation;
+import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -15,6 +16,13 @@ public interface Capabilities {
 
   /** Whether the host has all features of a guest's CPU; refused if it cannot compare that CPU. */
   boolean hasCpu(Emulation guest) throws LibvirtException;
+
+  /**
+   * Says why libvirt would not accept a definition; empty if it would.
+   *
+   * @param hardware a {@code <domain>} without a name and a UUID
+   */
+  Optional<String> objectionTo(String hardware) throws LibvirtException;
 
   /** Returns the UUID and the usage of each secret. */
   Set<String> secrets() throws LibvirtException;

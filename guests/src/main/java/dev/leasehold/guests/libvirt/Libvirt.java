@@ -56,8 +56,13 @@ public interface Libvirt extends Capabilities {
   /** Stores the persistent definition of a guest. */
   void define(String xml) throws LibvirtException;
 
-  /** Gives a persistent guest that is shut off another name. */
-  void rename(UUID guest, String name) throws LibvirtException;
+  /**
+   * Removes the persistent definition of a guest, its saved memory, and the metadata of its
+   * snapshots and checkpoints. Its disks, its UEFI variables and its TPM state stay.
+   *
+   * @param hasTpm whether the guest has an emulated TPM. libvirt before 8.9 refuses the call then
+   */
+  void undefine(UUID guest, boolean hasTpm) throws LibvirtException;
 
   /** Enables or disables the autostart of a persistent guest. */
   void setAutostart(UUID guest, boolean isEnabled) throws LibvirtException;
@@ -83,6 +88,9 @@ public interface Libvirt extends Capabilities {
    * @param isGivenUp see {@link #create}
    */
   void start(UUID guest, boolean discardsMemory, BooleanSupplier isGivenUp) throws LibvirtException;
+
+  /** Stops the CPUs of a guest. */
+  void suspend(UUID guest) throws LibvirtException;
 
   /** Lets the CPUs of a paused guest run. libvirt asks for the guest's leases first. */
   void resume(UUID guest) throws LibvirtException;

@@ -184,6 +184,34 @@ public final class Virsh implements Libvirt {
     }
   }
 
+  /**
+   * {@inheritDoc} libvirt has no call that only checks a definition. But it refuses a line break in
+   * a guest's name only after it has checked all else (docs/spec/libvirt-capabilities.md).
+   */
+  @Override
+  public Optional<String> objectionTo(String hardware) throws LibvirtException {
+    Optional<String> refusal =
+        refusalWithBadName(hardware).filter(it -> !it.contains("invalid char in name"));
+    // libvirt's daemon may speak another language, so its answer for a faultless guest is compared.
+    String faultless =
+        "<domain type='qemu'><memory>1024</memory><os><type>hvm</type></os></domain>";
+    return refusal.isEmpty() || refusal.equals(refusalWithBadName(faultless))
+        ? Optional.empty()
+        : refusal;
+  }
+
+  private Optional<String> refusalWithBadName(String hardware) throws LibvirtException {
+    try {
+      define(hardware.replaceFirst(">", "><name>leasehold-check&#10;only</name>"));
+      return Optional.empty();
+    } catch (LibvirtException e) {
+      if (!e.isRefusal()) {
+        throw e;
+      }
+      return Optional.of(e.words());
+    }
+  }
+
   private static List<String> about(String verb, String emulatorOption, Emulation guest) {
     return Stream.of(
             verb,
@@ -230,6 +258,12 @@ public final class Virsh implements Libvirt {
         .collect(Collectors.toSet());
   }
 
+  /** Whether a guest has memory that was saved with {@code virsh managedsave}. */
+  public boolean hasSavedMemory(UUID guest) throws LibvirtException {
+    return ask("", List.of("list", "--all", "--with-managed-save", "--uuid"))
+        .contains(guest.toString());
+  }
+
   /** Returns the names of the active networks. */
   public Set<String> activeNetworks() throws LibvirtException {
     return ask("", List.of("net-list", "--name"))
@@ -262,8 +296,38 @@ public final class Virsh implements Libvirt {
   }
 
   @Override
-  public void rename(UUID guest, String name) throws LibvirtException {
-    String _ = ask("", List.of("domrename", guest.toString(), "--new-name", name));
+  public void undefine(UUID guest, boolean hasTpm) throws LibvirtException {
+    String _ =
+        ask(
+            "",
+            withFlag(
+                hasTpm,
+                "--keep-tpm",
+                "undefine",
+                guest.toString(),
+                "--keep-nvram",
+                "--managed-save",
+                "--snapshots-metadata",
+                "--checkpoints-metadata"));
+  }
+
+  /**
+   * Gives another libvirt the list of a guest's checkpoints. Their bitmaps lie in the guest's
+   * images.
+   */
+  public void copyCheckpoints(UUID guest, Virsh to) throws LibvirtException {
+    String names = ask("", List.of("checkpoint-list", guest.toString(), "--topological", "--name"));
+    for (String name : names.lines().filter(it -> !it.isEmpty()).toList()) {
+      String xml =
+          ask(
+              "",
+              List.of(
+                  "checkpoint-dumpxml",
+                  guest.toString(),
+                  "--no-domain",
+                  "--checkpointname=" + name));
+      String _ = to.ask(xml, List.of("checkpoint-create", guest.toString(), INPUT, "--redefine"));
+    }
   }
 
   @Override
@@ -302,6 +366,11 @@ public final class Virsh implements Libvirt {
       throws LibvirtException {
     List<String> command = withFlag(discardsMemory, "--force-boot", "start", guest.toString());
     run(command, "", new Output(), START, isGivenUp);
+  }
+
+  @Override
+  public void suspend(UUID guest) throws LibvirtException {
+    call("suspend", guest.toString());
   }
 
   @Override

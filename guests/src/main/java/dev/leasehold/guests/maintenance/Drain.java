@@ -102,7 +102,7 @@ public final class Drain {
   private static final FailoverFacts NO_FACTS =
       new FailoverFacts(List.of(), List.of(), Map.of(), _ -> false, _ -> 0, Instant.EPOCH);
 
-  private static final String INTERRUPTED = "the drain was interrupted";
+  private static final String INTERRUPTED = "the command was interrupted";
 
   private final Site site;
   private final String machine;
@@ -271,7 +271,7 @@ public final class Drain {
     }
     return step instanceof MoveCold now && runOf(now).equals(runOf(move))
         ? Optional.empty()
-        : Optional.of("its record has just changed; drain again");
+        : Optional.of("its record has just changed; try again");
   }
 
   private static Optional<Instant> runOf(MoveCold move) {

@@ -9,6 +9,8 @@ import dev.leasehold.guests.placement.Placement.Choice;
 import dev.leasehold.guests.placement.Veto;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestStore.Offer;
+import dev.leasehold.guests.record.RunId;
+import dev.leasehold.ondisk.ShellWord;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -131,7 +133,7 @@ final class DrainPlan {
   /** Returns the record of a guest's present run on a machine, if it has one. */
   static Optional<GuestRecord> recordOf(Tenant guest, FailoverFacts facts, String machine) {
     return facts.running().stream()
-        .filter(it -> it.uuid().equals(guest.uuid()) && it.isOf(machine, guest.pid()))
+        .filter(it -> it.uuid().equals(guest.uuid()) && it.isOf(machine, RunId.ofPid(guest.pid())))
         .findAny();
   }
 
@@ -173,6 +175,16 @@ final class DrainPlan {
       return new Stay(noMigration, best.obstacle().orElseThrow().words(), best.isPending());
     }
     String host = choice.target().get().host();
+    Optional<String> deadLink = choice.target().get().verdicts().deadLink(record);
+    boolean isConnectedHere =
+        facts.offerOf(request.machine()).flatMap(it -> it.verdicts().deadLink(record)).isEmpty();
+    if (deadLink.isPresent() && isConnectedHere && request.target().isEmpty()) {
+      return new Stay(
+          noMigration,
+          "%s has no carrier on %s; to move the guest there all the same: leasehold migrate %s %2$s"
+              .formatted(deadLink.get(), host, ShellWord.of(record.guest().name())),
+          false);
+    }
     boolean ejects = best.target().isEmpty();
     Optional<String> cause =
         noMigration.or(
@@ -268,7 +280,7 @@ final class DrainPlan {
         ? move
         : new Stay(
             Optional.empty(),
-            move.cause() + "; to shut it down and start it elsewhere: leasehold drain --cold",
+            move.cause() + "; to shut it down and start it elsewhere, add --cold",
             false);
   }
 

@@ -89,17 +89,17 @@ public record Mobility(
 
   /** Says why the guest is neither migrated nor shut down. */
   Optional<String> obstacleToAnyMove() {
-    return clause(Limit.BACKUP, "a backup of it is under way; drain again when that has ended")
+    return clause(Limit.BACKUP, "a backup of it is under way; try again when that has ended")
         .or(
             () ->
                 clause(
                     Limit.BLOCK_JOB,
-                    "a block job is changing its disks; drain again when that has ended"))
+                    "a block job is changing its disks; try again when that has ended"))
         .or(
             () ->
                 clause(
                     Limit.OTHER_JOB,
-                    "libvirt is taking a snapshot or a dump of it, or is saving it; drain again"
+                    "libvirt is taking a snapshot or a dump of it, or is saving it; try again"
                         + " when that has ended"))
         .or(
             () ->

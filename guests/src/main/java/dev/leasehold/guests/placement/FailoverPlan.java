@@ -83,6 +83,18 @@ public final class FailoverPlan {
         || (hasHugePages(guest) && expected.stream().anyMatch(this::hasHugePages));
   }
 
+  /**
+   * Whether the guest's network has no carrier on this host, and the placement has chosen another
+   * host.
+   */
+  public boolean isLastChoice(GuestRecord guest) {
+    Choice choice = choices.get(guest.uuid());
+    return choice != null
+        && choice.target().isPresent()
+        && !isForHere(choice)
+        && facts.offerOf(machine).flatMap(it -> it.verdicts().deadLink(guest)).isPresent();
+  }
+
   private boolean hasHugePages(GuestRecord guest) {
     return placement.hugePagesOf(guest).isPresent();
   }

@@ -25,7 +25,8 @@ import java.util.stream.Collectors;
  * <p>The guests are placed one by one, in the order of a failover. A host can take a guest if it is
  * neither paused nor drained, has a libvirt that works, has checked the guest and found no
  * obstacle, and still has room for it. Among those hosts, the guest goes to the one with the fewest
- * guests of its group, and then to the one with the most free memory. Does no I/O. Immutable.
+ * guests of its group, and then to the one with the most free memory. A host on which the guest's
+ * network has no carrier is the last choice. Does no I/O. Immutable.
  */
 public final class Placement {
   /** The most groups of hosts for which an obstacle names what they lack. */
@@ -170,7 +171,7 @@ public final class Placement {
       Taker best = null;
       for (Taker host : others) {
         // The search for an obstacle comes last, because it costs most.
-        if ((best == null || isBetter(host, best, group))
+        if ((best == null || isBetter(host, best, guest, group))
             && isAllowed.test(host.offer)
             && host.obstacle(guest, pages).isEmpty()) {
           best = host;
@@ -218,7 +219,11 @@ public final class Placement {
       return hosts.stream().map(host -> host.offer.withRoom(host.room)).toList();
     }
 
-    private boolean isBetter(Taker host, Taker than, String group) {
+    private boolean isBetter(Taker host, Taker than, GuestRecord guest, String group) {
+      boolean isConnected = host.offer.verdicts().deadLink(guest).isEmpty();
+      if (isConnected != than.offer.verdicts().deadLink(guest).isEmpty()) {
+        return isConnected;
+      }
       int moreMates = matesOn(host, group) - matesOn(than, group);
       return moreMates == 0 ? host.room.memory() > than.room.memory() : moreMates < 0;
     }

@@ -36,7 +36,8 @@ public record Definition(
     Hardware hardware,
     Instant written,
     Instant edited,
-    List<String> unplugged) {
+    List<String> unplugged,
+    Leftovers leftovers) {
 
   /** What is known of a guest that has no record. */
   public static final Definition UNKNOWN =
@@ -49,7 +50,8 @@ public record Definition(
           Hardware.UNKNOWN,
           Instant.EPOCH,
           Instant.EPOCH,
-          List.of());
+          List.of(),
+          Leftovers.NONE);
 
   /** Copies the list. */
   public Definition {
@@ -109,7 +111,8 @@ public record Definition(
           hardware,
           written,
           edited,
-          unplugged);
+          unplugged,
+          leftovers.livingOn(machine, local));
     }
     Local here = local.get();
     Hardware next = isOlder(here) ? hardware : here.hardware();
@@ -124,7 +127,8 @@ public record Definition(
         next,
         isFirst || isEdit ? here.written() : written,
         isEdit ? here.written() : edited,
-        unplugged);
+        unplugged,
+        leftovers.livingOn(machine, local));
   }
 
   /** Returns this definition for a guest that has been stopped and undefined since a time. */
@@ -138,7 +142,8 @@ public record Definition(
         hardware,
         written,
         edited,
-        unplugged);
+        unplugged,
+        leftovers);
   }
 
   /**
@@ -158,13 +163,38 @@ public record Definition(
             hardware,
             written,
             edited,
-            unplugged);
+            unplugged,
+            leftovers);
   }
 
   /** Returns this definition with other {@link #unplugged} disks. */
   public Definition withUnplugged(List<String> disks) {
     return new Definition(
-        autostart, hasAutostartThere, presence, home, deleted, hardware, written, edited, disks);
+        autostart,
+        hasAutostartThere,
+        presence,
+        home,
+        deleted,
+        hardware,
+        written,
+        edited,
+        disks,
+        leftovers);
+  }
+
+  /** Returns this definition with other {@link #leftovers}. */
+  public Definition with(Leftovers next) {
+    return new Definition(
+        autostart,
+        hasAutostartThere,
+        presence,
+        home,
+        deleted,
+        hardware,
+        written,
+        edited,
+        unplugged,
+        next);
   }
 
   /** Whether a definition lacks a change of the hardware that was made on another host. */
@@ -183,6 +213,7 @@ public record Definition(
         .put("defined", written)
         .put("edited", edited)
         .putAll("unplugged", unplugged);
+    leftovers.putInto(fields);
   }
 
   static Definition of(Fields fields) throws DamagedRecordException {
@@ -200,6 +231,7 @@ public record Definition(
         hardware,
         fields.find("defined", StoredTime::parse).orElse(edited),
         edited,
-        fields.all("unplugged"));
+        fields.all("unplugged"),
+        Leftovers.of(fields));
   }
 }

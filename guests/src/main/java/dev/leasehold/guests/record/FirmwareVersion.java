@@ -31,7 +31,7 @@ public record FirmwareVersion(
     String machine,
     String host,
     Member member,
-    int pid,
+    RunId run,
     Instant since,
     Instant until,
     Map<FirmwareKind, Instant> written,
@@ -43,14 +43,14 @@ public record FirmwareVersion(
   }
 
   /** Whether a process on a machine is the run of this version. */
-  public boolean isOf(String otherMachine, int otherPid) {
-    return machine.equals(otherMachine) && pid == otherPid;
+  public boolean isOf(String otherMachine, RunId process) {
+    return machine.equals(otherMachine) && run.matches(process);
   }
 
   /** Returns this version, with its files known to be the guest's own at least up to a time. */
   public FirmwareVersion lastingUntil(Instant time) {
     return time.isAfter(until)
-        ? new FirmwareVersion(machine, host, member, pid, since, time, written, isFinal)
+        ? new FirmwareVersion(machine, host, member, run, since, time, written, isFinal)
         : this;
   }
 
@@ -58,7 +58,7 @@ public record FirmwareVersion(
   public FirmwareVersion savedAfterEnd(Map<FirmwareKind, Instant> files) {
     Map<FirmwareKind, Instant> all = new HashMap<>(written);
     all.putAll(files);
-    return new FirmwareVersion(machine, host, member, pid, since, until, all, true)
+    return new FirmwareVersion(machine, host, member, run, since, until, all, true)
         .lastingUntil(files.values().stream().max(Comparator.naturalOrder()).orElse(until));
   }
 
@@ -68,7 +68,8 @@ public record FirmwareVersion(
             .put("machine", machine)
             .put("host", host)
             .put("member", GuestStore.text(member))
-            .put("pid", pid)
+            .put("pid", run.pid())
+            .put("pid_start", run.startTicks())
             .put("since", since)
             .put("until", until)
             .put("final", isFinal);
@@ -85,7 +86,7 @@ public record FirmwareVersion(
         fields.text("machine"),
         fields.text("host"),
         fields.get("member", GuestStore::member),
-        fields.get("pid", Integer::parseInt),
+        RunId.in(fields),
         fields.get("since", StoredTime::parse),
         fields.get("until", StoredTime::parse),
         written,

@@ -192,13 +192,19 @@ public record GuestRecord(
       Member member,
       boolean watchdog,
       int fireTimeout,
-      int pid,
+      RunId id,
       Instant since,
       Instant noted,
       boolean paused,
       End end,
       Optional<Halt> halt) {
-    /** A run that is not halted. */
+
+    /** The process id of the guest's QEMU. */
+    public int pid() {
+      return id.pid();
+    }
+
+    /** A run that is not halted, and whose start time is not known. */
     public Run(
         String machine,
         String host,
@@ -216,7 +222,7 @@ public record GuestRecord(
           member,
           watchdog,
           fireTimeout,
-          pid,
+          RunId.ofPid(pid),
           since,
           noted,
           paused,
@@ -358,11 +364,12 @@ public record GuestRecord(
             run.member(),
             run.watchdog(),
             run.fireTimeout(),
-            run.pid(),
+            run.id(),
             run.since(),
             run.noted(),
             run.paused(),
-            end);
+            end,
+            Optional.empty());
     return new GuestRecord(guest, over, leases, restarts, tried, starter, firmware);
   }
 
@@ -374,6 +381,59 @@ public record GuestRecord(
   /** Returns this record with other traits. */
   public GuestRecord with(Traits traits) {
     return new GuestRecord(traits, run, leases, restarts, tried, starter, firmware);
+  }
+
+  /** Returns the definitions that Leasehold has left on other hosts. */
+  public Leftovers leftovers() {
+    return guest.definition().leftovers();
+  }
+
+  /** Returns this record with other {@link #leftovers}. */
+  public GuestRecord with(Leftovers next) {
+    return with(guest.defined(guest.name(), guest.definition().with(next)));
+  }
+
+  /**
+   * Whether the guest has its persistent definition on another host than this one, and no failover
+   * is taking it from there. Only then may a host remove its own definition.
+   */
+  public boolean isDefinedElsewhere(String machine) {
+    return isListed()
+        && !tried
+        && !run.machine().equals(machine)
+        && guest.definition().presence() == Definition.Presence.DEFINED;
+  }
+
+  /**
+   * Returns the record of a stopped guest whose definition another host has fetched. That host
+   * counts as the guest's last one. The leases and the firmware state still name the last run.
+   */
+  public GuestRecord fetchedBy(String machine, String host, Definition.Local local) {
+    Definition moved =
+        guest
+            .definition()
+            .with(leftovers().leaving(run.machine()))
+            .next(Optional.of(local), machine, false, local.written());
+    Run none =
+        new Run(
+            machine,
+            host,
+            run.member(),
+            false,
+            0,
+            0,
+            local.written(),
+            run.noted(),
+            false,
+            End.ON_PURPOSE);
+    return new GuestRecord(
+        guest.defined(guest.name(), moved),
+        none,
+        leases,
+        restarts,
+        false,
+        Optional.empty(),
+        Optional.of(firmwareVersion()));
   }
 
   /** Returns this record with another version of the firmware state. */
@@ -403,7 +463,7 @@ public record GuestRecord(
                 run.machine(),
                 run.host(),
                 run.member(),
-                run.pid(),
+                run.id(),
                 run.noted(),
                 run.noted(),
                 Map.of(),
@@ -464,13 +524,13 @@ public record GuestRecord(
   }
 
   /** Whether the recorded run is that of a process on a machine. */
-  public boolean isOf(String machine, int pid) {
-    return run.machine().equals(machine) && run.pid() == pid;
+  public boolean isOf(String machine, RunId process) {
+    return run.machine().equals(machine) && run.id().matches(process);
   }
 
   /** Whether two records are about the same run, with the same disks. */
   public boolean isOfSameRun(GuestRecord other) {
-    return other.isOf(run.machine(), run.pid()) && other.run.noted().equals(run.noted());
+    return other.isOf(run.machine(), run.id()) && other.run.noted().equals(run.noted());
   }
 
   /** Whether an administrator has run {@code leasehold guests --forget} for the guest. */

@@ -423,6 +423,7 @@ public final class GuestStore implements GuestRecords {
             .put("watchdog", run.watchdog())
             .put("fire_timeout", run.fireTimeout())
             .put("pid", run.pid())
+            .put("pid_start", run.id().startTicks())
             .put("since", run.since())
             .put("noted", run.noted())
             .put("ended", run.end() != End.NONE) // older versions read this field instead of "end"
@@ -541,7 +542,7 @@ public final class GuestStore implements GuestRecords {
             head.get("member", GuestStore::member),
             head.get("watchdog", Boolean::parseBoolean),
             head.get("fire_timeout", Integer::parseInt),
-            head.get("pid", Integer::parseInt),
+            RunId.in(head),
             head.get("since", StoredTime::parse),
             head.get("noted", StoredTime::parse),
             head.find("paused", Boolean::parseBoolean).orElse(false),

@@ -46,20 +46,28 @@ public final class Verdicts {
    * @param fingerprint see {@link #fingerprintOf}
    * @param hugePages what the guest takes; only its own host publishes this
    * @param ejects whether this host would start the guest without one of its CDs
+   * @param deadLink a bridge or an interface that the guest uses, and that has no carrier on this
+   *     host
    */
   public record Verdict(
       long fingerprint,
       Optional<FailoverObstacle> obstacle,
       Optional<HugePages> hugePages,
-      boolean ejects) {
+      boolean ejects,
+      Optional<String> deadLink) {
     /** Returns the verdict on a guest that has no huge pages. */
     public static Verdict on(GuestRecord guest, Optional<FailoverObstacle> obstacle) {
-      return new Verdict(fingerprintOf(guest), obstacle, Optional.empty(), false);
+      return new Verdict(fingerprintOf(guest), obstacle, Optional.empty(), false, Optional.empty());
     }
 
     /** Returns this verdict with another value of {@link #ejects}. */
     public Verdict ejecting(boolean ejects) {
-      return new Verdict(fingerprint, obstacle, hugePages, ejects);
+      return new Verdict(fingerprint, obstacle, hugePages, ejects, deadLink);
+    }
+
+    /** Returns this verdict with another value of {@link #deadLink}. */
+    public Verdict withDeadLink(Optional<String> link) {
+      return new Verdict(fingerprint, obstacle, hugePages, ejects, link);
     }
   }
 
@@ -68,6 +76,7 @@ public final class Verdicts {
 
   private final Map<Long, FailoverObstacle> obstacles;
   private final Map<Long, HugePages> hugePages;
+  private final Map<Long, String> deadLinks;
 
   /** The fingerprints of the guests that would lose a CD, sorted. */
   private final long[] ejecting;
@@ -79,11 +88,13 @@ public final class Verdicts {
       long[] checked,
       Map<Long, FailoverObstacle> obstacles,
       Map<Long, HugePages> hugePages,
+      Map<Long, String> deadLinks,
       long[] ejecting,
       Map<UUID, String> activations) {
     this.checked = checked;
     this.obstacles = obstacles;
     this.hugePages = hugePages;
+    this.deadLinks = deadLinks;
     this.ejecting = ejecting;
     this.activations = Map.copyOf(activations);
     Arrays.sort(checked);
@@ -94,7 +105,9 @@ public final class Verdicts {
   public static Verdicts of(Collection<Verdict> all) {
     Map<Long, FailoverObstacle> obstacles = new LinkedHashMap<>();
     Map<Long, HugePages> hugePages = new LinkedHashMap<>();
+    Map<Long, String> deadLinks = new LinkedHashMap<>();
     for (Verdict verdict : all) {
+      verdict.deadLink().ifPresent(link -> deadLinks.put(verdict.fingerprint(), link));
       verdict.obstacle().ifPresent(obstacle -> obstacles.put(verdict.fingerprint(), obstacle));
       verdict.hugePages().ifPresent(pages -> hugePages.put(verdict.fingerprint(), pages));
     }
@@ -102,6 +115,7 @@ public final class Verdicts {
         all.stream().mapToLong(Verdict::fingerprint).toArray(),
         obstacles,
         hugePages,
+        deadLinks,
         all.stream().filter(Verdict::ejects).mapToLong(Verdict::fingerprint).toArray(),
         Map.of());
   }
@@ -110,7 +124,7 @@ public final class Verdicts {
   public Verdicts withActivations(Map<UUID, String> answers) {
     return answers.equals(activations)
         ? this
-        : new Verdicts(checked.clone(), obstacles, hugePages, ejecting.clone(), answers);
+        : new Verdicts(checked.clone(), obstacles, hugePages, deadLinks, ejecting.clone(), answers);
   }
 
   /**
@@ -155,6 +169,18 @@ public final class Verdicts {
     return Arrays.binarySearch(ejecting, fingerprintOf(guest)) >= 0;
   }
 
+  /** Names a bridge or an interface of the guest that has no carrier on this host. */
+  public Optional<String> deadLink(GuestRecord guest) {
+    return deadLinks.isEmpty()
+        ? Optional.empty()
+        : Optional.ofNullable(deadLinks.get(fingerprintOf(guest)));
+  }
+
+  /** Names the {@linkplain #deadLink dead links} of all guests, sorted. */
+  public List<String> deadLinks() {
+    return deadLinks.values().stream().distinct().sorted().toList();
+  }
+
   /** Returns the huge pages that a guest of this host takes. */
   public Optional<HugePages> hugePages(GuestRecord guest) {
     return Optional.ofNullable(hugePages.get(fingerprintOf(guest)));
@@ -188,7 +214,17 @@ public final class Verdicts {
         .put("ejecting", encode(ejecting))
         .putItems("obstacle", found)
         .putItems("takes", takers)
+        .putItems("no_carrier", deadLinks().stream().map(this::guestsOn).toList())
         .putItems("activation", answers);
+  }
+
+  private Fields guestsOn(String link) {
+    long[] guests =
+        deadLinks.entrySet().stream()
+            .filter(it -> it.getValue().equals(link))
+            .mapToLong(Map.Entry::getKey)
+            .toArray();
+    return new Fields().put("link", link).put("guests", encode(guests));
   }
 
   private static String shortened(String text) {
@@ -208,6 +244,12 @@ public final class Verdicts {
     for (Fields item : offer.items("takes")) {
       hugePages.put(item.get("guest", Long::parseLong), item.get("pages", HugePages::parse));
     }
+    Map<Long, String> deadLinks = new HashMap<>();
+    for (Fields item : offer.items("no_carrier")) {
+      for (long guest : item.get("guests", Verdicts::decode)) {
+        deadLinks.put(guest, item.text("link"));
+      }
+    }
     Map<UUID, String> activations = new HashMap<>();
     for (Fields item : offer.items("activation")) {
       activations.put(item.get("id", UUID::fromString), item.text("failure"));
@@ -216,6 +258,7 @@ public final class Verdicts {
         offer.find("checked", Verdicts::decode).orElse(new long[0]),
         obstacles,
         hugePages,
+        deadLinks,
         offer.find("ejecting", Verdicts::decode).orElse(new long[0]),
         activations);
   }
@@ -245,12 +288,18 @@ public final class Verdicts {
         && Arrays.equals(ejecting, that.ejecting)
         && obstacles.equals(that.obstacles)
         && hugePages.equals(that.hugePages)
+        && deadLinks.equals(that.deadLinks)
         && activations.equals(that.activations);
   }
 
   @Override
   public int hashCode() {
     return Objects.hash(
-        Arrays.hashCode(checked), obstacles, hugePages, Arrays.hashCode(ejecting), activations);
+        Arrays.hashCode(checked),
+        obstacles,
+        hugePages,
+        deadLinks,
+        Arrays.hashCode(ejecting),
+        activations);
   }
 }

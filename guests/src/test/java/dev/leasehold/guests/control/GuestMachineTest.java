@@ -24,6 +24,7 @@ import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestRecord.InStore;
 import dev.leasehold.guests.record.GuestRecord.RecordedLease;
 import dev.leasehold.guests.record.GuestStore.Offer;
+import dev.leasehold.guests.record.RunId;
 import dev.leasehold.guests.record.SampleOffers;
 import dev.leasehold.guests.record.SampleRecords;
 import dev.leasehold.lease.Member;
@@ -134,7 +135,9 @@ class GuestMachineTest {
   @Test
   void aHostThatHasRejoinedWaitsHalfAMinuteForTheCauseOfAnEndAndThenRestartsNothing() {
     decideOnKvm1As(KVM1_AFTER_BOOT);
-    note = note.withEnding(Optional.of(GuestNote.Ending.unseen("web", 42, GuestNote.Cause.OPEN)));
+    note =
+        note.withEnding(
+            Optional.of(GuestNote.Ending.unseen("web", RunId.ofPid(42), GuestNote.Cause.OPEN)));
     assertThat(decide().reason()).isEqualTo(GuestReason.END_UNRECORDED);
     assertThat(secondsUntil(Action.CANCEL_FAILOVER)).contains(30);
   }
@@ -174,7 +177,7 @@ class GuestMachineTest {
     assertThat(decide().action()).isEqualTo(Action.RESTART);
 
     leases.put("/web", free(KVM1, 6));
-    assertStaysDown(GuestReason.DISKS_RELEASED);
+    assertStaysDown(GuestReason.DISKS_USED);
   }
 
   @Test
@@ -384,7 +387,12 @@ class GuestMachineTest {
             note,
             Optional.of(examine(nanos, hosts)),
             new GuestView.Progress(
-                last, Action.NONE, GuestView.Comparison.NOT_DUE, true, GuestView.Attempts.NONE),
+                last,
+                Action.NONE,
+                GuestView.Comparison.NOT_DUE,
+                true,
+                false,
+                GuestView.Attempts.NONE),
             new GuestView.Turn(100, false, true, Optional.empty(), false, false, isOverdue));
     Decision decision = GuestMachine.decide(view);
     last = Optional.of(decision);
@@ -393,11 +401,14 @@ class GuestMachineTest {
 
   private Examination examine(long nanos, MembershipView hosts) {
     GuestRecord run = note.outage().map(GuestNote.Outage::run).orElse(record);
-    Map<RecordedLease, WithBallot> states = new LinkedHashMap<>();
+    Map<RecordedLease, LeaseEvidence.Reading> states = new LinkedHashMap<>();
     for (RecordedLease lease : run.leases()) {
       LeaseVersion leader =
           leases.getOrDefault(lease.disk(), held(run.ownerOf(lease), lease.lver()));
-      states.put(lease, new WithBallot(leader, Optional.empty()));
+      states.put(
+          lease,
+          new LeaseEvidence.Reading(
+              new WithBallot(leader, Optional.empty(), List.of()), LeaseEvidence.LaterUse.UNKNOWN));
     }
     return new Examination(
         nanos,

@@ -3,6 +3,7 @@ package dev.leasehold.guests.control;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.guests.record.RunId;
 import dev.leasehold.guests.record.SampleRecords;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -24,7 +25,7 @@ class GuestNotesTest {
               Optional.of(
                   new GuestNote.Ending(
                       "wéb =1\n",
-                      42,
+                      new RunId(42, 7),
                       GuestNote.Cause.CRASHED,
                       Optional.of(List.of("/a b", "/c")),
                       Optional.of(SampleRecords.THEN))))
@@ -68,7 +69,8 @@ class GuestNotesTest {
       GuestNote next =
           GuestNote.NONE.withEnding(
               Optional.of(
-                  new GuestNote.Ending("web", 42, GuestNote.Cause.OPEN, disks, Optional.empty())));
+                  new GuestNote.Ending(
+                      "web", new RunId(42, 7), GuestNote.Cause.OPEN, disks, Optional.empty())));
       SampleNotes.below(host).write(WEB, stored, next);
       assertThat(SampleNotes.readBelow(host)).isEqualTo(Map.of(WEB, next));
       stored = next;

@@ -14,6 +14,7 @@ import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestRecord.RecordedLease;
 import dev.leasehold.guests.record.GuestStore.Kept;
+import dev.leasehold.guests.record.Leftovers;
 import dev.leasehold.guests.record.SampleRecords;
 import dev.leasehold.guests.record.Unfit;
 import java.io.ByteArrayInputStream;
@@ -114,7 +115,8 @@ class DiskSuccessionTest {
             Hardware.of(defined),
             EARLIER,
             EARLIER,
-            List.of());
+            List.of(),
+            Leftovers.NONE);
     Kept known = new Kept(with(kept.record(), edited), kept.archive());
 
     assertThat(refusal(known, defined, EARLIER)).isEmpty();

@@ -14,6 +14,7 @@ import dev.leasehold.guests.control.GuestNote.Ending;
 import dev.leasehold.guests.control.Ports;
 import dev.leasehold.guests.control.SampleNotes;
 import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.RunId;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -48,7 +49,9 @@ class EarlierNotesTest {
 
   private static GuestNote ended(int pid, Cause cause, String... disks) {
     return GuestNote.NONE.withEnding(
-        Optional.of(new Ending("", pid, cause, Optional.of(List.of(disks)), Optional.empty())));
+        Optional.of(
+            new Ending(
+                "", RunId.ofPid(pid), cause, Optional.of(List.of(disks)), Optional.empty())));
   }
 
   private static Fields lease(String lockspace, String name, long lver) {
@@ -80,7 +83,9 @@ class EarlierNotesTest {
 
     assertThat(convert())
         .containsEntry(
-            WEB, GuestNote.NONE.withEnding(Optional.of(Ending.unseen("", 41, Cause.ON_PURPOSE))));
+            WEB,
+            GuestNote.NONE.withEnding(
+                Optional.of(Ending.unseen("", RunId.ofPid(41), Cause.ON_PURPOSE))));
   }
 
   @Test

@@ -74,6 +74,11 @@ class StartCheckTest implements Capabilities {
   }
 
   @Override
+  public Optional<String> objectionTo(String hardware) {
+    return Optional.of("unknown sound model").filter(_ -> hardware.contains("newfangled"));
+  }
+
+  @Override
   public Set<String> secrets() throws LibvirtException {
     ask("secrets");
     return Set.of("1111", "client.x secret");
@@ -153,6 +158,51 @@ class StartCheckTest implements Capabilities {
                 "<interface type='bridge'><source bridge='br10'/><filterref"
                     + " filter='f'/></interface>"))
         .isEqualTo("network filter f is not defined");
+  }
+
+  private Optional<String> deadLink(String type, String source) throws IOException {
+    return check(
+            "<devices><interface type='%s'><source %s/></interface></devices>"
+                .formatted(type, source))
+        .deadLink(new HostInventory(root));
+  }
+
+  private void addPort(String name, int carrier) throws IOException {
+    write("sys/class/net/br10/brif/" + name, "");
+    write("sys/class/net/" + name + "/carrier", carrier + "\n");
+  }
+
+  @Test
+  void aBridgeIsDeadIfItHasUplinksAndNoneHasACarrier() throws IOException {
+    addPort("vnet0", 1);
+    write("sys/class/net/vnet0/tun_flags", "0x1002\n");
+    assertThat(deadLink("bridge", "bridge='br10'")).as("an isolated bridge").isEmpty();
+
+    addPort("eth0", 0);
+    write(
+        "run/libvirt/network/lan.xml",
+        "<networkstatus><network><forward mode='bridge'/><bridge"
+            + " name='br10'/></network></networkstatus>");
+    assertThat(deadLink("bridge", "bridge='br10'")).hasValue("br10");
+    assertThat(deadLink("network", "network='lan'")).hasValue("br10");
+    assertThat(deadLink("direct", "dev='eth0'")).hasValue("eth0");
+
+    addPort("eth1", 1);
+    assertThat(deadLink("bridge", "bridge='br10'")).isEmpty();
+    assertThat(deadLink("direct", "dev='eth1'")).isEmpty();
+  }
+
+  @Test
+  void libvirtsObjectionToADeviceIsAnObstacle() throws IOException {
+    assertThat(device("<sound model='ich9'/>")).isEmpty();
+    assertThat(device("<sound model='newfangled'/>"))
+        .isEqualTo("libvirt refuses its definition (unknown sound model)");
+  }
+
+  @Test
+  void aDefinitionWithTheGuestsOldNameIsAnObstacle() throws IOException {
+    write("etc/libvirt/qemu/old.xml", "<domain><uuid>" + WEB.uuid() + "</uuid></domain>");
+    assertThat(cause("")).isEqualTo("another guest here has its name or its UUID");
   }
 
   @Test

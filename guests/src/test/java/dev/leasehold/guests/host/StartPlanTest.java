@@ -97,6 +97,29 @@ class StartPlanTest {
     assertThat(plan().persistent().orElseThrow()).doesNotContain("seed.iso");
   }
 
+  private List<String> definitionsWith(String device) throws IOException {
+    byte[] bytes = xml.replace("</devices>", device + "</devices>").getBytes(UTF_8);
+    GuestArchive archive =
+        GuestArchive.of(
+            Map.of(
+                GuestArchive.RUNNING,
+                new ByteArrayInputStream(bytes),
+                GuestArchive.DEFINED,
+                new ByteArrayInputStream(bytes)));
+    StartPlan plan = StartPlan.of(new GuestStore.Kept(kept.record(), archive), false, top);
+    return List.of(plan.xml(), plan.persistent().orElseThrow());
+  }
+
+  @Test
+  void onlyTheWatchdogThatLibvirtAddsByItselfIsLeftOut() throws IOException {
+    assertThat(definitionsWith("<watchdog model='itco' action='reset'/>"))
+        .noneMatch(it -> it.contains("watchdog"));
+    assertThat(definitionsWith("<watchdog model='itco' action='none'/>"))
+        .allMatch(it -> it.contains("itco"));
+    assertThat(definitionsWith("<watchdog model='ib700' action='reset'/>"))
+        .allMatch(it -> it.contains("ib700"));
+  }
+
   @Test
   void aCdThatWasEjectedByHandStaysOut() throws IOException {
     Optional<DomainXml> same = DomainXml.parse(xml.getBytes(UTF_8));

@@ -44,6 +44,9 @@ class DrainTest implements Drain.Site {
   /** The hosts that lack the CD of a guest, as GUEST>HOST. */
   private final Set<String> lackingCd = new HashSet<>();
 
+  /** The numbers of the hosts whose bridge has no carrier. */
+  private final Set<Integer> unplugged = new HashSet<>();
+
   /** What the libvirt of each other host lacks for a guest without a record. */
   private Optional<String> lackedElsewhere = Optional.empty();
 
@@ -127,7 +130,7 @@ class DrainTest implements Drain.Site {
     runs("b", 1);
     refused.addAll(List.of("a>kvm2", "b>kvm2", "b>kvm3"));
     assertThat(drain(false).run()).containsExactly("b");
-    assertThat(told.getLast()).contains("the migration to kvm3 failed: no", "drain --cold");
+    assertThat(told.getLast()).contains("the migration to kvm3 failed: no", "add --cold");
     assertThat(drain(true).run()).isEmpty();
     assertThat(done).containsExactly("a>kvm3", "b by record>kvm2");
   }
@@ -142,7 +145,7 @@ class DrainTest implements Drain.Site {
         .isEqualTo(
             "a would move cold to kvm2, because libvirt does not migrate a guest that has"
                 + " snapshots");
-    assertThat(foretold(false).getFirst()).contains("a stays", "snapshots", "drain --cold");
+    assertThat(foretold(false).getFirst()).contains("a stays", "snapshots", "add --cold");
     assertThat(done).containsExactly("b>kvm2");
   }
 
@@ -232,6 +235,26 @@ class DrainTest implements Drain.Site {
   }
 
   @Test
+  void aHostWithoutACarrierIsTheLastChoiceAndMustBeNamed() throws IOException {
+    runs("a", 60);
+    runs("b", 60);
+    unplugged.add(2);
+    assertThat(foretold(true))
+        .containsExactly(
+            "a migrated to kvm3",
+            "b stays: br0 has no carrier on kvm2; to move the guest there all the same: leasehold"
+                + " migrate b kvm2");
+    assertThat(foretold(Optional.of("kvm2"), false)).containsExactly("b migrated to kvm2");
+  }
+
+  @Test
+  void aGuestThatHasNoCarrierHereEitherIsMoved() throws IOException {
+    runs("a", 1);
+    unplugged.addAll(List.of(1, 2, 3));
+    assertThat(foretold(false)).containsExactly("a migrated to kvm2");
+  }
+
+  @Test
   void aHostThatBeginsItsOwnDrainGetsNoGuest() throws IOException {
     runs("a", 1);
     meanwhile = () -> policies.put("m2", Policy.USUAL.withDrained(true));
@@ -261,7 +284,7 @@ class DrainTest implements Drain.Site {
     runs("b", 1);
     meanwhile = () -> isInterrupted = true;
     assertThat(drain(true).run()).containsExactly("a", "b");
-    assertThat(told).containsExactly("a stays: the drain was interrupted");
+    assertThat(told).containsExactly("a stays: the command was interrupted");
     assertThat(done).isEmpty();
   }
 
@@ -306,6 +329,7 @@ class DrainTest implements Drain.Site {
             .map(
                 it ->
                     Verdict.on(it, Optional.empty())
+                        .withDeadLink(Optional.of("br0").filter(_ -> unplugged.contains(host)))
                         .ejecting(lackingCd.contains(it.guest().name() + ">kvm" + host)))
             .toList();
     return SampleOffers.of(host, Room.of(room), false, Verdicts.of(verdicts));

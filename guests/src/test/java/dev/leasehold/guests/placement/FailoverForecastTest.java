@@ -172,9 +172,17 @@ class FailoverForecastTest {
         Verdicts.of(
             List.of(
                 new Verdict(
-                    Verdicts.fingerprintOf(runs("a", 1, 0)), Optional.empty(), pages, false),
+                    Verdicts.fingerprintOf(runs("a", 1, 0)),
+                    Optional.empty(),
+                    pages,
+                    false,
+                    Optional.empty()),
                 new Verdict(
-                    Verdicts.fingerprintOf(runs("b", 1, 0)), Optional.empty(), pages, false)));
+                    Verdicts.fingerprintOf(runs("b", 1, 0)),
+                    Optional.empty(),
+                    pages,
+                    false,
+                    Optional.empty())));
     offers.add(SampleOffers.of(1, Room.of(0), false, own));
     Room room = new Room(0, List.of(new HugePages(2048, 512), new HugePages(1 << 20, 999)));
     offers.add(SampleOffers.of(2, room, false, own));

@@ -65,7 +65,7 @@ class DefinitionTest {
     assertThat(edited.hardware().differenceFrom(standby.hardware()))
         .contains("has 4096 MiB of memory, disk vdb, and no longer has 512 MiB of memory");
     // A migration without --persistent leaves the older definition of its destination as it is.
-    assertThat(next(edited, standby, false, false)).isEqualTo(edited);
+    assertThat(next(edited, standby, false, false).with(edited.leftovers())).isEqualTo(edited);
   }
 
   @Test

@@ -73,7 +73,8 @@ class EarlierRecordsTest {
                 HARDWARE,
                 EDITED,
                 EDITED,
-                List.of()));
+                List.of(),
+                Leftovers.NONE));
   }
 
   @Test
@@ -84,7 +85,8 @@ class EarlierRecordsTest {
     assertThat(web.guest().definition().presence()).isEqualTo(Definition.Presence.TRANSIENT);
     assertThat(web.firmwareVersion())
         .isEqualTo(
-            new FirmwareVersion("m1", "kvm1", web.run().member(), 42, THEN, THEN, Map.of(), true));
+            new FirmwareVersion(
+                "m1", "kvm1", web.run().member(), RunId.ofPid(42), THEN, THEN, Map.of(), true));
   }
 
   @Test

@@ -104,7 +104,8 @@ class GuestStoreTest {
                         Verdicts.fingerprintOf(WEB),
                         Optional.of(new FailoverObstacle("cause", "remedy")),
                         Optional.of(new HugePages(2048, 4)),
-                        true))),
+                        true,
+                        Optional.of("br0")))),
             key.ids()));
     store.change("m1", it -> it.withPause(THEN.plusSeconds(1)));
     Domain domain =
@@ -154,6 +155,43 @@ class GuestStoreTest {
           files.write(name, head, new byte[0]);
           use.read(head);
         });
+  }
+
+  @Test
+  void anotherHostReadsTheExactTimesOfTheRunAndOfTheLeftovers() throws IOException {
+    GuestRecord.Run run =
+        new GuestRecord.Run(
+            "m1",
+            "kvm1",
+            SampleRecords.KVM1,
+            true,
+            60,
+            new RunId(42, 700),
+            THEN,
+            THEN,
+            false,
+            GuestRecord.End.NONE,
+            Optional.empty());
+    GuestRecord moved =
+        new GuestRecord(
+                WEB.guest(),
+                run,
+                WEB.leases(),
+                List.of(),
+                false,
+                Optional.empty(),
+                Optional.empty())
+            .with(
+                new Leftovers(
+                    Optional.of(THEN.plusNanos(1)), Map.of("m2", THEN.plusNanos(2), "m3", THEN)));
+    moved = moved.with(moved.firmwareVersion());
+    store.keep(moved, archive);
+
+    GuestRecord read = host("kvm2", key, CLUSTER).record(WEB.uuid()).orElseThrow();
+    assertThat(read).isEqualTo(moved);
+    assertThat(read.isOf("m1", new RunId(42, 700))).isTrue();
+    assertThat(read.isOf("m1", new RunId(42, 701))).as("the same pid after a boot").isFalse();
+    assertThat(read.isOf("m1", RunId.ofPid(42))).as("a run that 0.3.0 has noted").isTrue();
   }
 
   @Test

@@ -218,6 +218,7 @@ final class Walls {
           "SnapshotList",
           "FirstStatus",
           "RebootStart",
+          "OldDefinitions",
           "OpensByPath");
 
   /** A path can lead somewhere else at any moment, if another user can write a part of it. */

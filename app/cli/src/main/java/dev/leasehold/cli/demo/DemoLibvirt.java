@@ -18,6 +18,7 @@ import dev.leasehold.guests.record.FirmwareKind;
 import dev.leasehold.guests.record.GuestArchive;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestStore.Kept;
+import dev.leasehold.guests.record.RunId;
 import dev.leasehold.run.local.Origin;
 import java.io.IOException;
 import java.time.Instant;
@@ -51,6 +52,11 @@ record DemoLibvirt(DemoLibvirt.Starter starter)
   @Override
   public void run() throws LibvirtException {
     starter.start();
+  }
+
+  @Override
+  public RunId idOf(Guest guest) {
+    return RunId.ofPid(guest.pid());
   }
 
   @Override
@@ -199,4 +205,7 @@ record DemoLibvirt(DemoLibvirt.Starter starter)
 
   @Override
   public void restore(GuestArchive archive, Set<FirmwareKind> kinds) {}
+
+  @Override
+  public void undefine(UUID guest, Definition.Local left) {}
 }

@@ -25,24 +25,35 @@ import dev.leasehold.guests.host.GuestFiles;
 import dev.leasehold.guests.placement.FailoverCheck;
 import dev.leasehold.guests.placement.FailoverFacts;
 import dev.leasehold.guests.placement.Placement;
+import dev.leasehold.guests.record.Definition;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.linux.HostName;
+import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 
 /** Reads what a command needs to know about the failover of the cluster's guests. */
 public final class FailoverInquiry {
   /** The problems in the daemon's report that the failover check shows, too. */
   private static final Set<ProblemKind> OF_FAILOVER =
-      Set.of(ProblemKind.HOST_WITHOUT_HA, ProblemKind.HOST_UNFIT, ProblemKind.RECORD_INCOMPLETE);
+      Set.of(
+          ProblemKind.HOST_WITHOUT_HA,
+          ProblemKind.HOST_UNFIT,
+          ProblemKind.NO_CARRIER,
+          ProblemKind.RECORD_INCOMPLETE);
 
   /** How long {@code check} waits for hosts that have yet to check a new guest. */
   private static final Duration PATIENCE = Duration.ofSeconds(15);
@@ -177,6 +188,7 @@ public final class FailoverInquiry {
       }
       findings.addAll(check.findings());
       findings.addAll(withoutRecord(facts, config));
+      findings.addAll(leftovers(facts, config));
       daemon.get().problems().stream()
           .filter(it -> OF_FAILOVER.contains(it.kind()))
           .map(problem -> Finding.warning(Topic.FAILOVER, ProblemText.sentence(problem), ""))
@@ -207,6 +219,41 @@ public final class FailoverInquiry {
           .ifPresent(findings::add);
     }
     return findings;
+  }
+
+  /**
+   * Names this host's definitions of guests that have run here, and now live on another host.
+   * Version 0.3.0 has left such a definition at each move. A standby definition that has never run
+   * has no log.
+   */
+  private static List<Finding> leftovers(FailoverFacts facts, LeaseholdConfig config) {
+    String here = config.hostName().orElseGet(HostName::current);
+    Map<UUID, String> hosts = new HashMap<>();
+    facts.records().stream()
+        .filter(
+            it ->
+                it.isListed()
+                    && it.guest().definition().presence() == Definition.Presence.DEFINED
+                    && !it.run().host().equals(here))
+        .forEach(it -> hosts.put(it.uuid(), it.run().host()));
+    return LibvirtFiles.names(GuestFiles.DEFINITIONS).stream()
+        .filter(
+            name ->
+                Files.exists(Path.of("/var/log/libvirt/qemu", name + ".log"))
+                    && GuestFiles.of(name).isEmpty())
+        .flatMap(
+            name ->
+                GuestFiles.uuidOf(name).map(hosts::get).map(host -> leftover(name, host)).stream())
+        .toList();
+  }
+
+  private static Finding leftover(String name, String host) {
+    return Finding.warning(
+        Topic.FAILOVER,
+        "guest %s lives on host %s, but is still defined here, where deleting it with its storage would destroy its disks"
+            .formatted(name, host),
+        "unless you want that definition: virsh undefine --keep-nvram --keep-tpm "
+            + ShellWord.of(name));
   }
 
   private static boolean wantsHa(GuestFiles guest, FailoverFacts facts, LeaseholdConfig config) {

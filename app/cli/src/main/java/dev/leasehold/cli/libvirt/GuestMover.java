@@ -4,11 +4,15 @@ package dev.leasehold.cli.libvirt;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
-import dev.leasehold.guests.GuestDisks;
-import dev.leasehold.guests.domain.Domain;
+import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.guests.domain.DomainXml;
+import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.guests.domain.SnapshotList;
 import dev.leasehold.guests.host.DefinitionFiles;
+import dev.leasehold.guests.host.Destination;
 import dev.leasehold.guests.host.DiskSuccession;
 import dev.leasehold.guests.host.GuestFiles;
+import dev.leasehold.guests.host.OldDefinitions;
 import dev.leasehold.guests.host.RemoteCheck;
 import dev.leasehold.guests.libvirt.DomainState;
 import dev.leasehold.guests.libvirt.Libvirt;
@@ -16,6 +20,7 @@ import dev.leasehold.guests.libvirt.LibvirtException;
 import dev.leasehold.guests.libvirt.Virsh;
 import dev.leasehold.guests.maintenance.Drain.LastCheck;
 import dev.leasehold.guests.maintenance.Drain.Tenant;
+import dev.leasehold.guests.record.Definition;
 import dev.leasehold.guests.record.DiskIdentity;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.End;
@@ -23,9 +28,9 @@ import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.guests.record.GuestStore.Offer;
 import dev.leasehold.guests.record.Policy.Activation;
 import dev.leasehold.guests.record.Policy.HandOver;
+import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
@@ -34,13 +39,11 @@ import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
-import java.util.stream.Stream;
 
 /**
  * Moves one running guest to another host. The guest is defined there if it is defined here, and
- * takes its autostart setting along. Its definition here stays, because libvirt would delete the
- * metadata of its snapshots and checkpoints with it. Each method returns why the guest has not
- * moved, and is empty if it has. An instance is used for one move.
+ * takes its autostart setting along. It is then undefined here. Each method returns why the guest
+ * has not moved, and is empty if it has. An instance is used for one move.
  */
 final class GuestMover {
   private static final Duration POLL = Duration.ofMillis(500);
@@ -72,30 +75,49 @@ final class GuestMover {
    */
   private static final Duration SETTLED = Duration.ofSeconds(10);
 
+  /** How long the new host has to record that it has the guest's definition. */
+  private static final Duration RECORDED = Duration.ofSeconds(30);
+
   /** How long the daemon has to release the leases of a guest. */
   private static final Duration RELEASE = Duration.ofSeconds(30);
 
   private final LeaseholdConfig config;
   private final Optional<GuestStore> store;
   private final Terminal terminal;
+  private final String machine;
   private final String name;
   private final UUID uuid;
-  private final Libvirt here;
+  private final Virsh here;
   private final boolean isPersistent;
+
+  /**
+   * The definition with which the guest leaves. If an administrator edits it meanwhile, it stays.
+   */
+  private final Optional<Definition.Local> defined;
+
+  private boolean keepsStandby;
 
   /**
    * Prepares the move of a guest that runs here.
    *
+   * @param machine the id of this host
    * @param store empty in a cluster without HA
    */
-  GuestMover(Tenant guest, LeaseholdConfig config, Optional<GuestStore> store, Terminal terminal) {
+  GuestMover(
+      Tenant guest,
+      String machine,
+      LeaseholdConfig config,
+      Optional<GuestStore> store,
+      Terminal terminal) {
+    this.machine = machine;
     this.config = config;
     this.store = store;
     this.terminal = terminal;
     this.name = guest.name();
     this.uuid = guest.uuid();
     this.here = Virsh.at(config.libvirtUri());
-    this.isPersistent = GuestFiles.uuidOf(name).equals(Optional.of(uuid));
+    this.defined = DefinitionFiles.read(uuid, name);
+    this.isPersistent = defined.isPresent();
   }
 
   /** Migrates the guest while it runs. */
@@ -104,14 +126,12 @@ final class GuestMover {
     Libvirt there = Virsh.at(uri);
     try {
       there.ping(); // A migration would wait without end for a libvirt that hangs.
-      Optional<String> conflict = renameOldDefinition(there);
-      if (conflict.isPresent()) {
-        return conflict;
-      }
+      keepsStandby = needsStandby(there);
       Optional<String> inactive = activateVolumes(host, isCalledOff);
       if (inactive.isPresent()) {
         return inactive;
       }
+      new Destination(there).refreshPools(here.migratableXml(uuid));
       Optional<String> xml =
           isPersistent && hasOlderDefinition() ? Optional.of(definition()) : Optional.empty();
       watch(
@@ -124,7 +144,7 @@ final class GuestMover {
         return Optional.of(e.words());
       }
     }
-    moveAutostart(host, there);
+    moveDefinition(host);
     return Optional.empty();
   }
 
@@ -208,53 +228,6 @@ final class GuestMover {
     }
   }
 
-  /**
-   * Gives the guest's present name to the definition that the other host has kept from before a
-   * rename, because libvirt refuses a guest whose UUID it knows under another name.
-   *
-   * @return why that definition is in the way
-   */
-  private Optional<String> renameOldDefinition(Libvirt there) {
-    try {
-      Optional<Domain> old = definitionOn(there).filter(it -> !it.name().equals(name));
-      if (old.isEmpty()) {
-        return Optional.empty();
-      }
-      if (there.state(uuid).hasProcess() || isCopy(old.get())) {
-        return Optional.of(
-            "another guest there, %s, has its UUID; undefine that guest, or give it another UUID"
-                .formatted(old.get().name()));
-      }
-      there.rename(uuid, name);
-      return Optional.empty();
-    } catch (LibvirtException e) {
-      return Optional.of(e.words());
-    } catch (IOException e) {
-      return Optional.of("its record cannot be read: " + Reason.of(e));
-    }
-  }
-
-  private Optional<Domain> definitionOn(Libvirt there) throws LibvirtException {
-    try {
-      return GuestFiles.parse(there.persistentXml(uuid).getBytes(StandardCharsets.UTF_8));
-    } catch (LibvirtException e) {
-      if (e.isRefusal()) {
-        return Optional.empty(); // That host does not know the guest.
-      }
-      throw e;
-    }
-  }
-
-  /** Whether a definition with the guest's UUID has disks, and none that the guest ever had. */
-  private boolean isCopy(Domain other) throws IOException {
-    List<String> disks = GuestDisks.exclusive(other);
-    return !disks.isEmpty()
-        && Stream.concat(
-                process().stream().flatMap(it -> Stream.of(it.disks(), it.below())),
-                record().stream().map(it -> it.guest().former()))
-            .allMatch(own -> Collections.disjoint(own, disks));
-  }
-
   /** Says why another host might not start the guest from its definition. Changes nothing. */
   Optional<String> obstacleOn(String host) {
     try {
@@ -270,10 +243,11 @@ final class GuestMover {
   Optional<String> restartOn(String host, LastCheck check) throws IOException {
     Libvirt there = Virsh.at(config.maintenance().uriOf(host));
     String xml = definition();
+    keepsStandby = needsStandby(there);
     // The guest is not shut down unless the other host answers, and accepts the definition.
     Optional<String> failure =
-        renameOldDefinition(there)
-            .or(() -> failureOf(isPersistent ? () -> there.define(xml) : there::ping));
+        failureOf(isPersistent ? () -> there.define(xml) : there::ping)
+            .or(() -> failureOf(() -> new Destination(there).refreshPools(xml)));
     if (failure.isEmpty()) {
       failure = shutDown(check);
     }
@@ -285,7 +259,7 @@ final class GuestMover {
     if (failure.isPresent() && !runsOn(there)) {
       return Optional.of(failure.get() + "; " + takeBack(xml));
     }
-    moveAutostart(host, there);
+    moveDefinition(host);
     return Optional.empty();
   }
 
@@ -317,7 +291,8 @@ final class GuestMover {
         return Optional.of(failure.get() + "; " + outcome);
       }
     }
-    disableAutostart();
+    // The new host has taken the definition, its autostart and the snapshots from the record.
+    removeDefinition(Optional.empty());
     return Optional.empty();
   }
 
@@ -452,30 +427,73 @@ final class GuestMover {
    */
   private String definition() throws IOException {
     return isPersistent && !hasOlderDefinition()
-        ? here.persistentXml(uuid)
+        ? DomainXml.withoutImpliedDevices(here.persistentXml(uuid))
         : here.migratableXml(uuid);
   }
 
-  private void moveAutostart(String host, Libvirt there) {
-    if (!isPersistent) {
+  /**
+   * Whether the guest is defined on both hosts, and has no record from which it could be defined
+   * again.
+   */
+  private boolean needsStandby(Libvirt there) throws IOException {
+    return record().isEmpty() && failureOf(() -> there.persistentXml(uuid)).isEmpty();
+  }
+
+  /** Gives the new host what libvirt keeps beside a definition, and removes the definition here. */
+  private void moveDefinition(String host) {
+    if (defined.isEmpty()) {
       return;
     }
-    Optional<String> failure =
-        failureOf(() -> there.setAutostart(uuid, GuestFiles.hasAutostart(name)));
-    if (failure.isPresent()) {
+    Virsh there = Virsh.at(config.maintenance().uriOf(host));
+    // libvirt refuses this call for a transient guest, so it proves that the guest is defined
+    // there.
+    Optional<String> obstacle =
+        failureOf(() -> there.setAutostart(uuid, defined.get().hasAutostart()))
+            .map(it -> "its autostart setting has not moved: " + it);
+    if (obstacle.isEmpty() && !LibvirtFiles.names(OldDefinitions.checkpointsOf(name)).isEmpty()) {
+      obstacle =
+          failureOf(() -> here.copyCheckpoints(uuid, there))
+              .map(it -> "its checkpoints have not moved: " + it);
+    }
+    if (!LibvirtFiles.names(SnapshotList.directoryOf(name)).isEmpty()) {
+      obstacle = Optional.of("only this host has the list of its snapshots");
+    } else if (keepsStandby && obstacle.isEmpty()) {
+      obstacle = Optional.of("it was defined on both hosts, and has no record");
+    }
+    removeDefinition(obstacle);
+  }
+
+  private void removeDefinition(Optional<String> obstacle) {
+    Optional<String> cause = defined.flatMap(left -> obstacle.or(() -> undefine(left)));
+    if (cause.isPresent()) {
+      boolean hasAutostart =
+          failureOf(() -> here.setAutostart(uuid, false)).isPresent()
+              && GuestFiles.hasAutostart(name);
       terminal.say(
-          "the autostart setting of guest %s has not moved to %s: %s\nSet it there with \"virsh autostart\"."
-              .formatted(name, host, failure.get()));
-    } else {
-      disableAutostart();
+          "guest %s has moved, but stays defined here%s, because %s\nNever delete it here with its storage. To remove only the definition: virsh undefine --keep-nvram --keep-tpm %s"
+              .formatted(
+                  name, hasAutostart ? " with autostart" : "", cause.get(), ShellWord.of(name)));
     }
   }
 
-  private void disableAutostart() {
-    if (GuestFiles.hasAutostart(name)) {
-      failureOf(() -> here.setAutostart(uuid, false))
-          .ifPresent(
-              failure -> terminal.say("guest " + name + " keeps autostart here: " + failure));
+  private Optional<String> undefine(Definition.Local left) {
+    try {
+      // While the record names this host, the guest would count as deleted without its definition.
+      if (!await(
+          "the new record of " + name,
+          RECORDED,
+          () ->
+              record()
+                  .filter(GuestRecord::isListed)
+                  .map(it -> it.isDefinedElsewhere(machine))
+                  .orElse(true))) {
+        return Optional.of("its new host has not recorded it");
+      }
+      new OldDefinitions(here, StateDirectory.path())
+          .undefine(uuid, left, HostPorts.clock().wallTime());
+      return Optional.empty();
+    } catch (IOException e) {
+      return Optional.of(Reason.of(e));
     }
   }
 

@@ -72,6 +72,10 @@ public enum ProblemKind {
 
   /** The QEMU of a guest of this host may no longer write one of its shared images. */
   IMAGE_DENIED(Severity.CRITICAL),
+  /** The image of a guest of this host was removed or replaced while the guest runs. */
+  IMAGE_REMOVED(Severity.CRITICAL),
+  /** A bridge or an interface of a host has no carrier, and guests of the cluster use it. */
+  NO_CARRIER(Severity.WARNING),
 
   /** The guests of a host that is unresponsive or shut down are going to fail over. */
   FAILOVER_COMING(Severity.WARNING),

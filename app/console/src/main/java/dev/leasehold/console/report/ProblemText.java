@@ -110,6 +110,12 @@ public final class ProblemText {
           ("guest %s gets I/O errors, because the owner or the mode of its image %s has changed;"
                   + " run this, on the file server if that squashes root: %s")
               .formatted(guest, problem.get(Field.FILE), problem.get(Field.REMEDY));
+      case IMAGE_REMOVED ->
+          "the image %s of guest %s was removed, renamed or replaced, so the guest's data may be lost when it stops; do not stop it, but rename the image back, or back the guest up from inside"
+              .formatted(problem.get(Field.FILE), guest);
+      case NO_CARRIER ->
+          "%s of host %s has no carrier, so guests there cannot reach that network; check its cable and its switch port"
+              .formatted(cause, problem.get(Field.HOST));
       case FAILOVER_COMING ->
           !problem.get(Field.REMEDY).isEmpty()
               ? "host %s %s; the restart of %s begins at %s; %s"

@@ -23,6 +23,7 @@ import java.util.stream.Stream;
  * @param hosts the hosts that have published a record in the primary store
  * @param stores the lease stores that the daemon keeps joined, the primary store first
  * @param outages one entry for each store in which this host has a delta lease
+ * @param deletedGuests the names of the guests that an administrator has forgotten or undefined
  * @param problems the problems, the worst first
  */
 public record Report(
@@ -32,6 +33,7 @@ public record Report(
     List<StoreAddress> stores,
     List<Outage> outages,
     List<Guest> guests,
+    List<String> deletedGuests,
     List<Problem> problems) {
 
   /**
@@ -175,6 +177,7 @@ public record Report(
     stores = List.copyOf(stores);
     outages = List.copyOf(outages);
     guests = List.copyOf(guests);
+    deletedGuests = List.copyOf(deletedGuests);
     problems = List.copyOf(problems);
   }
 
@@ -197,6 +200,7 @@ public record Report(
     private final List<StoreAddress> stores = new ArrayList<>();
     private final List<Outage> outages = new ArrayList<>();
     private final List<Guest> guests = new ArrayList<>();
+    private final List<String> deletedGuests = new ArrayList<>();
     private final List<Problem> problems = new ArrayList<>();
     private Optional<Obstacle> obstacle = Optional.empty();
     private Optional<Instant> joinedBy = Optional.empty();
@@ -253,6 +257,11 @@ public record Report(
     /** Adds a guest that has a record. */
     public void addGuest(Guest guest) {
       guests.add(guest);
+    }
+
+    /** Adds a guest that is not listed, and whose absence is no alarm. */
+    public void addDeletedGuest(String name) {
+      deletedGuests.add(name);
     }
 
     /** Adds a host that is offline. */
@@ -323,6 +332,7 @@ public record Report(
           stores,
           outages,
           allGuests(),
+          deletedGuests,
           problems.stream().sorted(Comparator.comparing(Problem::severity).reversed()).toList());
     }
   }

@@ -40,6 +40,7 @@ public final class ReportJson {
         .put("stores", report.stores(), store -> encodeStore(store, report))
         .put("outages", report.outages(), ReportJson::encodeOutage)
         .put("guests", report.guests(), ReportJson::encodeGuest)
+        .put("deleted_guests", report.deletedGuests())
         .put("problems", report.problems(), ReportJson::encodeProblem);
   }
 
@@ -75,6 +76,9 @@ public final class ReportJson {
               ? List.of()
               : json.list("outages", ReportJson::parseOutage),
           json.list("guests", ReportJson::parseGuest).stream().flatMap(Optional::stream).toList(),
+          json.find("deleted_guests", List.class).isEmpty()
+              ? List.of()
+              : json.values("deleted_guests", String.class),
           json.list("problems", ReportJson::parseProblem));
     } catch (IllegalArgumentException | DateTimeParseException e) {
       throw new IOException(e.getMessage(), e);

@@ -62,7 +62,8 @@ public record DaemonEvent(
           GUEST_SETTLED ->
           "guest " + facts.get("uuid");
       case GUEST_UNPROTECTED, SPLIT_BRAIN, GUEST_PROTECTED -> "leases of " + facts.get("guest");
-      case IMAGE_DENIED, IMAGE_ACCESSIBLE -> "image " + facts.get("file");
+      case LEASE_RESTORED -> "lease file " + facts.get("file");
+      case IMAGE_DENIED, IMAGE_REMOVED, IMAGE_ACCESSIBLE -> "image " + facts.get("file");
       case AUTOSTART_SKIPPED -> "autostart " + facts.get("uuid");
       case DUPLICATE_UUID -> "copy of " + facts.get("uuid");
       case HOST_DRAINED, DRAIN_ENDED -> "drain";

@@ -105,7 +105,14 @@ public enum EventName {
   GUEST_RESUMED(System.Logger.Level.WARNING, true),
   /** The QEMU of a guest may no longer write one of its shared images. */
   IMAGE_DENIED(System.Logger.Level.ERROR, false),
-  /** After {@link #IMAGE_DENIED}, the QEMU may write the image again, or has ended. */
+  /** The file of a held lease was removed or replaced, and this host has put the lease back. */
+  LEASE_RESTORED(System.Logger.Level.ERROR, false),
+  /** The image of a running guest was removed or replaced. */
+  IMAGE_REMOVED(System.Logger.Level.ERROR, false),
+  /**
+   * After {@link #IMAGE_DENIED} or {@link #IMAGE_REMOVED}, the QEMU may write the image again, or
+   * has ended.
+   */
   IMAGE_ACCESSIBLE(System.Logger.Level.WARNING, true),
   /** A guest that was lost is down, and this host does not start it. */
   GUEST_DOWN(System.Logger.Level.ERROR, false),

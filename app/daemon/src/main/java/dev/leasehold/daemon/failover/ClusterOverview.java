@@ -199,6 +199,9 @@ final class ClusterOverview {
             .toList();
     List<Guest> guests = all.stream().flatMap(it -> row(it, cluster).stream()).toList();
     for (GuestScheduler.Status guest : all) {
+      if (guest.decision().state() == GuestState.DELETED) {
+        report.addDeletedGuest(guest.record().guest().name());
+      }
       if (guest.decision().isDown()) {
         report.addProblem(down(guest.record(), guest.decision().words(ports.site()::shown)));
       }
@@ -308,6 +311,12 @@ final class ClusterOverview {
 
   private void reportHosts(ClusterSnapshot cluster, Report.Builder report) {
     FailoverFacts facts = cluster.facts();
+    for (Offer host : facts.liveOffers()) {
+      for (String link : host.verdicts().deadLinks()) {
+        report.addProblem(
+            ProblemKind.NO_CARRIER.problem().with(Field.HOST, host.host()).because(link));
+      }
+    }
     for (Offer host : facts.offers()) {
       if (facts.policyOf(host.machine()).drained()) {
         report.addProblem(ProblemKind.HOST_DRAINED.problem().with(Field.HOST, host.host()));

@@ -13,6 +13,7 @@ import dev.leasehold.daemon.DaemonContext;
 import dev.leasehold.guests.host.DrainArrivals;
 import dev.leasehold.guests.host.GuestChecker;
 import dev.leasehold.guests.host.LocalCheck;
+import dev.leasehold.guests.host.OldDefinitions;
 import dev.leasehold.guests.libvirt.Capabilities;
 import dev.leasehold.guests.placement.FailoverFacts;
 import dev.leasehold.guests.placement.FailoverForecast;
@@ -52,6 +53,7 @@ final class FailoverOutlook {
   private final FailoverWarnings warnings = new FailoverWarnings();
   private long roundDue;
   private long forecastDue;
+  private long expiryDue;
   private volatile Verdicts verdicts = Verdicts.NONE;
   private volatile List<Problem> problems = List.of();
 
@@ -82,6 +84,7 @@ final class FailoverOutlook {
     this.arrivals = new DrainArrivals(machine);
     this.roundDue = context.clock().bootNanos();
     this.forecastDue = roundDue;
+    this.expiryDue = roundDue;
   }
 
   /**
@@ -111,6 +114,10 @@ final class FailoverOutlook {
       return;
     }
     roundDue = now + ROUND.toNanos();
+    if (now - expiryDue >= 0 && context.environment().ownsState()) {
+      expiryDue = now + Duration.ofHours(1).toNanos();
+      OldDefinitions.expireMemory(context.clock().wallTime());
+    }
     if (stores.primary().member().isEmpty()) {
       problems = List.of();
       return;

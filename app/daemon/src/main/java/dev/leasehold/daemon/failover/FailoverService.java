@@ -212,6 +212,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
     guests.onExit(scheduler.woken()::raise);
     controllers = Optional.of(new Controllers(scheduler, guests));
     context.manager().addListener(this);
+    context.manager().leases().guardCreation(scheduler::objectionToCreating);
     Optional<FailoverOutlook> outlook =
         store.map(
             it ->

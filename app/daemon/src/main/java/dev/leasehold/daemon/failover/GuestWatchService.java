@@ -36,7 +36,7 @@ import java.util.function.BiPredicate;
 
 /**
  * The daemon's connection to libvirt. It runs the {@link GuestWatch}, with or without HA, and
- * reports the guests that are halted or are denied an image. Thread-safe.
+ * reports the guests that are halted or have lost an image. Thread-safe.
  */
 public final class GuestWatchService implements Service, LeaseListener {
   /** The least pause between two rounds, because a hostile QEMU can send events at any rate. */
@@ -56,7 +56,7 @@ public final class GuestWatchService implements Service, LeaseListener {
   private final BiPredicate<UUID, String> failsOver;
   private final Libvirt libvirt;
   private final GuestWatch watch;
-  private final DeniedImages images;
+  private final ImageAlarms images;
   private final Tasks.Signal woken;
   private volatile Optional<Libvirt.Subscription> subscription = Optional.empty();
   private volatile Optional<Long> outageEndedAt = Optional.empty();
@@ -76,10 +76,11 @@ public final class GuestWatchService implements Service, LeaseListener {
         Virsh.ofThisHost(
             config.libvirtUri(), context.environment().runDirectory().resolve("leasehold.libvirt"));
     this.watch = new GuestWatch(libvirt, new ThisHost());
-    this.images = new DeniedImages(ConfigFiles.RUNNING_GUESTS, context.events());
+    this.images = new ImageAlarms(ConfigFiles.RUNNING_GUESTS, context.events());
   }
 
-  Libvirt libvirt() {
+  /** Returns this host's libvirt. */
+  public Libvirt libvirt() {
     return libvirt;
   }
 

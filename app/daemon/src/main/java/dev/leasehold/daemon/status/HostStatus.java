@@ -332,6 +332,7 @@ public final class HostStatus {
         (guest, at) ->
             !isKnown
                 || isLeftOut.test(guest)
+                || new RecordedGuests(facts.report()).isDeleted(guest)
                 || stores.stream().anyMatch(it -> it.content().hasGotLease(guest, at)),
         now);
   }
@@ -441,6 +442,7 @@ public final class HostStatus {
         report.guests().stream()
             .filter(guest -> guest.host().equals(ownName) || !isLeftOut.test(guest))
             .toList(),
+        report.deletedGuests(),
         report.problems());
   }
 

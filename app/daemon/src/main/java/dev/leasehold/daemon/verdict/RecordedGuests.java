@@ -48,6 +48,13 @@ public record RecordedGuests(Optional<Report> report) {
     return named(guest).findAny().isPresent();
   }
 
+  /**
+   * Whether an administrator has forgotten or undefined the guest, which ends each alarm about it.
+   */
+  public boolean isDeleted(String guest) {
+    return !isKnown(guest) && report.filter(it -> it.deletedGuests().contains(guest)).isPresent();
+  }
+
   /** Returns the host that has the guest with this name, or that had it last. */
   public Optional<String> lastHost(String guest) {
     return named(guest).map(Guest::host).findFirst();

@@ -483,7 +483,8 @@ public record SeenHost(
     String fence = age.isDead() || isBack ? "" : fenced();
     List<StatusVerdict> matters =
         new ArrayList<>(recorded.ofHost(this, isBack, holders::hasGuest, fence));
-    HolderNames others = holders.withoutGuests(recorded::isKnown);
+    HolderNames others =
+        holders.withoutGuests(it -> recorded.isKnown(it) || recorded.isDeleted(it));
     if (!others.isEmpty()) {
       String words =
           "host "

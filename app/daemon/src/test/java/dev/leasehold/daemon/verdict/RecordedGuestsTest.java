@@ -128,6 +128,19 @@ class RecordedGuestsTest {
   }
 
   @Test
+  void theDeadLeaseOfAForgottenGuestIsNoAlarmUnlessAnotherGuestHasItsName() {
+    report.addDeletedGuest("web");
+    assertThat(status(kvm1(Liveness.DEAD, 200), "web")).isEqualTo("protected\n");
+    assertThat(status(kvm1(Liveness.DEAD, 200), "web", "db"))
+        .startsWith("GUESTS DOWN")
+        .doesNotContain("web");
+
+    down("web", "it was lost");
+    assertThat(recorded().isDeleted("web")).isFalse();
+    assertThat(status(kvm1(Liveness.DEAD, 200), "web")).startsWith("GUESTS DOWN");
+  }
+
+  @Test
   void aGuestOfAHostWithoutAWatchdogWaitsForFencing() {
     guest("web", State.WAITING_FOR_FENCING, "kvm1", "");
     assertThat(status(kvm1(Liveness.DEAD, 200), "web"))

@@ -54,8 +54,10 @@ public final class HolderCommands implements Leases {
   private final RequestCommand asks;
   private final LeaseAreas areas;
   private final ResumeCommand resumeCommand;
+  private final RestoreCommand restoreCommand;
   private final UnsettledLeases lateWrites;
   private final Map<HolderId, Predicate<List<GrantedLease>>> successors = new ConcurrentHashMap<>();
+  private volatile CreationGuard creationGuard = _ -> Optional.empty();
 
   /**
    * Starts without holders and resources.
@@ -78,7 +80,8 @@ public final class HolderCommands implements Leases {
     this.context = new EngineContext(ports, config, directory, events, table, waits, writer);
     this.stopper = new Stopper(context.holders(), ports.processes(), ports.clock());
     this.notes = new HolderNotes(context);
-    LeaseFiles files = new LeaseFiles(ports, devices);
+    LeaseFiles files = new LeaseFiles(ports, devices, lease -> creationGuard.objectionTo(lease));
+    this.restoreCommand = new RestoreCommand(context, files, notes);
     LeaseHolders holders = new LeaseHolders(context);
     this.lateWrites = new UnsettledLeases(context);
     this.releaser = new Releaser(context, files, lateWrites);
@@ -495,6 +498,23 @@ public final class HolderCommands implements Leases {
             .findFirst()
             .orElseThrow(() -> Resource.notHeldHere(resource));
     notes.write(token.resource, writer);
+  }
+
+  @Override
+  public boolean hasLostFile(ResourceId resource) throws LeaseException {
+    Optional<Resource> known = context.table().find(resource);
+    return known.isPresent() && restoreCommand.isNeeded(known.get());
+  }
+
+  @Override
+  public boolean restoreFile(ResourceId resource, CreatePolicy policy) throws LeaseException {
+    Optional<Resource> known = context.table().find(resource);
+    return known.isPresent() && restoreCommand.run(known.get(), policy);
+  }
+
+  @Override
+  public void guardCreation(CreationGuard guard) {
+    creationGuard = guard;
   }
 
   // ---- the engine as a whole ----

@@ -2,6 +2,7 @@
 package dev.leasehold.engine.resource;
 
 import dev.leasehold.engine.EnginePorts;
+import dev.leasehold.engine.Leases;
 import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.spi.DeviceLeases;
 import dev.leasehold.engine.spi.MemberLockspace;
@@ -12,6 +13,7 @@ import dev.leasehold.lease.LeaseDisk;
 import dev.leasehold.lease.LeaseOwners;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Pause;
+import dev.leasehold.lease.PaxosHold;
 import dev.leasehold.lease.PaxosLease;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
@@ -36,7 +38,7 @@ import java.util.function.BooleanSupplier;
  * checks that a name still leads to the open file, and explains what is wrong with a file that
  * holds no usable lease. It never changes an existing file. Thread-safe.
  */
-record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
+record LeaseFiles(EnginePorts ports, DeviceLeases devices, Leases.CreationGuard guard) {
 
   private static final int MAX_DISKS = 4;
   private static final Duration POLL = Duration.ofMillis(250);
@@ -234,6 +236,12 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
   private OpenLease make(Resource resource, LeaseRequest request, CreatePolicy policy, Pause wait)
       throws LeaseException, FileChanging {
     requireNoVersion(request);
+    Optional<String> objection = guard.objectionTo(resource.id());
+    if (objection.isPresent()) {
+      throw ErrorCode.EPERM.fault(
+          "the lease file %s is missing, and is not created again, because %s"
+              .formatted(resource.firstDisk().path(), objection.get()));
+    }
     MemberLockspace member = resource.member();
     Geometry geometry = policy.geometry().orElse(member.geometry());
     BornHeld born =
@@ -339,6 +347,42 @@ record LeaseFiles(EnginePorts ports, DeviceLeases devices) {
         path
             + ": the storage did not answer in time when the lease file was made; whether it will"
             + " still be there is not known. Check the storage and try again");
+  }
+
+  /**
+   * Creates the file of a lease that this host holds, in the version that it holds, unless another
+   * file has the name.
+   *
+   * @return whichever file has the name now, with a {@link PaxosLease#hold} if this call has made
+   *     it
+   */
+  OpenLease putBack(Resource resource, PaxosHold held, CreatePolicy policy, Pause wait)
+      throws LeaseException {
+    MemberLockspace member = resource.member();
+    NewFile file =
+        new NewFile(
+            held.geometry().alignSize(),
+            BornHeld.again(held, member.member()).pieces(),
+            policy.permissions(),
+            policy.uid(),
+            policy.gid());
+    member.checkPath();
+    member.ensureValid();
+    switch (ports.storage().publish(resource.firstDisk().path(), file, member.timing().renewal())) {
+      case Publication.Created created -> {
+        OpenLease open = lease(resource, List.of(created.store()));
+        open.lease().adopt(held);
+        return open;
+      }
+      case Publication.NameTaken _ -> {}
+      case Publication.Failed failed -> throw failed.error().toLeaseException();
+      case Publication.Unknown unknown -> {
+        while (unknown.underWay().getAsBoolean() && wait.sleep(POLL)) {
+          // A file that appeared after the release would name this host as its owner for good.
+        }
+      }
+    }
+    return open(resource);
   }
 
   // ---- a file that was created late ----

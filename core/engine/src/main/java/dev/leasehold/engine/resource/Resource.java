@@ -65,7 +65,7 @@ final class Resource {
   enum DiskUse {
     /** No task has taken the disks. */
     NONE,
-    /** It writes a holder note, on which no lease depends. */
+    /** It writes a holder note, on which no lease depends, or only checks the file's name. */
     HOLDER_NOTE,
     /** It does any other work, and may write a leader record. */
     LEASE
@@ -426,6 +426,18 @@ final class Resource {
       require("abandoned", ResourceState.ACQUIRING);
       tokens.clear();
       state = ResourceState.RELEASING;
+      changed.add(id());
+    }
+  }
+
+  /**
+   * Records that the lease is now held in another file. The caller has taken the disks, so a
+   * release or a conversion that has begun meanwhile finds the new file.
+   */
+  void restored(OpenLease file, PaxosHold held) {
+    synchronized (lock) {
+      open = file;
+      hold = held;
       changed.add(id());
     }
   }

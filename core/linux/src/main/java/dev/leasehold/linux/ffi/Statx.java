@@ -13,7 +13,7 @@ public final class Statx {
   private static final int AT_EMPTY_PATH = 0x1000;
 
   private static final int STATX_BASIC_STATS = 0x7FF;
-  private static final int STATX_MODE_UID_GID = 0x1A;
+  private static final int STATX_MODE_UID_GID_INO = 0x11A;
   private static final int STATX_DIOALIGN = 0x2000;
 
   private static final int SIZE = 256;
@@ -45,12 +45,16 @@ public final class Statx {
   }
 
   /**
-   * Has the kernel fetch the owner and the mode of a file from its server. It asks for no times,
-   * for which NFS would first flush the file.
+   * Has the kernel fetch the owner, the mode and the inode number of a file from its server. It
+   * asks for no times, for which NFS would first flush the file.
+   *
+   * @return the inode number without its highest bit, or the negative errno
    */
-  public static void refreshPermissions(String path) {
-    int _ =
-        callInt("statx", AT_FDCWD, path, Freshness.FRESH.flag, STATX_MODE_UID_GID, struct(SIZE));
+  public static long refresh(String path) {
+    ByteBuffer out = struct(SIZE);
+    int result =
+        callInt("statx", AT_FDCWD, path, Freshness.FRESH.flag, STATX_MODE_UID_GID_INO, out);
+    return result < 0 ? result : out.getLong(32) & Long.MAX_VALUE;
   }
 
   /**

@@ -84,7 +84,7 @@ class DrainRuns {
           lab.keepPage("a", "drain");
           assertThat(virsh(lab, "b", "desc web --config")).contains("pending-change");
           assertThat(virsh(lab, "b", "list --autostart --name")).contains("web");
-          assertThat(virsh(lab, "a", "list --all --autostart --name")).doesNotContain("web");
+          assertThat(virsh(lab, "a", "list --all --name")).doesNotContain("web");
           assertThat(virsh(lab, "b", "list --transient --name").strip()).isEqualTo("brief");
 
           assertThat(foretold(lab, "a", "--cold", "--to", "labb").succeeded().output())
@@ -94,6 +94,8 @@ class DrainRuns {
           lab.on("b", "grep", "-q", "boot order", VARIABLES).succeeded();
           assertThat(virsh(lab, "b", "snapshot-list snap --name").strip()).isEqualTo("one");
           awaitMoved(lab, "b", "snap", "cold");
+          assertThat(virsh(lab, "a", "list --all --name").strip()).isEqualTo("slow");
+          lab.on("a", "grep", "-q", "boot order", VARIABLES).succeeded();
 
           reboot(lab, "shutdown");
           for (String host : List.of("a", "b")) {
@@ -136,11 +138,12 @@ class DrainRuns {
                   .formatted(LibvirtLab.IMAGES));
           startWithoutRecord(lab, "bare", "");
           startWithoutRecord(lab, "bare-iso", cd(""));
-          List<String> staying = List.of("backup", "bare-iso", "copy", "scratch");
+          List<String> staying = List.of("backup", "bare-iso", "copy", "renamed", "scratch");
           List<String> pids = pids(lab, staying);
 
           assertThat(foretold(lab, "a").failed().output())
-              .contains("guest renamed migrated to labb", "guest optional migrated to labb")
+              .containsPattern("guest renamed stays: .* has its name or its UUID")
+              .contains("guest optional migrated to labb")
               .contains("guest iso stays: host labb lacks a CD")
               .contains("guest backup stays: a backup of it is under way")
               .contains("guest copy stays: a block job")
@@ -151,7 +154,7 @@ class DrainRuns {
               .containsPattern("guest bare-iso stays: .* is not on shared storage");
           assertThat(running(lab, "a")).isEqualTo(staying);
           assertThat(pids(lab, staying)).isEqualTo(pids);
-          assertThat(running(lab, "b")).containsExactly("bare", "iso", "optional", "renamed");
+          assertThat(running(lab, "b")).containsExactly("bare", "iso", "optional");
 
           virsh(lab, "a", "domjobabort backup; blockjob copy vda --abort");
           assertThat(foretold(lab, "a").failed().output())
@@ -306,11 +309,11 @@ class DrainRuns {
         "the migration has begun",
         () -> lab.virsh("a", "domjobinfo slow").output().contains("Data processed"));
     lab.keepPage("b", "migration");
-    assertThat(drain(lab, "a").failed().output()).contains("another \"leasehold drain\" runs");
+    assertThat(drain(lab, "a").failed().output()).contains("another \"leasehold drain\" or");
     lab.sh("a", "kill $(cat /run/drain.pid)"); // A shell makes its background jobs ignore SIGINT.
     await("the drain has ended", () -> lab.sh("a", "cat /run/drain.out").contains("NOT empty"));
     assertThat(lab.sh("a", "cat /run/drain.out"))
-        .contains("guest slow stays: the drain was interrupted");
+        .contains("guest slow stays: the command was interrupted");
     assertThat(running(lab, "a")).containsExactly("slow");
     lab.destroy("a", "slow");
   }
@@ -370,16 +373,12 @@ class DrainRuns {
 
           // The memory that laba has saved is stale now.
           lab.run("boot", "a").succeeded();
-          lab.destroy("b", "web");
-          await(
-              "the restore is refused",
-              () ->
-                  lab.start("a", "web").failed().output().contains("virsh start --force-boot web"));
-          lab.startSoon("b", "web");
+          await("laba undefines web", () -> !virsh(lab, "a", "list --all --name").contains("web"));
           await("laba takes web", () -> drain(lab, "b", "--dry-run").code() == 0);
           drain(lab, "b").succeeded();
           drain(lab, "b", "--end").succeeded();
-          assertThat(virsh(lab, "a", "dominfo web")).containsPattern("Managed save: +yes");
+          // That memory was put aside, and is not restored even if somebody puts it back.
+          lab.sh("a", "cd /var/lib/libvirt/qemu/save; mv web.save.left-* web.save");
           virsh(lab, "a", "desc web --config pending-change");
           reboot(lab, "shutdown");
           awaitState(lab, "a", "running (booted)");

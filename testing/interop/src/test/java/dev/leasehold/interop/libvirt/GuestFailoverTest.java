@@ -210,6 +210,10 @@ class GuestFailoverTest {
                 .noneMatch(line -> line.contains("DOWN") && !line.contains("guest linked")));
 
     lab.destroy("b", "snap");
+    // With another time, this definition counts as an administrator's, so host a keeps it.
+    lab.sh(
+        "b",
+        "touch -r %1$s -d '-1 second' %1$s".formatted(lab.file("a", "/etc/libvirt/qemu/snap.xml")));
     lab.run("boot", "a").succeeded();
     assertThat(running(lab, "a")).isEmpty();
     lab.awaitLog(
@@ -219,6 +223,10 @@ class GuestFailoverTest {
     assertThat(running(lab, "b")).containsExactly("held", "net", "saved");
     assertThat(lab.leasehold("a", "who", "snap").output())
         .contains("it has been on host labb since");
+    lab.awaitLog("a", "guest held has moved to host labb, so its definition here was put aside");
+    assertThat(virsh(lab, "a", "list --all --name"))
+        .contains("snap", "asleep", "off")
+        .doesNotContain("held");
 
     // A snapshot at its new home: the definition here has the image below.
     String newest = older.replace(".raw", ".2");

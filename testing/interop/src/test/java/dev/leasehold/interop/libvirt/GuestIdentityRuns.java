@@ -206,13 +206,13 @@ class GuestIdentityRuns {
         });
   }
 
-  /** The drain leaves a definition with the old name on host a. */
+  /** The drain leaves no definition on host a, whose old name would prevent the failover. */
   private static void drainAndRename() {
     cluster.startOnA("drained");
     cluster.awaitState("drained", "running");
     lab.leasehold("a", "drain").succeeded();
     lab.leasehold("a", "drain", "--end").succeeded();
-    assertThat(virsh("a", "list --all --name")).contains("drained");
+    assertThat(virsh("a", "list --all --name")).doesNotContain("drained");
     virsh("b", "destroy drained; domrename drained renamed");
     lab.startSoon("b", "renamed");
     cluster.awaitState("renamed", "running");

@@ -46,7 +46,7 @@ class HangingStartRuns {
       lab.sh("a", "rm /run/hang");
 
       cluster.await("a", "a refusal", () -> lab.log("a").contains("web was forgotten while"));
-      cluster.await("a", "the end of the start", () -> lab.state("a", "web").equals("shut off"));
+      cluster.await("a", "the end of the start", () -> lab.sh("a", "virsh list --name").isEmpty());
       assertThat(lab.leasehold("b", "guests", "web").output())
           .as("the failed restart has not brought the record back")
           .contains("guest web was forgotten with --forget");
@@ -66,8 +66,14 @@ class HangingStartRuns {
 
       lab.sh("a", "rm /run/hang");
 
-      cluster.await("a", "a refusal", () -> lab.log("a").contains("guest web since it was lost"));
-      cluster.await("a", "the end of the start", () -> lab.state("a", "web").equals("shut off"));
+      cluster.await(
+          "a",
+          "a refusal",
+          () ->
+              lab.log("a")
+                  .matches(
+                      "(?s).*guest web (since it was lost|on this host is just being removed).*"));
+      cluster.await("a", "the end of the start", () -> lab.sh("a", "virsh list --name").isEmpty());
       assertThat(cluster.processes("web")).isEmpty();
     }
   }
@@ -85,7 +91,7 @@ class HangingStartRuns {
 
       cluster.awaitEvent("b", "guest_restarted", "web");
       lab.sh("a", "rm /run/hang");
-      cluster.await("a", "the end of the start", () -> lab.state("a", "web").equals("shut off"));
+      cluster.await("a", "the end of the start", () -> lab.sh("a", "virsh list --name").isEmpty());
       cluster.awaitState("web", "running");
       assertThat(cluster.processes("web")).containsExactly("b");
       assertThat(cluster.events("a", "web")).doesNotContain("guest_restarted");

@@ -138,6 +138,8 @@ class HighAvailabilityTest {
 
     runsOnlyOn("b", "a");
     assertThat(problems(status("a"))).contains("host_drained");
+    assertThat(lab.sh("a", "virsh list --all --name")).isEmpty();
+    assertThat(lab.file("a", VARIABLES)).exists();
     assertThat(bootsInUefiVariables("b")).as("a migration boots nothing").isEqualTo(boots);
     hasAllThatItWrote("b");
     // A boot changes the UEFI variables, so that those which stay on host a are stale.

@@ -25,6 +25,8 @@ public final class ProcessTable {
   /** Creates an empty table. */
   public ProcessTable(Scheduler scheduler) {
     this.scheduler = scheduler;
+    // Pids repeat after a boot, but hardly ever together with their start times.
+    this.starts = scheduler.now() / 1_000_000;
   }
 
   /** Starts a process. */

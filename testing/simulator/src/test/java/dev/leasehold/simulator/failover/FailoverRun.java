@@ -6,6 +6,7 @@ import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.guests.record.FirmwareKind;
 import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestStore.Kept;
+import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.simulator.disk.DiskFaults;
 import dev.leasehold.simulator.kernel.Dice;
@@ -22,9 +23,9 @@ import java.util.stream.Stream;
 
 /**
  * A {@link World} of two to four hosts that a seed drives. An administrator starts, stops,
- * migrates, redefines and forgets guests, the guests change their firmware state, QEMU crashes,
- * daemons are restarted, and hosts lose their power, their storage, or stand still. Then all faults
- * end, except that one host may stay dead.
+ * migrates, backs up, redefines and forgets guests, and removes their lease files; the guests
+ * change their firmware state, QEMU crashes, daemons are restarted, and hosts lose their power,
+ * their storage, or stand still. Then all faults end, except that one host may stay dead.
  */
 public final class FailoverRun implements World.Driver {
   private static final long MILLI = World.MILLI;
@@ -211,8 +212,22 @@ public final class FailoverRun implements World.Driver {
   private void command(Vm guest) {
     Optional<SimDaemon> somewhere = dice.pick(hosts).daemon();
     Optional<Qemu> running = guest.running();
-    int choice = dice.below(11);
-    if (choice == 0) {
+    int choice = dice.below(13);
+    if (choice == 11) {
+      HoldMode mode = dice.chance(0.7) ? HoldMode.SHARED : HoldMode.EXCLUSIVE;
+      Duration time = Duration.ofSeconds(dice.between(1, 30));
+      somewhere.ifPresent(
+          it ->
+              byHand(
+                  it,
+                  guest,
+                  "leasehold run " + mode,
+                  () -> it.libvirt().useDisk(guest, mode, time)));
+    } else if (choice == 12 && guest.isRecordedAsRunning()) {
+      running.orElseThrow().host().say("the lease files of " + guest + " are removed");
+      guest.losesLeaseFiles();
+      somewhere.ifPresent(daemon -> startByHand(daemon, guest));
+    } else if (choice == 0) {
       Instant until = world.now().plusSeconds(dice.between(10, 200));
       world
           .records()
@@ -303,20 +318,29 @@ public final class FailoverRun implements World.Driver {
     }
     // A guest that is started wrongly would be started within this time.
     pass((int) timing.hostDead(0).toSeconds() + 100);
-    for (int second = 0; second < RECOVERY_SECONDS && missing().isPresent(); second += 20) {
+    for (int second = 0;
+        second < RECOVERY_SECONDS
+            && (missing().isPresent()
+                || guests.stream().anyMatch(it -> it.hostWithLeftover().isPresent()));
+        second += 20) {
       pass(20);
     }
     missing().ifPresent(guest -> scheduler.fail("stays-down", guest.describe()));
     for (Vm guest : guests) {
+      guest
+          .hostWithLeftover()
+          .ifPresent(host -> scheduler.fail("leftover", guest + " is defined on " + host));
       world.count(
           guest.isDown()
-              ? "end: down, " + excuse(guest).orElse("without an excuse")
+              ? "end: down, " + excuse(guest).orElse("with an alarm")
               : "end: as it should be");
     }
   }
 
   private Optional<Vm> missing() {
-    return guests.stream().filter(guest -> guest.isDown() && excuse(guest).isEmpty()).findFirst();
+    return guests.stream()
+        .filter(guest -> guest.isDown() && !guest.awaitsPerson() && excuse(guest).isEmpty())
+        .findFirst();
   }
 
   private Optional<String> excuse(Vm guest) {

@@ -8,8 +8,8 @@ import dev.leasehold.guests.record.FirmwareKind;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestRecord.RecordedLease;
+import dev.leasehold.guests.record.RunId;
 import dev.leasehold.simulator.host.SimProcess;
-import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -21,7 +21,7 @@ final class Qemu {
   private final SimProcess process;
   private final SimDaemon daemon;
   private final HolderId holder;
-  private final Instant createdAt;
+  private final Optional<HostFiles.Defined> defined;
   private Phase phase;
   private List<RecordedLease> leases = List.of();
   private Optional<Halt> halt = Optional.empty();
@@ -47,15 +47,14 @@ final class Qemu {
       SimDefinition definition,
       SimProcess process,
       HolderId holder,
-      Phase phase,
-      Instant createdAt) {
+      Phase phase) {
     this.host = host;
     this.definition = definition;
     this.process = process;
     this.daemon = host.daemon().orElseThrow();
     this.holder = holder;
     this.phase = phase;
-    this.createdAt = createdAt;
+    this.defined = host.files().defined(definition.guest().uuid());
     process.whenStopped(() -> wasToldToStop = true);
   }
 
@@ -126,11 +125,18 @@ final class Qemu {
     return isRecorded;
   }
 
+  /** The persistent definition that the host had when this process was made. */
+  Optional<HostFiles.Defined> defined() {
+    return defined;
+  }
+
+  RunId id() {
+    return new RunId(process.id().pid(), process.id().startTicks());
+  }
+
   /** Whether a record is about this process. */
   boolean isOf(GuestRecord record) {
-    return record.isOf(host.machine(), process.id().pid())
-        && (!record.run().noted().isBefore(createdAt)
-            || (isRecorded && record.leases().equals(leases)));
+    return record.isOf(host.machine(), id());
   }
 
   /** Whether the guest's CPUs have run in this process, and no other process has taken over. */
@@ -158,7 +164,8 @@ final class Qemu {
   void startCpus(Vm.Start how) {
     hasStartedUnrecorded =
         guest().stored().filter(this::isOf).isEmpty()
-            && leases.stream().allMatch(it -> it.additional().isPresent());
+            && (leases.stream().allMatch(it -> it.additional().isPresent())
+                || guest().stored().flatMap(it -> it.guest().unfit()).isPresent());
     inMemoryOnly = Optional.empty();
     phase = Phase.STARTING;
     guest().beginsToRun(this, how);

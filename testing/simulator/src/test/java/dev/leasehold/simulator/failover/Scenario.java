@@ -7,11 +7,13 @@ import dev.leasehold.guests.control.FirmwareChoice;
 import dev.leasehold.guests.control.GuestReason;
 import dev.leasehold.guests.control.GuestScheduler;
 import dev.leasehold.guests.libvirt.Halt;
+import dev.leasehold.guests.record.Definition;
 import dev.leasehold.guests.record.FirmwareKind;
 import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestRecord.Run;
 import dev.leasehold.guests.record.GuestStore.Kept;
 import dev.leasehold.guests.record.Policy;
+import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.simulator.disk.DiskFaults;
@@ -29,6 +31,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
@@ -140,6 +143,7 @@ public final class Scenario implements World.Driver {
       case "host" -> addHost(rest.getFirst(), rest);
       case "guest" -> addGuest(rest);
       case "wait" -> world.pass(Long.parseLong(rest.getFirst()) * World.SECOND);
+      case "defined" -> rest.forEach(this::listDefinitions);
       case "check" -> check(rest);
       default -> {
         Stream.of(line.split("; ")).forEach(this::command);
@@ -266,6 +270,14 @@ public final class Scenario implements World.Driver {
     }
   }
 
+  private void listDefinitions(String name) {
+    UUID guest = definition(name).guest().uuid();
+    heard.add(
+        name
+            + " is defined on "
+            + world.hosts().stream().filter(it -> it.files().defined(guest).isPresent()).toList());
+  }
+
   // ---- the commands ----
 
   private void command(String text) {
@@ -294,6 +306,7 @@ public final class Scenario implements World.Driver {
       case "disk hangs" -> guest.traits().add(Vm.Trait.HANGING_DISK);
       case "disk answers" -> guest.traits().remove(Vm.Trait.HANGING_DISK);
       case "firmware files become unreadable" -> guest.traits().add(Vm.Trait.UNREADABLE_FIRMWARE);
+      case "lease files are removed" -> guest.losesLeaseFiles();
       case "record is damaged" -> world.records().damage(guest.uuid());
       case "record is removed" -> world.records().remove(guest.uuid());
       default -> throw new IllegalArgumentException("a guest cannot: " + what);
@@ -323,6 +336,7 @@ public final class Scenario implements World.Driver {
       case "libvirt forgets why guests end" -> faults.get().add(SimLibvirt.Fault.FORGETS);
       case "libvirt refuses starts" -> faults.get().add(SimLibvirt.Fault.REFUSES_STARTS);
       case "libvirt fails starts late" -> faults.get().add(SimLibvirt.Fault.FAILS_STARTS_LATE);
+      case "libvirt fails starts" -> faults.get().add(SimLibvirt.Fault.FAILS_STARTS);
       case "libvirt delays starts" -> faults.get().add(SimLibvirt.Fault.DELAYS_STARTS);
       case "libvirt works" -> faults.get().clear();
       case "loses its firmware files" -> world.guests().forEach(host.files()::removeFirmware);
@@ -407,6 +421,8 @@ public final class Scenario implements World.Driver {
     } else if (command.equals("drain")) {
       records.change(host.machine(), it -> it.withDrained(!operands.contains("--end")));
       guest.ifPresent(it -> announceColdMove(it, operands.getLast()));
+    } else if (command.equals("migrate")) {
+      fetch(guest.orElseThrow(), host);
     } else if (command.equals("run")) {
       await(
           host,
@@ -414,10 +430,29 @@ public final class Scenario implements World.Driver {
               host.daemon()
                   .orElseThrow()
                   .libvirt()
-                  .useDisk(guest.orElseThrow().disks().getFirst()));
+                  .useDisk(
+                      guest.orElseThrow(),
+                      operands.contains("shared") ? HoldMode.SHARED : HoldMode.EXCLUSIVE,
+                      Duration.ofSeconds(number(operands, "for").orElse(1L))));
     } else {
       throw new IllegalArgumentException("leasehold cannot: " + command + " " + operands);
     }
+  }
+
+  /** Does what {@code leasehold migrate} does for a stopped guest. */
+  private void fetch(Vm guest, FailoverHost host) {
+    Kept kept = world.records().kept(guest.uuid()).orElseThrow();
+    host.files().define(SimArchive.of(kept.archive(), world).defined().orElseThrow());
+    if (kept.record().guest().autostart()) {
+      host.files().setAutostart(guest.uuid());
+    }
+    Definition.Local local = host.files().find(guest.uuid(), guest.toString()).orElseThrow();
+    guest.isTakenFrom(kept.record());
+    world
+        .records()
+        .put(
+            new Kept(
+                kept.record().fetchedBy(host.machine(), host.toString(), local), kept.archive()));
   }
 
   /** Does what {@code drain --cold} does before it shuts a guest down. */

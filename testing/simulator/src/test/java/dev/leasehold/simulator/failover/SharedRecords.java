@@ -284,7 +284,7 @@ final class SharedRecords implements GuestRecords {
             record.starter().map(Member::toString).orElse("none"),
             record
                 .firmware()
-                .map(it -> it.host() + " pid " + it.pid() + (it.isFinal() ? " final" : ""))
+                .map(it -> it.host() + " pid " + it.run().pid() + (it.isFinal() ? " final" : ""))
                 .orElse("none"));
   }
 }

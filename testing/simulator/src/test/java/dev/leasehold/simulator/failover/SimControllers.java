@@ -202,6 +202,7 @@ final class SimControllers implements Ports.Site {
     SimProcess process = daemon.processes().start("claim", SimProcess.Temper.MEEK);
     claims.add(process);
     guest.claimed(1);
+    guest.isTakenFrom(record);
     Ports.Claim claim =
         () -> {
           guest.claimed(-1);

@@ -17,6 +17,7 @@ import dev.leasehold.engine.LossReason;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.guests.control.StartGate;
 import dev.leasehold.guests.control.StoreLoss;
+import dev.leasehold.guests.leases.LeaseFileWatch;
 import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.lease.DeltaRecords;
 import dev.leasehold.lease.FencedHost;
@@ -147,7 +148,25 @@ final class SimDaemon {
           });
     }
     controllers.start();
+    manager.leases().guardCreation(lease -> controllers.scheduler().objectionToCreating(lease));
+    spawn("lease files", this::watchLeaseFiles);
     spawn("autostart", libvirt::autostartAll);
+  }
+
+  private void watchLeaseFiles() {
+    LeaseFileWatch files = new LeaseFileWatch(manager, SimLibvirt.CREATION);
+    while (!group.dead()) {
+      tasks.sleep(LeaseFileWatch.INTERVAL);
+      for (LeaseFileWatch.Loss loss : files.poll()) {
+        if (loss.fault().isEmpty()) {
+          world.count("lease file: put back");
+          host.tell("event lease_restored: " + loss.lease().diskPath().orElseThrow());
+          loss.lease().holders().stream()
+              .flatMap(it -> libvirt.processOf(it.holder()).stream())
+              .forEach(libvirt::writeLastWriter);
+        }
+      }
+    }
   }
 
   /** Keeps the losses of stores as the daemon's journal does. */

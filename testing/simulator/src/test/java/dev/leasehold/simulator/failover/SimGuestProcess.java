@@ -12,6 +12,7 @@ import dev.leasehold.guests.record.GuestRecord.RecordedLease;
 import dev.leasehold.guests.record.GuestRecord.Traits;
 import dev.leasehold.guests.record.GuestStore.Kept;
 import dev.leasehold.guests.record.PathLinks;
+import dev.leasehold.guests.record.RunId;
 import dev.leasehold.guests.record.Unfit;
 import java.time.Instant;
 import java.util.EnumMap;
@@ -38,6 +39,11 @@ record SimGuestProcess(
   @Override
   public Guest guest() {
     return qemu.named();
+  }
+
+  @Override
+  public RunId id() {
+    return qemu.id();
   }
 
   @Override

@@ -17,9 +17,11 @@ import dev.leasehold.guests.leases.Guest;
 import dev.leasehold.guests.libvirt.GuestWatch;
 import dev.leasehold.guests.libvirt.Halt;
 import dev.leasehold.guests.libvirt.LibvirtException;
+import dev.leasehold.guests.record.Definition;
 import dev.leasehold.guests.record.FirmwareKind;
 import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestStore.Kept;
+import dev.leasehold.guests.record.RunId;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.LeaseException;
@@ -74,6 +76,8 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     /** libvirt has forgotten why processes have ended. */
     FORGETS,
     REFUSES_STARTS,
+    /** A start fails after it has got its leases, because QEMU cannot be executed. */
+    FAILS_STARTS,
     /** A start fails after it has got its leases, and after the guest's record was replaced. */
     FAILS_STARTS_LATE,
     /** A start hangs before it has a process, and continues when this fault ends. */
@@ -144,24 +148,29 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
 
   /**
    * Takes the lease of a disk for a moment, as {@code leasehold run} does for a repair of its
-   * image.
+   * image, or in shared mode for a backup.
    */
-  void useDisk(Vm.Disk disk) throws LeaseException {
+  void useDisk(Vm guest, HoldMode mode, Duration time) throws LeaseException {
+    Vm.Disk disk = guest.disks().getFirst();
+    guest.isAskedFor();
     SimProcess process = daemon.processes().start("repair", SimProcess.Temper.MEEK);
     HolderId holder =
         daemon
             .manager()
             .leases()
             .register(process.id().pid(), Lifetime.PROCESS, HolderLabel.command("repair"));
-    AcquireResult _ =
+    AcquireResult result =
         daemon
             .manager()
             .leases()
             .acquire(
                 holder,
                 new AcquireRequest(
-                    List.of(LeaseRequest.of(disk.lease(), HoldMode.EXCLUSIVE)),
-                    AcquireOptions.DEFAULT));
+                    List.of(LeaseRequest.of(disk.lease(), mode)), AcquireOptions.DEFAULT));
+    if (result instanceof AcquireResult.Granted) {
+      daemon.tasks().sleep(time);
+      guest.wasUsed(mode);
+    }
     process.end();
   }
 
@@ -182,6 +191,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     boolean isSuspended = source.phase() == Qemu.Phase.SUSPENDED;
 
     source.enter(Qemu.Phase.LEAVING);
+    guest.isTakenInHand();
     from.spawn("hand-over", () -> from.manager().leases().releaseAll(source.holder()));
     world.driver().ambush(source.host(), guest);
     try {
@@ -238,6 +248,11 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
           daemon.gateWithHa(qemu, gate -> gate.starts(guest, SimGuestProcess.of(world, qemu)));
           acquire(qemu, AcquireOptions.DEFAULT);
           daemon.gateWithHa(qemu, gate -> gate.beforeExec(guest, SimGuestProcess.of(world, qemu)));
+          daemon.tasks().sleep(Duration.ofMillis(50));
+          if (faults.contains(Fault.FAILS_STARTS) || world.driver().failsToStart()) {
+            throw new IOException("QEMU has failed");
+          }
+          definition.guest().isAboutToRun(how);
           writeLastWriter(qemu);
           finishStart(qemu, how);
           if (isChosen
@@ -271,7 +286,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
                 process.id().pid(),
                 Lifetime.PROCESS,
                 HolderLabel.guest(definition.name(), Optional.of(guest.uuid())));
-    Qemu qemu = new Qemu(host, definition, process, holder, phase, world.now());
+    Qemu qemu = new Qemu(host, definition, process, holder, phase);
     processes.add(qemu);
     process.whenItEnds(() -> hasExited(qemu));
     world.driver().ambush(host, guest);
@@ -318,11 +333,17 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
   }
 
   /** Names a process as the last writer of its disks. The guest runs even if that fails. */
-  private void writeLastWriter(Qemu qemu) {
+  void writeLastWriter(Qemu qemu) {
     Guest guest = qemu.named();
     LastWriter writer =
         new LastWriter(
-            guest.uuid(), guest.name(), host.toString(), guest.pid(), 0, world.now(), "");
+            guest.uuid(),
+            guest.name(),
+            host.toString(),
+            guest.pid(),
+            qemu.id().startTicks(),
+            world.now(),
+            "");
     for (Vm.Disk disk : qemu.guest().disks()) {
       try {
         daemon.manager().leases().setLastWriter(qemu.holder(), disk.lease().id(), writer);
@@ -405,6 +426,11 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
   }
 
   @Override
+  public RunId idOf(Guest guest) {
+    return find(guest).map(GuestProcess::id).orElse(RunId.ofPid(guest.pid()));
+  }
+
+  @Override
   public void watch(GuestProcess process) {
     Qemu qemu = ((SimGuestProcess) process).qemu();
     if (qemu.process().alive()) {
@@ -476,6 +502,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     }
     if (origin == Origin.OTHER_HOST && archive.defined().isPresent()) {
       host.files().define(archive.defined().get());
+      definition.guest().isDefinedByRestart(host);
       if (lost.record().guest().autostart()) {
         host.files().setAutostart(guest);
       }
@@ -554,5 +581,16 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
   @Override
   public void enableAutostart(UUID guest) {
     host.files().setAutostart(guest);
+  }
+
+  @Override
+  public void undefine(UUID guest, Definition.Local left) throws IOException {
+    world.driver().ambush(host, world.guest(guest));
+    daemon.tasks().sleep(Duration.ofMillis(200));
+    if (host.files().defined(guest).filter(it -> it.written().equals(left.written())).isEmpty()) {
+      throw new IOException("the guest has just been edited here");
+    }
+    world.guest(guest).isUndefinedByDaemon(host);
+    host.files().undefine(guest);
   }
 }

@@ -4,17 +4,19 @@ package dev.leasehold.simulator.failover;
 import dev.leasehold.cluster.LeaseVersion;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.engine.resource.ResourceLocation;
+import dev.leasehold.guests.control.GuestReason;
 import dev.leasehold.guests.record.FirmwareKind;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestStore.Kept;
+import dev.leasehold.lease.HoldMode;
 import dev.leasehold.ondisk.LeaderRecord;
-import dev.leasehold.simulator.disk.SimFile;
 import dev.leasehold.simulator.kernel.Scheduler;
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -30,12 +32,18 @@ import java.util.stream.Collectors;
  *   <li>{@code runs-twice}: the guest never runs in two processes.
  *   <li>{@code was-stopped}: no failover starts a guest that was stopped on purpose, once that stop
  *       has reached the storage (docs/guide/high-availability.md, "What it cannot know").
- *   <li>{@code too-often}: the limit of restarts in an hour holds.
+ *   <li>{@code too-often}: the limit of restarts after crashes holds.
  *   <li>{@code old-firmware}: the guest boots with the UEFI variables and the TPM state that it
  *       wrote last. If the host that has them may have died since, the last recorded state is
  *       enough.
  *   <li>{@code stays-down}: a guest that should run does so in the end, if a host has room for it
- *       and it has no {@link #excuse}.
+ *       and it has no {@link #excuse}. A backup, or a start by hand that fails before the guest has
+ *       run, changes nothing in that.
+ *   <li>{@code was-written}: no failover starts a guest whose disk a command has had for itself.
+ *   <li>{@code lost-definition}: a daemon undefines a guest only on a host that a failover has left
+ *       or tried, and never where the guest runs.
+ *   <li>{@code leftover}: a host that has lost a guest in a failover does not keep its unchanged
+ *       definition.
  * </ul>
  */
 final class Vm {
@@ -112,6 +120,24 @@ final class Vm {
   private Optional<Qemu> withOpenFirmware = Optional.empty();
 
   private boolean hasLostRecord;
+
+  /**
+   * Whether a command has asked for a disk, or a lease file was removed, since the last run began.
+   */
+  private boolean mayHaveLostEvidence;
+
+  /** Whether a command has written to a disk, and nobody has tried to start the guest since. */
+  private boolean wasWritten;
+
+  /** The hosts on which a restart has defined the guest, or whose run was lost. */
+  private final Set<FailoverHost> mayUndefine = new HashSet<>();
+
+  /** The record from which the last restart has begun. */
+  private Optional<GuestRecord> takenFrom = Optional.empty();
+
+  /** The definition that each host was left with in a failover. */
+  private final Map<FailoverHost, HostFiles.Defined> leftovers = new HashMap<>();
+
   private final Set<Qemu> namedAsWriter = new HashSet<>();
 
   Vm(
@@ -306,9 +332,14 @@ final class Vm {
       if (intent == Intent.STOPPED) {
         scheduler.fail("was-stopped", qemu + " is restarted");
       }
+      if (wasWritten) {
+        scheduler.fail("was-written", qemu + " is restarted");
+      }
+      last.filter(old -> !old.host().equals(qemu.host()) && takenFrom.filter(old::isOf).isPresent())
+          .ifPresent(old -> old.defined().ifPresent(it -> leftovers.put(old.host(), it)));
       world.count("restart " + last.map(old -> old.kindOfRestartOn(qemu.host())).orElse("of none"));
       restartedAt.removeIf(at -> scheduler.now() - at >= 3600 * World.SECOND);
-      if (last.filter(old -> old.ending().isMaintenance()).isEmpty()) {
+      if (last.filter(old -> old.ending() == End.CRASHED && !old.hasEndedUnnoticed()).isPresent()) {
         restartedAt.add(scheduler.now());
       }
       // A late write puts an older count of restarts back.
@@ -319,11 +350,15 @@ final class Vm {
     last = Optional.of(qemu);
     intent = Intent.RUNS;
     hasFailedRestart = false;
+    mayHaveLostEvidence = false;
+    wasWritten = false;
+    leftovers.remove(qemu.host());
   }
 
   /** A migration has brought the guest into a process whose CPUs do not start yet. */
   void arrivesSuspended(Qemu qemu) {
     last = Optional.of(qemu);
+    leftovers.remove(qemu.host());
   }
 
   /** A person begins to start or to migrate the guest. */
@@ -331,15 +366,114 @@ final class Vm {
     commands++;
     interventions++;
     intent = intent == Intent.STOPPED ? Intent.OPEN : intent;
+    mayHaveLostEvidence = true;
+    wasWritten = false;
   }
 
-  /** If that has failed, it may have acquired the leases, which ends the wait for a failover. */
   void commandEnds() {
     commands--;
-    intent = running().isPresent() ? intent : Intent.OPEN;
+    mayHaveLostEvidence = true;
   }
 
-  /** A start by hand has acquired the leases, which ends the wait for a failover. */
+  /** A process is about to be recorded, and to run. */
+  void isAboutToRun(Start how) {
+    if (how == Start.BY_HAND) {
+      isTakenInHand();
+    }
+  }
+
+  /** A command asks for a disk. Its lease then no longer shows a stop that the record lacks. */
+  void isAskedFor() {
+    mayHaveLostEvidence = true;
+    if (intent == Intent.STOPPED
+        && stored().filter(it -> it.run().end() == End.ON_PURPOSE).isEmpty()) {
+      intent = Intent.OPEN;
+    }
+  }
+
+  /** A command has had a disk. */
+  void wasUsed(HoldMode mode) {
+    world.count("command: " + mode);
+    mayHaveLostEvidence = true;
+    wasWritten |= mode == HoldMode.EXCLUSIVE && commands == 0 && running().isEmpty();
+  }
+
+  /** A job that tidies old files away removes the guest's leases. */
+  void losesLeaseFiles() {
+    mayHaveLostEvidence = true;
+    disks.stream()
+        .filter(it -> leader(it).isPresent())
+        .forEach(it -> world.disk().remove(it.store().leasePath(it.name())));
+  }
+
+  /**
+   * Whether the guest runs, the storage has the record of that run, and no other start is under
+   * way.
+   */
+  boolean isRecordedAsRunning() {
+    return commands == 0
+        && claims == 0
+        && !world.records().wasSetBack(uuid)
+        && running()
+            .flatMap(qemu -> stored().filter(qemu::isOf))
+            .filter(it -> it.run().end() == End.NONE)
+            .isPresent();
+  }
+
+  /** A restart defines the guest on a host. */
+  void isDefinedByRestart(FailoverHost host) {
+    mayUndefine.add(host);
+  }
+
+  /** A host has begun to restart the guest from this record. */
+  void isTakenFrom(GuestRecord lost) {
+    takenFrom = Optional.of(lost);
+    world.hosts().stream()
+        .filter(it -> it.machine().equals(lost.run().machine()))
+        .forEach(mayUndefine::add);
+  }
+
+  void isUndefinedByDaemon(FailoverHost host) {
+    world.count("leftover: removed");
+    if (!mayUndefine.contains(host) || running().filter(it -> it.host().equals(host)).isPresent()) {
+      world.scheduler().fail("lost-definition", name + " is undefined on " + host);
+    }
+  }
+
+  /**
+   * Returns a live host that still has its leftover, although the guest runs with a definition
+   * elsewhere.
+   */
+  Optional<FailoverHost> hostWithLeftover() {
+    boolean hasSettled =
+        isRecordedAsRunning()
+            && !hasLostRecord
+            && running().flatMap(it -> it.host().files().defined(uuid)).isPresent();
+    return world.hosts().stream()
+        .filter(host -> hasSettled && !host.isDeadForGood())
+        .filter(
+            host ->
+                host.files().defined(uuid).filter(it -> it.equals(leftovers.get(host))).isPresent())
+        .findFirst();
+  }
+
+  /** Whether a daemon reports the guest as down, for a reason that only a person can judge. */
+  boolean awaitsPerson() {
+    Set<GuestReason> doubts = EnumSet.of(GuestReason.TOO_OFTEN, GuestReason.RECORD_UNFIT);
+    if (mayHaveLostEvidence) {
+      doubts.addAll(Set.of(GuestReason.DISKS_USED, GuestReason.DISKS_CHANGING));
+    }
+    return world.hosts().stream()
+        .flatMap(it -> it.daemon().stream())
+        .flatMap(it -> it.controllers().scheduler().status().stream())
+        .anyMatch(
+            it ->
+                it.record().uuid().equals(uuid)
+                    && it.decision().isDown()
+                    && doubts.contains(it.decision().reason()));
+  }
+
+  /** A migration or a start by hand has come so far that its failure counts as a stop. */
   void isTakenInHand() {
     intent = Intent.OPEN;
   }
@@ -352,6 +486,7 @@ final class Vm {
   /** {@code leasehold guests --forget} also resets the count of restarts. */
   void isForgotten() {
     restartedAt.clear();
+    leftovers.clear();
   }
 
   void claimed(int change) {
@@ -400,20 +535,25 @@ final class Vm {
 
   private boolean storageShowsStopOf(Qemu qemu) {
     if (!qemu.isRecorded()) {
-      return disks.stream().allMatch(disk -> leader(disk).isFree());
+      return disks.stream().allMatch(disk -> isFree(disk));
     }
     // Beside a lease that is held in the primary store, a free one elsewhere looks like a loss.
     List<Disk> inPrimary = disks.stream().filter(it -> it.store().identity().isEmpty()).toList();
     Optional<GuestRecord> record = stored().filter(it -> qemu.isOf(it) && !it.tried());
     return record.isPresent()
         && (record.get().run().end() == End.ON_PURPOSE
-            || (inPrimary.isEmpty() ? disks : inPrimary)
-                .stream().anyMatch(it -> leader(it).isFree()));
+            || (inPrimary.isEmpty() ? disks : inPrimary).stream().anyMatch(this::isFree));
   }
 
-  private LeaderRecord leader(Disk disk) {
-    SimFile file = world.disk().find(disk.store().leasePath(disk.name())).orElseThrow();
-    return LeaderRecord.decode(MemorySegment.ofArray(file.sector(0)), 0);
+  private boolean isFree(Disk disk) {
+    return !mayHaveLostEvidence && leader(disk).filter(LeaderRecord::isFree).isPresent();
+  }
+
+  private Optional<LeaderRecord> leader(Disk disk) {
+    return world
+        .disk()
+        .find(disk.store().leasePath(disk.name()))
+        .map(file -> LeaderRecord.decode(MemorySegment.ofArray(file.sector(0)), 0));
   }
 
   /** The record that the storage has now. */
@@ -436,12 +576,6 @@ final class Vm {
       return Optional.of("its record was removed").filter(_ -> hasLostRecord);
     }
     GuestRecord record = stored().orElseThrow();
-    if (record.restarts().size() >= GuestRecord.MOST_RESTARTS) {
-      return Optional.of("restarted too often");
-    }
-    if (!record.guest().unfit().isEmpty()) {
-      return Optional.of("its record was withdrawn");
-    }
     if (!qemu.isOf(record) && hasFailedRestart && !record.tried()) {
       return Optional.of("a start failed, and its host could not put the record back");
     }
@@ -460,7 +594,7 @@ final class Vm {
         .formatted(
             last.orElseThrow(),
             stored().map(SharedRecords::brief).orElse("missing"),
-            disks.stream().map(disk -> LeaseVersion.of(leader(disk)).orElseThrow()).toList());
+            disks.stream().map(disk -> leader(disk).flatMap(LeaseVersion::of)).toList());
   }
 
   @Override

@@ -303,7 +303,17 @@ final class ModelLibvirt implements Libvirt {
   }
 
   @Override
-  public void rename(UUID guest, String name) throws LibvirtException {
+  public void undefine(UUID guest, boolean hasTpm) throws LibvirtException {
+    throw unsupported();
+  }
+
+  @Override
+  public Optional<String> objectionTo(String hardware) {
+    return Optional.empty();
+  }
+
+  @Override
+  public void suspend(UUID guest) throws LibvirtException {
     throw unsupported();
   }
 

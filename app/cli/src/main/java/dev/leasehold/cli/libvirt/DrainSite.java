@@ -1,0 +1,280 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.libvirt;
+
+import dev.leasehold.cli.cluster.Configuration;
+import dev.leasehold.cli.cluster.WritableGuests;
+import dev.leasehold.cli.view.VisibleEffect;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.Terminal;
+import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.disk.OwnDirectory;
+import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.console.hostdaemon.DaemonInquiry;
+import dev.leasehold.console.hostdaemon.DaemonReport;
+import dev.leasehold.guests.domain.DomainStatus;
+import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.guests.host.GuestFiles;
+import dev.leasehold.guests.host.ThisMachine;
+import dev.leasehold.guests.libvirt.LibvirtException;
+import dev.leasehold.guests.libvirt.Virsh;
+import dev.leasehold.guests.maintenance.Drain;
+import dev.leasehold.guests.maintenance.Drain.Tenant;
+import dev.leasehold.guests.maintenance.Mobility;
+import dev.leasehold.guests.placement.FailoverFacts;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestStore;
+import dev.leasehold.linux.Signals;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BiConsumer;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+
+/** Connects a {@link Drain} to this host's libvirt, the guest records and the terminal. */
+final class DrainSite implements Drain.Site {
+
+  private static final int SIGINT = 2;
+
+  private final LeaseholdConfig config;
+  private final ThisMachine machine;
+  private final Terminal terminal;
+  private final Optional<GuestStore> store;
+
+  /** The number of the signal that has interrupted the drain; 0 if there was none. */
+  private final AtomicInteger signal = new AtomicInteger();
+
+  private Predicate<Tenant> isChosen = _ -> true;
+  private BiConsumer<Tenant, String> moved = (_, _) -> {};
+
+  private DrainSite(LeaseholdConfig config, ThisMachine machine, Terminal terminal) {
+    this.config = config;
+    this.machine = machine;
+    this.terminal = terminal;
+    this.store =
+        config.restarts().isOn() ? Optional.of(WritableGuests.of(config)) : Optional.empty();
+  }
+
+  /** Work that moves guests, and returns the command's exit code. */
+  @FunctionalInterface
+  interface Work {
+    int run(DrainSite host) throws IOException, Failure;
+  }
+
+  /** Runs work on this host, and turns its faults into messages. */
+  static int run(Terminal terminal, Work work) throws Failure {
+    if (!OwnDirectory.isRoot()) {
+      throw new Failure(ExitCode.NO_PERMISSION, "only root can move guests\nRun this with sudo.");
+    }
+    LeaseholdConfig config = Configuration.read(Optional.empty()).config();
+    try {
+      ThisMachine machine =
+          ThisMachine.of(StateDirectory.path(), config, HostPorts.system().networkCards());
+      return work.run(new DrainSite(config, machine, terminal));
+    } catch (ClusterKeyException e) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, Reason.of(e), e);
+    } catch (IOException e) {
+      throw new Failure(
+          ExitCode.IO_ERROR,
+          "the command cannot continue: %s\nSee \"leasehold status\", and run this again."
+              .formatted(Reason.of(e)),
+          e);
+    }
+  }
+
+  /** Runs work unless another command is moving guests off this host. */
+  int exclusively(Work work) throws IOException, Failure {
+    Path lock = StateDirectory.path().resolve("failover").resolve("drain.lock");
+    try (FileChannel file =
+        FileChannel.open(
+            lock,
+            Set.of(StandardOpenOption.CREATE, StandardOpenOption.WRITE),
+            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")))) {
+      if (file.tryLock() == null) {
+        throw new Failure(
+            ExitCode.LEASE_BUSY,
+            "another \"leasehold drain\" or \"leasehold migrate\" runs on this host\n"
+                + "Wait for it, or interrupt it.");
+      }
+      return work.run(this);
+    }
+  }
+
+  /**
+   * Prepares the moves of some or all guests. A mistyped target is refused before anything is
+   * changed. The cluster's records cannot tell, because the user may name a host that has no HA.
+   */
+  Drain prepare(Predicate<Tenant> which, Optional<String> target, boolean mayMoveCold)
+      throws Failure {
+    try {
+      if (target.isPresent()) {
+        Virsh.at(config.maintenance().uriOf(target.get())).ping();
+      }
+    } catch (LibvirtException e) {
+      throw new Failure(
+          ExitCode.NO,
+          "libvirt on host %s cannot be reached, so nothing was changed: %s\nCheck the host's name."
+              .formatted(Printable.line(target.orElseThrow()), Printable.line(e.words())),
+          e);
+    }
+    isChosen = which;
+    return new Drain(this, machine.id(), target, mayMoveCold);
+  }
+
+  /**
+   * Moves the guests until that is done or interrupted, and returns the names of those that stay.
+   */
+  List<String> carryOut(Drain drain, BiConsumer<Tenant, String> whenMoved) throws IOException {
+    moved = whenMoved;
+    Signals.handle(this::interrupt);
+    List<String> staying = drain.run();
+    awaitEffect();
+    return staying;
+  }
+
+  int exitCode(List<String> staying) {
+    return isInterrupted()
+        ? ExitCode.SIGNALLED + signal.get()
+        : (staying.isEmpty() ? ExitCode.OK : ExitCode.NO).number();
+  }
+
+  void awaitEffect() {
+    VisibleEffect.await(config.diskLeaseDir(), terminal);
+  }
+
+  LeaseholdConfig config() {
+    return config;
+  }
+
+  ThisMachine machine() {
+    return machine;
+  }
+
+  /** Returns the records of guests; empty in a cluster without HA. */
+  Optional<GuestStore> store() {
+    return store;
+  }
+
+  Optional<GuestRecord> recordOf(UUID guest) throws IOException {
+    return store.isPresent() ? store.get().record(guest) : Optional.empty();
+  }
+
+  DaemonReport daemon() throws IOException {
+    return DaemonInquiry.ask(new LeaseDirectory(config.diskLeaseDir(), false), System.getenv())
+        .joined()
+        .orElseThrow(() -> new IOException("the daemon of this host has not joined the cluster"));
+  }
+
+  private GuestMover moverOf(Tenant guest) {
+    return new GuestMover(guest, machine.id(), config, store, terminal);
+  }
+
+  private Optional<String> noted(Tenant guest, String host, Optional<String> failure) {
+    if (failure.isEmpty()) {
+      moved.accept(guest, host);
+    }
+    return failure;
+  }
+
+  private void interrupt(int number) {
+    if (signal.compareAndSet(0, number)) {
+      terminal.say(
+          "stopping: a migration is aborted, and a cold move is completed first\n"
+              + "A second Ctrl-C ends this command at once, which may leave a guest shut off.");
+    } else if (number == SIGINT) {
+      // Only SIGINT counts as the second signal, because a closed terminal may send SIGHUP twice.
+      Runtime.getRuntime().halt(ExitCode.SIGNALLED + number);
+    }
+  }
+
+  void say(String line) {
+    terminal.print(Printable.line(line) + "\n");
+    terminal.flush();
+  }
+
+  @Override
+  public List<Tenant> guests() {
+    return LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS).stream()
+        .flatMap(name -> GuestFiles.of(name).stream())
+        .map(
+            guest ->
+                new Tenant(
+                    guest.uuid(),
+                    guest.name(),
+                    guest.pid(),
+                    guest.memory(),
+                    guest.status().migrates() || guest.status().is(DomainStatus.Operation.START)))
+        .filter(isChosen)
+        .toList();
+  }
+
+  @Override
+  public Optional<Mobility> mobility(Tenant guest) {
+    return GuestFiles.of(guest.name())
+        .filter(it -> it.pid() == guest.pid())
+        .map(files -> Mobility.of(files, config));
+  }
+
+  @Override
+  public Optional<String> obstacleOn(Tenant guest, String host) {
+    return moverOf(guest).obstacleOn(host);
+  }
+
+  @Override
+  public Optional<FailoverFacts> facts() throws IOException {
+    if (store.isEmpty()) {
+      return Optional.empty();
+    }
+    return Optional.of(FailoverInquiry.facts(store.get(), config, daemon()));
+  }
+
+  @Override
+  public Optional<String> migrate(Tenant guest, String host, BooleanSupplier isCalledOff)
+      throws IOException {
+    return noted(guest, host, moverOf(guest).migrate(host, isCalledOff));
+  }
+
+  @Override
+  public Optional<String> moveCold(
+      Tenant guest, String host, Optional<GuestRecord> record, Drain.LastCheck check)
+      throws IOException {
+    GuestMover mover = moverOf(guest);
+    return noted(
+        guest,
+        host,
+        record.isPresent()
+            ? mover.handOver(record.get(), host, check)
+            : mover.restartOn(host, check));
+  }
+
+  @Override
+  public boolean isInterrupted() {
+    return signal.get() != 0;
+  }
+
+  @Override
+  public void pause(String waitingFor) {
+    terminal.progress("waiting for " + waitingFor);
+    HostPorts.pause().sleep(Duration.ofMillis(500));
+  }
+
+  @Override
+  public void tell(Tenant guest, String outcome) {
+    say("guest " + guest.name() + " " + outcome);
+  }
+}

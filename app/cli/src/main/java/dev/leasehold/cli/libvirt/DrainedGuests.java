@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.libvirt;
+
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordDirectory;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.guests.maintenance.Drain.Tenant;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.UUID;
+import java.util.function.Consumer;
+
+/** The list of the guests that the last drain has moved off this host. It outlasts a reboot. */
+final class DrainedGuests {
+
+  private static final RecordKind KIND = new RecordKind("drained-guest", 1);
+
+  private final Records records;
+
+  /** A guest, and the host to which the drain has moved it. */
+  record Moved(UUID uuid, String name, String host) {}
+
+  DrainedGuests(Path state) {
+    this.records = RecordDirectory.readableByAll(state.resolve("failover/drained"));
+  }
+
+  /** Adds a guest. A full disk must not end the drain, so a failure is only a warning. */
+  void add(Tenant guest, String host, Consumer<String> warn) {
+    String uuid = guest.uuid().toString();
+    try {
+      records.replace(
+          uuid,
+          KIND.encode(new Fields().put("uuid", uuid).put("name", guest.name()).put("host", host)));
+    } catch (IOException e) {
+      warn.accept(
+          "%s cannot be written: %s\nBring guest %s back with \"leasehold migrate\"."
+              .formatted(records.describe(uuid), Reason.of(e), guest.name()));
+    }
+  }
+
+  void clear() throws IOException {
+    for (String name : records.names("")) {
+      records.remove(name);
+    }
+  }
+
+  /** Returns the listed guests, sorted by name, and drops those that are back or were deleted. */
+  List<Moved> stillAway(DrainSite host) throws IOException {
+    List<UUID> here = host.guests().stream().map(Tenant::uuid).toList();
+    List<Moved> away = new ArrayList<>();
+    for (String name : records.names("")) {
+      Fields fields = records.read(name, KIND).orElseGet(Fields::new);
+      Moved guest =
+          new Moved(fields.get("uuid", UUID::fromString), fields.text("name"), fields.text("host"));
+      if (here.contains(guest.uuid())
+          || host.recordOf(guest.uuid())
+              .filter(it -> !it.isListed() || it.run().machine().equals(host.machine().id()))
+              .isPresent()) {
+        records.remove(name);
+      } else {
+        away.add(guest);
+      }
+    }
+    away.sort(Comparator.comparing(Moved::name));
+    return away;
+  }
+}

@@ -1,0 +1,303 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.libvirt;
+
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.args.UsageException;
+import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.guests.domain.Domain;
+import dev.leasehold.guests.host.DefinitionFiles;
+import dev.leasehold.guests.host.Destination;
+import dev.leasehold.guests.host.DiskIdentities;
+import dev.leasehold.guests.host.DiskSuccession;
+import dev.leasehold.guests.host.GuestFiles;
+import dev.leasehold.guests.host.OldDefinitions;
+import dev.leasehold.guests.host.ReplacedFile;
+import dev.leasehold.guests.host.StartPlan;
+import dev.leasehold.guests.libvirt.LibvirtException;
+import dev.leasehold.guests.libvirt.Virsh;
+import dev.leasehold.guests.maintenance.Drain;
+import dev.leasehold.guests.maintenance.Drain.Tenant;
+import dev.leasehold.guests.record.Definition;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestRecord.End;
+import dev.leasehold.guests.record.GuestStore;
+import dev.leasehold.guests.record.GuestStore.Kept;
+import dev.leasehold.guests.record.GuestStore.Offer;
+import dev.leasehold.guests.record.Unfit;
+import dev.leasehold.ondisk.ShellWord;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Moves one guest, wherever it is. Only a running guest's own host knows its jobs and can send it,
+ * and only a stopped guest's new host can check its disks, so the command is forwarded to that
+ * host. Each method returns an exit code.
+ */
+record Relocation(DrainSite host, boolean mayMoveCold, boolean isDryRun) {
+
+  /** This variable is set for a forwarded command, which must not be forwarded again. */
+  private static final String FORWARDED = "LEASEHOLD_FORWARDED";
+
+  private static final int SSH_FAILED = 255;
+
+  /** Matches a libvirt URI that uses ssh. The group is {@code [USER@]HOST[:PORT]}. */
+  private static final Pattern OVER_SSH =
+      Pattern.compile("qemu\\+(?:lib)?ssh2?://(\\w[\\w.@:-]*)/.*");
+
+  /** Moves the guest with a name or a UUID. */
+  int move(String guest, Optional<String> target) throws IOException, Failure {
+    Predicate<Tenant> isMeant = it -> it.name().equals(guest) || it.uuid().toString().equals(guest);
+    if (host.guests().stream().noneMatch(isMeant)) {
+      return move(recordOf(guest), target.orElse(host.machine().name()));
+    }
+    if (target.filter(this::isHere).isPresent()) {
+      return isAlreadyOn(guest, target.get());
+    }
+    if (target.isEmpty() && host.store().isEmpty()) {
+      throw new UsageException(
+          "HA is not set up, so Leasehold cannot choose a host\nName the HOST.");
+    }
+    Drain drain = host.prepare(isMeant, target, mayMoveCold);
+    return isDryRun
+        ? host.exitCode(drain.dryRun())
+        : host.exclusively(_ -> host.exitCode(host.carryOut(drain, (_, _) -> {})));
+  }
+
+  private int move(GuestRecord record, String target) throws IOException, Failure {
+    String name = record.guest().name();
+    boolean runs = host.facts().orElseThrow().running().stream().anyMatch(record::isOfSameRun);
+    // A host that was reinstalled has its old name, but not its old definitions.
+    if (isHere(target)
+        ? record.run().machine().equals(host.machine().id())
+        : target.equalsIgnoreCase(record.run().host())) {
+      return isAlreadyOn(name, target);
+    }
+    if (runs || !isHere(target)) {
+      return forward(runs ? record.run().host() : target, record.uuid(), name, target);
+    }
+    return fetch(record);
+  }
+
+  int bringBack(DrainedGuests.Moved guest) throws IOException, Failure {
+    Optional<GuestRecord> record = host.recordOf(guest.uuid());
+    String here = host.machine().name();
+    return record.isPresent()
+        ? move(record.get(), here)
+        : forward(guest.host(), guest.uuid(), guest.name(), here);
+  }
+
+  private boolean isHere(String name) {
+    return host.machine().name().equalsIgnoreCase(name);
+  }
+
+  private int isAlreadyOn(String guest, String target) {
+    host.say("guest %s is on %s already".formatted(guest, target));
+    return ExitCode.OK.number();
+  }
+
+  private GuestRecord recordOf(String guest) throws IOException, Failure {
+    List<GuestRecord> all = host.store().isPresent() ? host.store().get().records() : List.of();
+    List<GuestRecord> found =
+        all.stream().filter(it -> it.isListed() && it.isCalled(guest)).toList();
+    if (found.isEmpty()) {
+      throw new Failure(
+          ExitCode.NO_INPUT,
+          "guest %s does not run on this host, and has no record\nSee \"leasehold guests\", or run this on the guest's host."
+              .formatted(Printable.line(guest)));
+    }
+    if (found.size() > 1) {
+      throw new UsageException(
+          "several guests are called %s; name one by its UUID: %s"
+              .formatted(Printable.line(guest), found.stream().map(GuestRecord::uuid).toList()));
+    }
+    return found.getFirst();
+  }
+
+  // ---- on another host ----
+
+  /** Runs the command on a host whose name comes from the user or from a sealed record. */
+  private int forward(String other, UUID guest, String name, String target)
+      throws IOException, Failure {
+    String command =
+        "leasehold migrate " + (mayMoveCold ? "--cold " : "") + (isDryRun ? "--dry-run " : "");
+    Matcher uri = OVER_SSH.matcher(host.config().maintenance().uriOf(other));
+    if (uri.matches() && System.getenv(FORWARDED) == null) {
+      int code =
+          new ProcessBuilder(
+                  "ssh",
+                  "-n",
+                  "-T",
+                  "-x",
+                  "-oConnectTimeout=10",
+                  "ssh://" + uri.group(1),
+                  "env " + FORWARDED + "=1 " + command + guest + " " + ShellWord.of(target))
+              .inheritIO()
+              .start()
+              .onExit()
+              .join()
+              .exitValue();
+      if (code != SSH_FAILED) {
+        return code;
+      }
+    }
+    throw new Failure(
+        ExitCode.NO,
+        "host %s must move guest %s, and is not reached by ssh\nRun this there: %s%s %s"
+            .formatted(
+                Printable.line(other),
+                Printable.line(name),
+                command,
+                ShellWord.of(name),
+                ShellWord.of(target)));
+  }
+
+  // ---- a stopped guest ----
+
+  /** Defines a stopped guest here, and makes this host its last one. */
+  private int fetch(GuestRecord record) throws IOException, Failure {
+    GuestStore store = host.store().orElseThrow();
+    String name = record.guest().name();
+    Kept kept = unchanged(record);
+    Optional<String> xml = StartPlan.persistentIn(kept.archive());
+    Optional<String> obstacle = whyNotStopped(record).or(() -> obstacleHere(record, xml));
+    if (obstacle.isPresent()) {
+      host.say("guest %s stays on %s: %s".formatted(name, record.run().host(), obstacle.get()));
+      return ExitCode.NO.number();
+    }
+    if (!isDryRun) {
+      Definition.Local defined = define(kept, xml.orElseThrow());
+      store.keep(
+          record.fetchedBy(host.machine().id(), host.machine().name(), defined),
+          unchanged(record).archive());
+      host.awaitEffect();
+    }
+    host.say(
+        "guest %s %s from %s to %s, and was not started"
+            .formatted(
+                name,
+                isDryRun ? "would move" : "moved",
+                record.run().host(),
+                host.machine().name()));
+    return ExitCode.OK.number();
+  }
+
+  private Kept unchanged(GuestRecord record) throws IOException {
+    return host.store()
+        .orElseThrow()
+        .kept(record.uuid())
+        .filter(it -> it.record().equals(record))
+        .orElseThrow(
+            () ->
+                new IOException(
+                    "the record of guest "
+                        + record.guest().name()
+                        + " has just changed, or is damaged"));
+  }
+
+  private Optional<String> whyNotStopped(GuestRecord record) throws IOException {
+    Set<Report.Guest.State> down = Set.of(Report.Guest.State.STOPPED, Report.Guest.State.FAILED);
+    boolean isDown =
+        record.run().end() == End.ON_PURPOSE
+            || (record.starter().isEmpty()
+                && record.run().halt().isEmpty()
+                && host.daemon().report().stream()
+                    .flatMap(it -> it.guests().stream())
+                    .anyMatch(
+                        it ->
+                            it.uuid().equals(Optional.of(record.uuid()))
+                                && down.contains(it.state())));
+    if (isDown
+        && Set.of(End.NONE, End.STORE_LOST).contains(record.run().end())
+        && !record.run().watchdog()
+        && !record.tried()
+        && !hasEnded(record.run())) {
+      return Optional.of(
+          "that host has no watchdog, so the guest may still run there. Once its power is off:"
+              + " leasehold retire --force "
+              + ShellWord.of(record.run().host()));
+    }
+    if (!isDown) {
+      return Optional.of("it may still run, or is about to be restarted; see \"leasehold guests\"");
+    }
+    boolean isHostUp = liveOfferOf(record.run()).isPresent();
+    try {
+      return isHostUp
+              && Virsh.at(host.config().maintenance().uriOf(record.run().host()))
+                  .hasSavedMemory(record.uuid())
+          ? Optional.of("it has saved memory there; start it there, and then migrate it")
+          : Optional.empty();
+    } catch (LibvirtException e) {
+      return Optional.empty(); // That host keeps any saved memory for 30 days.
+    }
+  }
+
+  private Optional<Offer> liveOfferOf(GuestRecord.Run run) throws IOException {
+    return host.facts().orElseThrow().liveOffers().stream()
+        .filter(it -> it.machine().equals(run.machine()))
+        .findFirst();
+  }
+
+  /** Whether the host of a lost run has released its host id, or has joined anew. */
+  private boolean hasEnded(GuestRecord.Run run) throws IOException {
+    return liveOfferOf(run).filter(it -> !it.member().equals(run.member())).isPresent()
+        || Optional.ofNullable(host.daemon().hosts().get(run.member().hostId()))
+            .filter(it -> it.timestamp() == 0)
+            .isPresent();
+  }
+
+  private Optional<String> obstacleHere(GuestRecord record, Optional<String> xml) {
+    Optional<Domain> domain =
+        xml.flatMap(it -> GuestFiles.parse(it.getBytes(StandardCharsets.UTF_8)));
+    if (domain.isEmpty()) {
+      return Optional.of(
+          "it ran there without a persistent definition; to define it here: leasehold guests %s --xml | virsh define /dev/stdin"
+              .formatted(ShellWord.of(record.guest().name())));
+    }
+    if (record.run().end() != End.ON_PURPOSE && !record.isWhole()) {
+      return Optional.of("it was lost while its disks were changing; see \"leasehold why\"");
+    }
+    return record
+        .guest()
+        .unfit()
+        .map(Unfit::words)
+        .or(
+            () ->
+                Optional.of("it has " + record.guest().bound())
+                    .filter(_ -> !record.guest().bound().isEmpty()))
+        .or(() -> new DiskSuccession(record).refusal(record.guest().name(), domain.get()))
+        .or(
+            () ->
+                new DiskIdentities(Path.of(host.config().diskLeaseDir()))
+                    .refusal(record.withDisksOf(domain.get()), domain.get(), false));
+  }
+
+  private Definition.Local define(Kept kept, String xml) throws IOException {
+    GuestRecord record = kept.record();
+    String name = record.guest().name();
+    Virsh libvirt = Virsh.at(host.config().libvirtUri());
+    Destination here = new Destination(libvirt);
+    Destination.activateVolumes(record);
+    here.refreshPools(xml);
+    new OldDefinitions(libvirt, StateDirectory.path())
+        .keepBeforeReplacing(name)
+        .map(ReplacedFile::words)
+        .ifPresent(host::say);
+    libvirt.define(xml);
+    // A guest whose failover was held back gets its autostart when a person has started it.
+    libvirt.setAutostart(record.uuid(), record.guest().autostart() && !record.wantsFailover());
+    here.listSnapshots(kept).ifPresent(host::say);
+    return DefinitionFiles.read(record.uuid(), name)
+        .orElseThrow(() -> new IOException("libvirt has not written " + GuestFiles.defined(name)));
+  }
+}

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.failover;
+
+import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.ProblemText;
+import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.events.EventName;
+import dev.leasehold.guests.RunningGuest;
+import dev.leasehold.guests.domain.DirectoryScan;
+import dev.leasehold.guests.domain.StatusFile;
+import dev.leasehold.guests.host.QemuUser;
+import dev.leasehold.linux.Account;
+import dev.leasehold.linux.FileRights;
+import dev.leasehold.linux.ImageProbe;
+import dev.leasehold.ondisk.ShellWord;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+
+/**
+ * Raises an alarm for each image that was removed or replaced under its QEMU on this host, and for
+ * each shared image that its QEMU may no longer write. The usual cause of the latter is a libvirt
+ * on the guest's former host that cleans up late, and gives the image back to root. A file server
+ * checks permissions at each write, so the guest then gets I/O errors.
+ *
+ * <p>One platform thread polls, and any thread may ask for the problems.
+ */
+final class ImageAlarms {
+  private final DirectoryScan<List<RunningGuest>> guests;
+  private final EventLog events;
+  private volatile List<Problem> problems = List.of();
+
+  /** The inode number of each image, as it was when its QEMU was first seen with it. */
+  private final Map<Image, Long> inodes = new HashMap<>();
+
+  private record Image(String guest, int pid, String path) {}
+
+  /**
+   * @param directory where libvirt keeps the status files of running guests
+   */
+  ImageAlarms(Path directory, EventLog events) {
+    Map<String, StatusFile> files = new HashMap<>();
+    this.guests = new DirectoryScan<>(directory, () -> RunningGuest.allWriters(directory, files));
+    this.events = events;
+  }
+
+  List<Problem> problems() {
+    return problems;
+  }
+
+  /**
+   * Checks whether each QEMU may still write its images, and records an event when an alarm begins
+   * or ends. Blocks while the storage of an image hangs.
+   */
+  void poll() {
+    List<Problem> before = problems;
+    problems = find();
+    for (Problem problem : before) {
+      if (!problems.contains(problem)) {
+        String words =
+            "guest %s has its image %s again, or no longer uses it"
+                .formatted(problem.get(Field.GUEST), problem.get(Field.FILE));
+        tell(EventName.IMAGE_ACCESSIBLE, problem, words);
+      }
+    }
+    for (Problem problem : problems) {
+      if (!before.contains(problem)) {
+        boolean isDenied = problem.kind() == ProblemKind.IMAGE_DENIED;
+        tell(
+            isDenied ? EventName.IMAGE_DENIED : EventName.IMAGE_REMOVED,
+            problem,
+            ProblemText.sentence(problem));
+      }
+    }
+  }
+
+  private List<Problem> find() {
+    List<Image> images =
+        guests.current().stream()
+            .flatMap(it -> it.disks().stream().map(disk -> new Image(it.name(), it.pid(), disk)))
+            .filter(it -> it.path().startsWith("/") && !it.path().startsWith("/dev/"))
+            .toList();
+    inodes.keySet().retainAll(Set.copyOf(images));
+    List<Problem> found = new ArrayList<>();
+    for (Image image : images) {
+      FileRights.ofProcess(image.pid())
+          .flatMap(
+              user ->
+                  isRemoved(image, user)
+                      ? Optional.of(ProblemKind.IMAGE_REMOVED.problem())
+                      : denial(image, user))
+          .map(it -> it.with(Field.GUEST, image.guest()).with(Field.FILE, image.path()))
+          .ifPresent(found::add);
+    }
+    return found;
+  }
+
+  private boolean isRemoved(Image image, FileRights user) {
+    long inode = ImageProbe.inodeOf(image.path(), user);
+    if (inode < 0) {
+      // A local file that was never seen may lie in the host's /tmp, which the daemon cannot see.
+      return inode == ImageProbe.MISSING
+          && (inodes.containsKey(image)
+              || Sharing.ofFile(image.path().substring(0, image.path().lastIndexOf('/') + 1))
+                  == Sharing.SHARED);
+    }
+    // The disk may have been detached, replaced and attached again since the last poll.
+    if (inodes.getOrDefault(image, inode) != inode && !ImageProbe.isOpenIn(image.pid(), inode)) {
+      return true;
+    }
+    inodes.put(image, inode);
+    return false;
+  }
+
+  private static Optional<Problem> denial(Image image, FileRights user) {
+    return Optional.of(image.path())
+        .filter(disk -> ImageProbe.isDenied(disk, user))
+        // A local file stays writable through an open descriptor.
+        .filter(disk -> Sharing.ofFile(disk) != Sharing.LOCAL)
+        // QEMU's user can forge the status file, and must not get any other file by our advice.
+        .filter(disk -> new QemuUser(user.uid()).of(image.pid()).hasWritable(disk))
+        .map(disk -> "chown -h " + Account.name(user.uid()) + " " + ShellWord.of(disk))
+        .map(remedy -> ProblemKind.IMAGE_DENIED.problem().with(Field.REMEDY, remedy));
+  }
+
+  private void tell(EventName name, Problem problem, String words) {
+    Map<String, Object> facts = new TreeMap<>();
+    facts.put("guest", problem.get(Field.GUEST));
+    facts.put("file", problem.get(Field.FILE));
+    events.add(name, FailoverService.LOCKSPACE, facts, words);
+  }
+}

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.interop.libvirt;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.guests.libvirt.Virsh;
+import dev.leasehold.testkit.NeedsRoot;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+/**
+ * A guest's definition moves with the guest, and neither a removed file nor a hotplug lets a second
+ * guest keep writing to its disks (decision 0100). One guest goes through all scenes, with real
+ * libvirt.
+ */
+@NeedsRoot
+class OneHostPerGuestTest {
+  private static final String CONF =
+      "restart_guests = 'all'\nrestart_reserve = 0\nio_timeout = 5\n";
+  private static final String IMAGE = LibvirtLab.IMAGES + "/web.qcow2";
+  private static final String VOLUME =
+      "<disk type='volume'><driver type='qcow2' cache='none'/><source pool='default'"
+          + " volume='web.qcow2'/><target dev='vda'/></disk>";
+
+  private HaCluster cluster;
+  private LibvirtLab lab;
+
+  @Test
+  void aGuestHasOneDefinitionAndItsDisksHaveOneWriter() throws Exception {
+    LibvirtLab.require("qemu-nbd");
+    try (LibvirtLab hosts = LibvirtLab.up(Map.of("CONF_LINES", CONF))) {
+      lab = hosts;
+      cluster = new HaCluster(lab, List.of("a", "b"));
+      lab.explained(
+          () -> {
+            libvirtJudgesHardwareAndDefinesNothing();
+            startTheGuestOnANewVolume();
+            itsLeaseFileIsRemoved();
+            itsImageIsRenamed();
+            itMigratesWithItsDefinition();
+            itIsStoppedAndFetched();
+            itGetsTheNetworkDiskOfAnotherGuest();
+          });
+    }
+  }
+
+  private void libvirtJudgesHardwareAndDefinesNothing() throws IOException {
+    Virsh libvirt =
+        Virsh.at("qemu+unix:///system?socket=" + lab.file("b", "/run/libvirt/libvirt-sock"));
+    String hardware =
+        """
+        <domain type='qemu'><memory>65536</memory><os><type arch='x86_64' machine='pc'>hvm</type></os>
+          <devices><emulator>/var/lib/libvirt/qemu-lab</emulator><watchdog model='%s'/></devices>
+        </domain>
+        """;
+    assertThat(libvirt.objectionTo(hardware.formatted("ib700"))).isEmpty();
+    assertThat(libvirt.objectionTo(hardware.formatted("newfangled")).orElseThrow())
+        .contains("newfangled");
+    assertThat(definedOn("b")).isEmpty();
+  }
+
+  private void startTheGuestOnANewVolume() throws IOException {
+    lab.allowDrains();
+    lab.shareNewKey();
+    String pool = "virsh pool-create-as default dir --target " + LibvirtLab.IMAGES;
+    lab.sh("b", pool);
+    lab.sh(
+        "a",
+        "qemu-img convert -O qcow2 %s %s; chmod 666 %2$s; %s"
+            .formatted(lab.disk("web.raw"), IMAGE, pool));
+    lab.define(Map.of("LEASE_XML", VOLUME), "a", "web");
+    lab.sh("a", "virsh autostart web; virsh start web");
+    cluster.awaitState("web", "running");
+  }
+
+  /** The holder's daemon is stopped at first, so that only the record can refuse the rival. */
+  private void itsLeaseFileIsRemoved() {
+    lab.define("b", "rival", IMAGE);
+    lab.run("stop-svc", "a", "virtlockd", "STOP").succeeded();
+    lab.sh("b", "rm " + LibvirtLab.LEASES + "/" + "[0-9a-f]".repeat(32));
+    assertThat(lab.start("b", "rival").failed().output())
+        .contains("guest web on host laba may still hold it");
+
+    lab.run("stop-svc", "a", "virtlockd", "CONT").succeeded();
+    lab.awaitEvent("a", "lease_restored");
+    assertThat(lab.start("b", "rival").failed().output()).contains("is in use by", "laba");
+    assertThat(lab.state("a", "web")).isEqualTo("running");
+    lab.sh("b", "virsh undefine rival");
+  }
+
+  private void itMigratesWithItsDefinition() {
+    lab.sh("a", "virsh checkpoint-create-as web full; virsh checkpoint-create-as web daily");
+    lab.virsh("b", "vol-path --pool default web.qcow2").failed();
+
+    assertThat(lab.leasehold("a", "migrate", "web").succeeded().output())
+        .contains("guest web migrated to labb")
+        .doesNotContain("stays defined");
+    assertThat(definedOn("a")).isEmpty();
+    assertThat(copyOn("a", "web.xml")).contains("web.qcow2");
+    assertThat(copyOn("a", "web.checkpoints")).contains("full", "daily");
+    assertThat(lab.sh("b", "virsh list --autostart --name")).isEqualTo("web");
+    assertThat(lab.sh("b", "virsh checkpoint-parent web daily")).isEqualTo("full");
+  }
+
+  private void itIsStoppedAndFetched() {
+    lab.destroy("b", "web");
+    cluster.awaitState("web", "stopped");
+
+    assertThat(lab.leasehold("a", "migrate", "web").succeeded().output())
+        .contains("guest web moved from labb to laba");
+    assertThat(lab.sh("a", "virsh list --inactive --autostart --name")).isEqualTo("web");
+    lab.awaitLog("b", "guest web has moved to host laba, so its definition here was put aside");
+    assertThat(definedOn("b")).isEmpty();
+    assertThat(copyOn("b", "web.xml")).contains("web.qcow2");
+    lab.start("a", "web").succeeded();
+  }
+
+  private void itsImageIsRenamed() {
+    LibvirtLab.pause(5000); // The daemon misses a local image only if an earlier poll has seen it.
+    lab.on("b", "mv", IMAGE, IMAGE + ".old").succeeded();
+    assertThat(cluster.awaitEvent("a", "image_removed", "web")).contains(IMAGE);
+    lab.on("b", "mv", IMAGE + ".old", IMAGE).succeeded();
+  }
+
+  private void itGetsTheNetworkDiskOfAnotherGuest() {
+    Path socket = lab.image("nbd");
+    lab.sh(
+        "b",
+        "qemu-nbd --fork -t -e 4 -f raw -k %s %s; chmod 666 %1$s"
+            .formatted(socket, lab.disk("net.raw")));
+    String disk =
+        "<disk type='network'><source protocol='nbd' name=''><host transport='unix' socket='%s'/></source><target dev='vdb'/></disk>"
+            .formatted(socket);
+    lab.define(Map.of("LEASE_XML", disk), "b", "owner");
+    lab.start("b", "owner").succeeded();
+
+    lab.sh("a", "virsh attach-device web --live /dev/stdin <<END\n" + disk + "\nEND");
+    lab.awaitLog("a", "was paused, because another guest writes to one of its disks");
+    assertThat(lab.state("a", "web")).isEqualTo("paused");
+    assertThat(lab.state("b", "owner")).isEqualTo("running");
+  }
+
+  private String definedOn(String host) {
+    return lab.sh(host, "virsh list --all --name");
+  }
+
+  private String copyOn(String host, String name) {
+    return lab.sh(host, "cat /var/lib/leasehold/guests/replaced/" + name + ".*");
+  }
+}
