@@ -50,6 +50,7 @@ import java.util.function.Predicate;
 final class DrainSite implements Drain.Site {
 
   private static final int SIGINT = 2;
+  private static final int MAX_INQUIRIES = 6;
 
   private final LeaseholdConfig config;
   private final ThisMachine machine;
@@ -174,10 +175,19 @@ final class DrainSite implements Drain.Site {
     return store.isPresent() ? store.get().record(guest) : Optional.empty();
   }
 
+  /**
+   * Asks this host's daemon, several times if need be, because a host that moves guests is busy.
+   */
   DaemonReport daemon() throws IOException {
-    return DaemonInquiry.ask(new LeaseDirectory(config.diskLeaseDir(), false), System.getenv())
-        .joined()
-        .orElseThrow(() -> new IOException("the daemon of this host has not joined the cluster"));
+    LeaseDirectory leases = new LeaseDirectory(config.diskLeaseDir(), false);
+    for (int tries = 0; tries < MAX_INQUIRIES; tries++) {
+      Optional<DaemonReport> report = DaemonInquiry.ask(leases, System.getenv()).joined();
+      if (report.isPresent()) {
+        return report.get();
+      }
+      pause("the daemon of this host");
+    }
+    throw new IOException("the daemon of this host does not answer, or has not joined the cluster");
   }
 
   private GuestMover moverOf(Tenant guest) {

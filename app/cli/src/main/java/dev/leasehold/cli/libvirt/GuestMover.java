@@ -445,8 +445,7 @@ final class GuestMover {
       return;
     }
     Virsh there = Virsh.at(config.maintenance().uriOf(host));
-    // libvirt refuses this call for a transient guest, so it proves that the guest is defined
-    // there.
+    // libvirt refuses this call for a transient guest, so it proves the definition there.
     Optional<String> obstacle =
         failureOf(() -> there.setAutostart(uuid, defined.get().hasAutostart()))
             .map(it -> "its autostart setting has not moved: " + it);
