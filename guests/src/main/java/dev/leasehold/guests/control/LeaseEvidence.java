@@ -165,7 +165,8 @@ public record LeaseEvidence(
     boolean hasLostPrimary = stillHeld.stream().anyMatch(it -> it.additional().isEmpty());
     List<RecordedLease> untouched = new ArrayList<>();
     boolean inUse = false;
-    boolean isSettled = false;
+    boolean hasRun = false;
+    boolean hasReleasedAll = !states.isEmpty();
     boolean wasUsedElsewhere = false;
     for (Map.Entry<RecordedLease, Reading> found : states.entrySet()) {
       RecordedLease lease = found.getKey();
@@ -196,8 +197,9 @@ public record LeaseEvidence(
                   || isAbandoned
                   || isStarters
                   || use == LaterUse.HARMLESS);
-      isSettled |=
-          !isUntouched && ((isRecordedVersion && !mayBeFree) || use == LaterUse.GUEST_HAS_RUN);
+      hasRun |= use == LaterUse.GUEST_HAS_RUN;
+      // One free lease proves no stop: a failed start or a lost store can have released it.
+      hasReleasedAll &= isRecordedVersion && !mayBeFree;
       if (isUntouched) {
         untouched.add(lease.with(newest.lver(), Optional.empty()));
       }
@@ -217,7 +219,9 @@ public record LeaseEvidence(
         inUse,
         !stillHeld.isEmpty(),
         wasUsedElsewhere,
-        isSettled && untouched.isEmpty() && states.size() == record.leases().size());
+        (hasRun || hasReleasedAll)
+            && untouched.isEmpty()
+            && states.size() == record.leases().size());
   }
 
   /** Whether all leases of a record are untouched. */

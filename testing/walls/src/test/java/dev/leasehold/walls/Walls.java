@@ -180,6 +180,7 @@ final class Walls {
           "Basics", // verify-storage tests whether the storage can rename
           "InheritedLock", // gives a new file its name once it is locked; lies below "cluster"
           "LostJournal", // sets an unreadable journal aside
+          "OldDefinitions", // sets the stale saved memory of a guest aside
           "Reaper", // claims the file of a dead run
           "RunDirectory", // sets the files of other users aside
           "FirmwareFile"); // sets the file aside that a failover replaces

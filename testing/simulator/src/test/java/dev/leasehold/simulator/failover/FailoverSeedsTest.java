@@ -64,6 +64,12 @@ class FailoverSeedsTest {
   }
 
   @Test
+  void oneFreeLeaseOfTwoDoesNotCountAsAStop() {
+    assertThat(FailoverRun.play(6341, false).violation()).as("after a lost store").isEmpty();
+    assertThat(FailoverRun.play(6601, false).violation()).as("after a failed start").isEmpty();
+  }
+
+  @Test
   void aSeedAlwaysPlaysTheSame() {
     assertThat(FailoverRun.play(FIRST, true)).isEqualTo(FailoverRun.play(FIRST, true));
   }

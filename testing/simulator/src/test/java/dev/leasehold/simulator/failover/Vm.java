@@ -372,7 +372,7 @@ final class Vm {
 
   void commandEnds() {
     commands--;
-    mayHaveLostEvidence = true;
+    mayHaveLostEvidence |= running().isEmpty();
   }
 
   /** A process is about to be recorded, and to run. */

@@ -52,10 +52,14 @@ final class Mutants {
             .patch(
                 "guests",
                 "control.LeaseEvidence",
-                "(mayBeFree && newest.lver() == lease.lver())",
-                "newest.lver() == lease.lver()")
+                "(mayBeFree && isRecordedVersion)",
+                "isRecordedVersion")
             .inScenario("failover/a-guest-is-stopped-just-before-the-power-fails.txt")
             .causing("was-stopped"),
+        Mutant.of("guests: restarts are not counted")
+            .patch("guests", "placement.Veto", "< GuestRecord.MOST_RESTARTS", "< Integer.MAX_VALUE")
+            .inScenario("crashes/a-guest-crashes-too-often.txt")
+            .causing("too-often"),
         Mutant.of("guests: a host without a watchdog counts as fenced")
             .patch(
                 "guests",
@@ -106,20 +110,23 @@ final class Mutants {
                 "control.RestartRules",
                 "&& !host.isOver(downtime.since(), rebootWait)",
                 "")
+            .from(101)
+            .within(500)
             .causing("stays-down"),
         Mutant.of("guests: a lease that the starter has acquired counts as used")
-            .from(4)
-            .patch("guests", "control.LeaseEvidence", "|| isStarters", "")
+            .from(33)
+            .patch(
+                "guests",
+                "control.LeaseEvidence",
+                "if (isUntouched) {",
+                "if (isUntouched && !isStarters) {")
             .within(500)
             .causing("stays-down"),
         Mutant.of("guests: an unfinished ballot is not counted")
             .patch("guests", "control.LeaseEvidence", "if (record.tried()) {", "if (false) {")
-            .from(208)
+            .from(1189)
             .within(1000)
-            .causing("stays-down"),
-        Mutant.of("guests: restarts are not counted")
-            .patch("guests", "placement.Veto", "< GuestRecord.MOST_RESTARTS", "< Integer.MAX_VALUE")
-            .causing("too-often"));
+            .causing("stays-down"));
   }
 
   private static List<Mutant> ofLeases() {
@@ -430,7 +437,7 @@ final class Mutants {
             .causing("liveness"),
         Mutant.of("lease files are made where the lockspace's file is gone")
             .patch("engine", "resource.LeaseFiles", "resource.member().ensureNamed();", "")
-            .patch("engine", "resource.LeaseFiles", "member.checkPath();", "")
+            .patch("engine", "resource.LeaseFiles", ".path(); member.checkPath();", ".path();")
             .patch(
                 "engine",
                 "resource.LeaseAcquirer",
