@@ -460,7 +460,8 @@ final class Vm {
   /** Whether a daemon reports the guest as down, for a reason that only a person can judge. */
   boolean awaitsPerson() {
     Set<GuestReason> doubts = EnumSet.of(GuestReason.TOO_OFTEN, GuestReason.RECORD_UNFIT);
-    if (mayHaveLostEvidence) {
+    // A late write can replace the record that explained the leases of a failed restart.
+    if (mayHaveLostEvidence || world.records().wasSetBack(uuid)) {
       doubts.addAll(Set.of(GuestReason.DISKS_USED, GuestReason.DISKS_CHANGING));
     }
     return world.hosts().stream()
