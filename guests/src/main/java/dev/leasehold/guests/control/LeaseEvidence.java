@@ -61,7 +61,9 @@ public record LeaseEvidence(
     UNKNOWN,
     /** Another guest has used the disk, or a command has had it for itself. */
     OTHER_WRITER,
+    /** Only shared holders have had the lease, or starts of this guest that never ran. */
     HARMLESS,
+    /** A later process of this guest has run on the disk. */
     GUEST_HAS_RUN
   }
 
@@ -182,7 +184,8 @@ public record LeaseEvidence(
               && lastHost != record.ownerOf(lease).hostId()
               && store.filter(it -> it.me().hostId() == lastHost).isEmpty();
       boolean mayBeFree = isExplained || (hasLostPrimary && lease.additional().isPresent());
-      // A lease whose file was removed counts its versions anew, so the owner must agree too.
+      // A lease file that was removed and created again starts at version 1. So the same version
+      // stands for the recorded run only if the lease also has the recorded owner.
       boolean isRecordedVersion =
           newest.lver() == lease.lver()
               && (record.tried() || newest.owner().equals(record.ownerOf(lease)));

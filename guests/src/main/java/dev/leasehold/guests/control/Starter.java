@@ -85,7 +85,8 @@ final class Starter {
     } catch (IOException e) {
       // The present versions are recorded, so that a later one is not attributed to this attempt.
       LeaseEvidence after = LeaseEvidence.read(begun, hosts, ports.cluster());
-      // The attempt has defined the guest here, and another host may start it.
+      // The failed restart may have defined the guest on this host. That definition is noted as a
+      // leftover, so that it is removed if another host starts the guest.
       Leftovers leftovers =
           definitionOf(lost)
               .filter(_ -> !hasOwnDefinition)

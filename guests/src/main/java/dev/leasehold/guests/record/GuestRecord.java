@@ -204,7 +204,7 @@ public record GuestRecord(
       return id.pid();
     }
 
-    /** A run that is not halted, and whose start time is not known. */
+    /** Creates a run that is not halted, without the start time of the guest's QEMU process. */
     public Run(
         String machine,
         String host,

@@ -49,7 +49,7 @@ final class DrainedGuests {
     }
   }
 
-  /** Returns the listed guests, sorted by name, and drops those that are back or were deleted. */
+  /** Returns the guests that a drain has moved and that still live elsewhere, sorted by name. */
   List<Moved> stillAway(DrainSite host) throws IOException {
     List<UUID> here = host.guests().stream().map(Tenant::uuid).toList();
     List<Moved> away = new ArrayList<>();

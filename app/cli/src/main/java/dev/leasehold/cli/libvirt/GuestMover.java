@@ -445,7 +445,8 @@ final class GuestMover {
       return;
     }
     Virsh there = Virsh.at(config.maintenance().uriOf(host));
-    // libvirt refuses this call for a transient guest, so it proves the definition there.
+    // libvirt refuses to set autostart for a transient guest. So if this call succeeds, the new
+    // host has a persistent definition of the guest.
     Optional<String> obstacle =
         failureOf(() -> there.setAutostart(uuid, defined.get().hasAutostart()))
             .map(it -> "its autostart setting has not moved: " + it);
@@ -477,7 +478,8 @@ final class GuestMover {
 
   private Optional<String> undefine(Definition.Local left) {
     try {
-      // While the record names this host, the guest would count as deleted without its definition.
+      // The daemon takes a guest for deleted if the host in its record does not define it. So the
+      // definition here must stay until the guest's record names the new host.
       if (!await(
           "the new record of " + name,
           RECORDED,

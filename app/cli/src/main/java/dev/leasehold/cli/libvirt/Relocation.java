@@ -55,7 +55,7 @@ record Relocation(DrainSite host, boolean mayMoveCold, boolean isDryRun) {
   private static final Pattern OVER_SSH =
       Pattern.compile("qemu\\+(?:lib)?ssh2?://(\\w[\\w.@:-]*)/.*");
 
-  /** Moves the guest with a name or a UUID. */
+  /** Moves one guest, given by its name or its UUID, and returns the command's exit code. */
   int move(String guest, Optional<String> target) throws IOException, Failure {
     Predicate<Tenant> isMeant = it -> it.name().equals(guest) || it.uuid().toString().equals(guest);
     if (host.guests().stream().noneMatch(isMeant)) {
@@ -164,7 +164,7 @@ record Relocation(DrainSite host, boolean mayMoveCold, boolean isDryRun) {
 
   // ---- a stopped guest ----
 
-  /** Defines a stopped guest here, and makes this host its last one. */
+  /** Defines a stopped guest on this host, and names this host in the guest's record. */
   private int fetch(GuestRecord record) throws IOException, Failure {
     GuestStore store = host.store().orElseThrow();
     String name = record.guest().name();
