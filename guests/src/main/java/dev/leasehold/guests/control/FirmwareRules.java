@@ -3,7 +3,6 @@ package dev.leasehold.guests.control;
 
 import dev.leasehold.guests.record.FirmwareKind;
 import dev.leasehold.guests.record.FirmwareVersion;
-import dev.leasehold.guests.record.RunId;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.ShellWord;
@@ -88,9 +87,8 @@ record FirmwareRules(
 
   /** Whether a process has run after the run that has written a version of the firmware state. */
   static boolean isLater(LastWriter writer, FirmwareVersion version) {
-    boolean isSame =
-        writer.hostName().equals(version.host()) && RunId.of(writer).matches(version.run());
-    return !isSame && writer.since().isAfter(version.since());
+    return !version.run().isWriter(version.host(), writer)
+        && writer.since().isAfter(version.since());
   }
 
   /** Whether this host's file has the newest state. */

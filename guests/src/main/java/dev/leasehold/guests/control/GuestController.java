@@ -494,6 +494,10 @@ final class GuestController {
                 it ->
                     switch (it) {
                       case INTENDED -> GuestNote.Cause.ON_PURPOSE;
+                      case START_FAILED ->
+                          runs.isRescue(open.orElseThrow().run())
+                              ? GuestNote.Cause.CRASHED
+                              : GuestNote.Cause.ON_PURPOSE;
                       case CRASHED -> GuestNote.Cause.CRASHED;
                       case UNKNOWN -> GuestNote.Cause.UNKNOWN;
                     });

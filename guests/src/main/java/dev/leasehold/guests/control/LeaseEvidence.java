@@ -9,7 +9,6 @@ import dev.leasehold.cluster.StoreWatch;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestRecord.RecordedLease;
-import dev.leasehold.guests.record.RunId;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.LastWriter;
 import java.io.IOException;
@@ -131,8 +130,7 @@ public record LeaseEvidence(
     if (writer.isEmpty() || newest.lver() <= lease.lver()) {
       return LaterUse.UNKNOWN;
     }
-    if (!writer.get().hostName().equals(record.run().host())
-        || !RunId.of(writer.get()).matches(record.run().id())) {
+    if (!record.run().id().isWriter(record.run().host(), writer.get())) {
       // A restart that fails at the last moment has made itself the last writer, too.
       return !record.tried() && writer.get().since().isAfter(record.run().noted())
           ? LaterUse.GUEST_HAS_RUN
@@ -206,11 +204,10 @@ public record LeaseEvidence(
       if (isUntouched) {
         untouched.add(lease.with(newest.lver(), Optional.empty()));
       }
-      // Another host's ballot can complete the acquisition of a restart that has failed here. Then
+      // Another host's ballot can complete the acquisition of a start that has failed here. Then
       // nobody has the lease, and only this host can acquire it.
       boolean isLeftToThisHost =
-          record.tried()
-              && isUntouched
+          (isUntouched ? record.tried() : use == LaterUse.UNKNOWN && newest.lver() > lease.lver())
               && store.filter(it -> it.me().equals(newest.owner())).isPresent();
       inUse |= mayBeHeld && state.ballot().isEmpty() && !isLeftToThisHost;
       inUse |=

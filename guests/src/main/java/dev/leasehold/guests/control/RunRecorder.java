@@ -15,6 +15,7 @@ import dev.leasehold.guests.record.GuestRecord.Run;
 import dev.leasehold.guests.record.GuestRecord.Traits;
 import dev.leasehold.guests.record.GuestRecords;
 import dev.leasehold.guests.record.PathLinks;
+import dev.leasehold.guests.record.RunId;
 import dev.leasehold.guests.record.Unfit;
 import dev.leasehold.lease.Member;
 import dev.leasehold.storage.Reason;
@@ -49,6 +50,7 @@ final class RunRecorder {
   private volatile Optional<Packing> packing = Optional.empty();
   private volatile Optional<Compared> compared = Optional.empty();
   private volatile Optional<String> fault = Optional.empty();
+  private volatile Optional<RunId> rescue = Optional.empty();
 
   /** A process whose start this daemon has checked, and the symbolic links that it started with. */
   private record Birth(int pid, List<PathLinks> links) {}
@@ -108,6 +110,14 @@ final class RunRecorder {
 
   boolean wasBornHere(int pid) {
     return birth.filter(it -> it.pid() == pid).isPresent();
+  }
+
+  /**
+   * Whether a process is the start by hand of a lost guest, and has replaced that guest's record,
+   * but was not seen to run. If that start fails, the guest is still to be restarted.
+   */
+  boolean isRescue(RunId process) {
+    return rescue.filter(process::matches).isPresent();
   }
 
   /** Returns the last record that this daemon has written of any process of the guest. */
@@ -301,6 +311,11 @@ final class RunRecorder {
             "its process has none of the disks of its persistent definition open; if the guest is"
                 + " transient, give it such a definition with \"virsh define\"");
         return stored;
+      }
+      if (!process.isStarting() || process.migrates() || ledger.note().restart().isPresent()) {
+        rescue = Optional.empty();
+      } else if (own.isEmpty() && stored.filter(GuestRecord::wantsFailover).isPresent()) {
+        rescue = Optional.of(process.id());
       }
       Traits traits = describe();
       boolean isWanted =

@@ -291,8 +291,7 @@ public final class StartGate {
           .judge()) {
         case FirmwareRules.Start start -> {
           // If the guest has only just ended on this host, its last firmware state may be only in
-          // the
-          // files that are held open. "--firmware recorded" asks for the record's state instead.
+          // the files that are held open. "--firmware recorded" asks for the record's state.
           GuestArchive newest =
               kept.isPresent() && choice.isEmpty()
                   ? runs.heldFirmware().save(kept.get(), start.fromRecord())

@@ -345,10 +345,7 @@ final class StopRecorder {
     if (later.isPresent()) {
       version =
           later
-              .filter(
-                  it ->
-                      it.hostName().equals(host.name())
-                          && RunId.of(it).matches(ending.orElseThrow().run()))
+              .filter(it -> ending.orElseThrow().run().isWriter(host.name(), it))
               .map(
                   it ->
                       new FirmwareVersion(

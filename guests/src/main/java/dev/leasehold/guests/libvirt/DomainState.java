@@ -19,8 +19,11 @@ public enum DomainState {
   PANICKED,
   /** The guest has powered off, or a signal has ended its QEMU. Only events tell the two apart. */
   SHUT_DOWN,
-  /** The guest was destroyed, saved, migrated or reverted, or its start has failed. */
+  /** The guest was destroyed, saved, migrated or reverted. */
   ENDED_BY_COMMAND,
+
+  /** The guest's last start has failed, or it has not arrived in a migration. */
+  START_FAILED,
   /** The guest's QEMU has crashed or was killed. */
   CRASHED,
   /** The guest has no process, and libvirt has forgotten why, or does not know the guest. */
@@ -38,7 +41,8 @@ public enum DomainState {
       case PAUSED_BY_IO_ERROR -> Optional.of(Halt.IO_ERROR);
       case PAUSED_BY_WATCHDOG -> Optional.of(Halt.WATCHDOG);
       case PANICKED -> Optional.of(Halt.PANIC);
-      case RUNNING, PAUSED, SHUT_DOWN, ENDED_BY_COMMAND, CRASHED, UNKNOWN -> Optional.empty();
+      case RUNNING, PAUSED, SHUT_DOWN, ENDED_BY_COMMAND, START_FAILED, CRASHED, UNKNOWN ->
+          Optional.empty();
     };
   }
 }

@@ -56,6 +56,9 @@ public final class GuestWatch implements Libvirt.Listener {
   public enum Ending {
     /** The guest has powered off, or a command of libvirt has ended it. */
     INTENDED,
+
+    /** The last start of the guest has failed. That may have been the start of a later process. */
+    START_FAILED,
     /** QEMU has crashed, or a signal that libvirt did not send has ended it. */
     CRASHED,
     /** The events were missed, and libvirt has forgotten the reason. */
@@ -298,6 +301,7 @@ public final class GuestWatch implements Libvirt.Listener {
           case CRASHED ->
               inquiry.wasSignalled || survivors.contains(process) ? Ending.UNKNOWN : Ending.CRASHED;
           case UNKNOWN -> Ending.UNKNOWN;
+          case START_FAILED -> Ending.START_FAILED;
           default -> Ending.INTENDED;
         };
     boolean isAmbiguous = withoutEvents == Ending.UNKNOWN || state.get() == DomainState.SHUT_DOWN;

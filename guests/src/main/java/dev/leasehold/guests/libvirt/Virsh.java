@@ -133,7 +133,8 @@ public final class Virsh implements Libvirt {
       case 5 ->
           switch (reason) {
             case 1 -> DomainState.SHUT_DOWN;
-            case 2, 4, 5, 6, 7 -> DomainState.ENDED_BY_COMMAND;
+            case 2, 4, 5, 7 -> DomainState.ENDED_BY_COMMAND;
+            case 6 -> DomainState.START_FAILED;
             case 3, 8 -> DomainState.CRASHED; // With 8, a restarted libvirt has killed the guest.
             default -> DomainState.UNKNOWN;
           };

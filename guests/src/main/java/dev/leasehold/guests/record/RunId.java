@@ -29,6 +29,11 @@ public record RunId(int pid, long startTicks) {
         && (startTicks == other.startTicks || startTicks == 0 || other.startTicks == 0);
   }
 
+  /** Whether this process, which has run on the given host, is the last writer of a disk. */
+  public boolean isWriter(String host, LastWriter writer) {
+    return writer.hostName().equals(host) && matches(of(writer));
+  }
+
   /** Reads the fields {@code pid} and {@code pid_start} of a record. */
   public static RunId in(Fields fields) throws DamagedRecordException {
     return new RunId(

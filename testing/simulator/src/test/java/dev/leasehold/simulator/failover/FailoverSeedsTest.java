@@ -70,6 +70,11 @@ class FailoverSeedsTest {
   }
 
   @Test
+  void aLeaseThatAFailedStartHasLeftWithALiveHostRaisesTheRightAlarm() {
+    assertThat(FailoverRun.play(9270, false).violation()).isEmpty();
+  }
+
+  @Test
   void aSeedAlwaysPlaysTheSame() {
     assertThat(FailoverRun.play(FIRST, true)).isEqualTo(FailoverRun.play(FIRST, true));
   }

@@ -247,6 +247,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
         () -> {
           daemon.gateWithHa(qemu, gate -> gate.starts(guest, SimGuestProcess.of(world, qemu)));
           acquire(qemu, AcquireOptions.DEFAULT);
+          definition.guest().hasGotLeases();
           daemon.gateWithHa(qemu, gate -> gate.beforeExec(guest, SimGuestProcess.of(world, qemu)));
           daemon.tasks().sleep(Duration.ofMillis(50));
           if (faults.contains(Fault.FAILS_STARTS) || world.driver().failsToStart()) {
@@ -383,9 +384,12 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
   private void hasExited(Qemu qemu) {
     processes.remove(qemu);
     unnoticed.add(qemu);
+    GuestWatch.Ending byLibvirt =
+        qemu.phase() == Qemu.Phase.STARTING
+            ? GuestWatch.Ending.START_FAILED
+            : GuestWatch.Ending.INTENDED;
     endings.put(
-        qemu.named().pid(),
-        qemu.ending() == End.CRASHED ? GuestWatch.Ending.CRASHED : GuestWatch.Ending.INTENDED);
+        qemu.named().pid(), qemu.ending() == End.CRASHED ? GuestWatch.Ending.CRASHED : byLibvirt);
     if (watched.remove(qemu) || qemu.phase().compareTo(Qemu.Phase.RUNNING) >= 0) {
       exits.add(new Exit(SimGuestProcess.of(world, qemu), world.now()));
     }

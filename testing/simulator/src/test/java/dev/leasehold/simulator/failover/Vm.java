@@ -108,6 +108,9 @@ final class Vm {
   /** The newest state that has reached the storage. */
   private final Map<FirmwareKind, Integer> recorded = new EnumMap<>(FirmwareKind.class);
 
+  /** The value of {@link #recorded} when a start has last got the guest's leases. */
+  private Map<FirmwareKind, Integer> recordedAtStart = Map.of();
+
   /** When the guest last wrote its firmware state, or brought it to another host. */
   private long writtenAt;
 
@@ -238,6 +241,11 @@ final class Vm {
     state.forEach((kind, value) -> recorded.merge(kind, value, Math::max));
   }
 
+  /** A start has got the guest's leases. It cannot know what a host that was dead records later. */
+  void hasGotLeases() {
+    recordedAtStart = Map.copyOf(recorded);
+  }
+
   /** A daemon has removed the guest's record, because the storage took no write. */
   void losesRecord() {
     hasLostRecord = true;
@@ -310,10 +318,10 @@ final class Vm {
         !namedAsWriter.contains(before) && stored().filter(before::isOf).isEmpty();
     boolean isRescued =
         withOpenFirmware.equals(last) && !hasLostRecord && !world.records().wasSetBack(uuid);
-    return isLastRecorded
-        && ((isNewestRemoved && !isRescued)
-            || isTraceless
-            || before.host().mayHaveDiedSince(writtenAt));
+    if (before.host().mayHaveDiedSince(writtenAt)) {
+      return isLastRecorded || Integer.valueOf(found).equals(recordedAtStart.get(kind));
+    }
+    return isLastRecorded && ((isNewestRemoved && !isRescued) || isTraceless);
   }
 
   // ---- runs ----
@@ -350,6 +358,7 @@ final class Vm {
     last = Optional.of(qemu);
     intent = Intent.RUNS;
     hasFailedRestart = false;
+    recordedAtStart = Map.of();
     mayHaveLostEvidence = false;
     wasWritten = false;
     leftovers.remove(qemu.host());

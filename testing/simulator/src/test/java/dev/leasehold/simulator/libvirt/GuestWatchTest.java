@@ -59,7 +59,7 @@ class GuestWatchTest {
     assertThat(after(libvirt::powerOff)).contains(Ending.INTENDED);
     host.boot();
     libvirt.destroy();
-    assertThat(after(libvirt::failToArrive)).contains(Ending.INTENDED);
+    assertThat(after(libvirt::failToArrive)).contains(Ending.START_FAILED);
   }
 
   @ParameterizedTest
@@ -219,7 +219,7 @@ class GuestWatchTest {
         seen.add(playOneRun(random, dice, "seed " + seed + ", run " + run));
       }
     }
-    assertThat(seen).containsExactlyInAnyOrder(Ending.values());
+    assertThat(seen).containsExactlyInAnyOrder(Ending.INTENDED, Ending.CRASHED, Ending.UNKNOWN);
   }
 
   private static Ending playOneRun(WatchedHost host, Dice dice, String what) {

@@ -80,7 +80,7 @@ final class ModelLibvirt implements Libvirt {
   void failToArrive() {
     begin();
     send(LifecycleEvent.ARRIVING);
-    end(DomainState.ENDED_BY_COMMAND, LifecycleEvent.STOPPED_BY_FAILURE);
+    end(DomainState.START_FAILED, LifecycleEvent.STOPPED_BY_FAILURE);
   }
 
   private void begin() {
