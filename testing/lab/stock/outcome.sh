@@ -73,9 +73,9 @@ undisturbed() { # HOST-OR-GUEST...: fails if one of them has booted during the s
   done
 }
 
-# A guest's counters only rise. If they fall, a write of an earlier QEMU has landed on top of a later one.
+# A guest's counters only rise, unless its disk is restored. If they fall, a write of an earlier QEMU has landed on top of a later one.
 late_writes() {
-  awk 'NF >= 7 { if ($3 < boots[$1] || $4 < writes[$1]) print $1; boots[$1] = $3; writes[$1] = $4 }' disks | sort -u | xargs
+  awk -v restored_at="${restored_at:-0}" 'NR > restored_at && NF >= 7 { if ($3 < boots[$1] || $4 < writes[$1]) print $1; boots[$1] = $3; writes[$1] = $4 }' disks | sort -u | xargs
 }
 
 judge_disks() {

@@ -5,7 +5,7 @@
 
 release=(
   {setup,drain,reboot,power-cut,storage-cable,switch-off}{,@squash} {storage-cable,switch-off}@nfs3 late-write{,@nfs3}
-  patch-day short-cable nas-cable nas-reboot reinstall image-owner removed-files uefi fast-failover two-stores lvmlockd compare-and-write
+  nas-last local-guest rollback new-nas patch-day short-cable nas-cable nas-reboot reinstall image-owner removed-files uefi fast-failover two-stores lvmlockd compare-and-write
 )
 comparable=(storage-cable short-cable switch-off late-write nas-cable nas-reboot) # These can be played with plain libvirt, too.
 without_site=(lvmlockd compare-and-write) # These begin with machines that have only booted.
@@ -126,6 +126,109 @@ scene_nas_reboot() { # The NAS is off for two minutes.
   await_recovery
   await_protection
   undisturbed kvm1 kvm2 "${guests[@]}"
+}
+
+# Gives a host the guest "router", whose only disk is local.
+create_router() { # HOST
+  on "$1" leasehold setup --yes --local /var/lib/libvirt/images /mnt/share/leases
+  make_boot_sector
+  on "$1" 'cat >/var/lib/libvirt/images/router.raw && truncate -s 16M /var/lib/libvirt/images/router.raw' <guest.raw
+  on "$1" 'virt-install --name router --memory 128 --import --osinfo debian12 --noautoconsole --autostart --disk /var/lib/libvirt/images/router.raw && sync'
+  poll=3 within 120 'a write of router' router_writes "$1"
+}
+
+router_writes() { # HOST
+  [ "$(on "$1" 'for i in 1 2; do od -An -j 512 -N 4 /var/lib/libvirt/images/router.raw; sleep 3; done' 2>/dev/null | uniq | wc -l)" = 2 ]
+}
+
+has_any_booted() { exceeds web1 boots 1 || exceeds vault boots 1 || exceeds db2 boots 1; }
+
+scene_nas_last() { # All machines lose their power, and the NAS boots ten minutes late. A local guest runs before it.
+  local machine from
+  create_router kvm2
+  for machine in "${machines[@]}"; do cut_power "$machine"; done
+  from=$SECONDS
+  power_on kvm1
+  power_on kvm2
+  poll=5 within 580 'a write of router' router_writes kvm2
+  note "router wrote after $((SECONDS - from)) s"
+  sleep $((from + 600 - SECONDS))
+  on_both 'timeout 30 virsh list; leasehold status || true'
+  power_on nas
+  within 600 'the NFS server' on nas systemctl --quiet is-active nfs-server
+  from=$SECONDS
+  within 600 'the first start' has_any_booted
+  note "the first guest wrote $((SECONDS - from)) s after the NAS"
+  all_write
+  note "all wrote after $((SECONDS - from)) s"
+  await_protection
+  router_writes kvm2
+}
+
+scene_local_guest() { # kvm2 has only a local guest, and loses its storage cable for 200 s. That guest is restarted meanwhile.
+  on kvm2 virsh destroy db2
+  create_router kvm2
+  cable kvm2 san off
+  on kvm2 'sleep 30; timeout 90 virsh "destroy router; start router"; sleep 170'
+  router_writes kvm2
+  cable kvm2 san on
+  await_protection
+  router_writes kvm2
+  on kvm2 virsh start db2
+  undisturbed kvm1 kvm2 web1 vault
+}
+
+# Makes a backup of the NAS. Then db2 gets an overlay, and vault moves to kvm2, which the backup knows nothing of.
+back_up_and_go_on() {
+  await_offers
+  within 60 'the backup' on nas 'rm -rf /srv/backup && cp -a /srv/share /srv/backup'
+  on kvm2 virsh snapshot-create-as db2 overlay --disk-only
+  on kvm1 leasehold migrate vault kvm2
+  sleep 40
+}
+
+# Files keep their inodes, as in a rollback of ZFS.
+roll_back() {
+  # shellcheck disable=SC2016 # for the shells of the machines
+  on_both 'for guest in $(virsh list --name); do virsh destroy $guest; done; sleep 10'
+  # shellcheck disable=SC2016
+  on nas 'cd /srv/share && for file in $(find . -type f); do [ -e /srv/backup/$file ] || rm -f $file; done; cd /srv/backup &&
+    for file in $(find . -type f); do dd if=$file of=/srv/share/$file bs=8M conv=notrunc status=none; truncate -r $file /srv/share/$file; touch -r $file /srv/share/$file; done'
+}
+
+# The share gets new files from the backup, and the hosts boot.
+replace_nas() {
+  cut_power kvm1
+  cut_power kvm2
+  on nas 'systemctl stop nfs-server watch-disks && mv /srv/share /srv/broken && cp -a /srv/backup /srv/share && systemctl start nfs-server'
+  power_on kvm1
+  power_on kvm2
+}
+
+recover_site() {
+  local from
+  await_output kvm1 'leasehold status' 'setup --recover' 600
+  await_output kvm2 'leasehold status' 'setup --recover' 600
+  restored_at=$(wc -l <disks) from=$SECONDS
+  prints kvm1 'leasehold setup --recover --yes /mnt/share/leases' 'waits for kvm2' || fail 'kvm1 has not waited for kvm2'
+  prints kvm2 'leasehold setup --recover --yes /mnt/share/leases' 'This host is recovered' || fail 'kvm2 is not recovered'
+  all_write
+  note "all wrote $((SECONDS - from)) s after the first command"
+  await_protection
+  [ "$(defined kvm1)/$(defined kvm2)" = 'vault web1/db2' ] || fail "kvm1 defines $(defined kvm1), and kvm2 $(defined kvm2)"
+  ! on_both 'cat /var/lib/leasehold/daemon/events' | grep storage_split || fail 'the storage was called split'
+}
+
+scene_rollback() { # The NAS is rolled back to a snapshot under running hosts, and "setup" recovers the site.
+  back_up_and_go_on
+  roll_back
+  recover_site
+}
+
+scene_new_nas() { # A new NAS is restored from a backup, and "setup" recovers the site.
+  back_up_and_go_on
+  replace_nas
+  recover_site
 }
 
 scene_reinstall() { # kvm2 dies with its share mounted. On kvm1 the package is reinstalled, and the daemon restarted and killed.

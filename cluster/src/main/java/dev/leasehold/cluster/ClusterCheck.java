@@ -177,6 +177,7 @@ public record ClusterCheck(
     if (store.address().equals(config.primary())) {
       requireShared(known);
       known.requireSame(lockspace.identity());
+      known.requireCurrent();
       requireAgreed(store, lockspace);
     } else {
       known.requireSame(lockspace.identity());

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster;
 
+import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.HostSystem;
@@ -13,9 +14,13 @@ import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Predecessor;
 import dev.leasehold.linux.ConfiguredMounts;
+import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.ondisk.SafeText;
+import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Instant;
@@ -38,6 +43,9 @@ import java.util.stream.Stream;
  * new. Thread-safe; the checks block while the store's storage hangs.
  */
 public final class KnownStore {
+  /** The command that calls {@link #forgetAll}. */
+  public static final String FORGET = "leasehold stores forget";
+
   private static final RecordKind KIND = new RecordKind("known-store", 1);
 
   /**
@@ -108,7 +116,8 @@ public final class KnownStore {
     return new KnownStore(host, LeaseStore.at(host, address));
   }
 
-  LeaseStore store() {
+  /** Returns the store that this memory is about. */
+  public LeaseStore store() {
     return store;
   }
 
@@ -131,6 +140,8 @@ public final class KnownStore {
     } else if (isCopy(store)) {
       // Hosts that still use the original would not see the leases in the copy.
       throw stranger("there is a copy of it now");
+    } else if (!has(found)) {
+      throw stranger("it was recovered or rolled back since");
     }
   }
 
@@ -147,23 +158,51 @@ public final class KnownStore {
     requireMounted();
   }
 
-  private LeaseFailure stranger(String now) {
-    Optional<Identified> known = identified();
-    String before =
-        known.map(Identified::cluster).orElse("no details are known")
-            + storageType().map(type -> ", on " + type).orElse("");
-    String where =
-        store.storageType().map(type -> ", on " + type).orElse(", since the directory is not there")
-            + missingMount().map(words -> ", and " + words).orElse("");
-    return LeaseFailure.unavailable(
-        ("the lockspace in %s is not the one that this host has used (%s): %s%s. No guest is"
-                + " started here; mount the right storage. If the old one is gone for good, end all"
-                + " guests that had leases there, on all hosts, then on each: %s")
-            .formatted(store.path(), before, now, where, memory.removalCommand(name)));
+  /** Checks that the primary store was not rolled back, and is not being recovered. */
+  void requireCurrent() throws LeaseFailure {
+    try {
+      Recovery.requireFinished(store);
+      if (isRolledBack()) {
+        throw LeaseFailure.unavailable(
+            ("the storage of %s was ROLLED BACK to an earlier state, so the disks of guests may be"
+                    + " older than their definitions. No guest with a shared disk is started here"
+                    + " until you have run on each host: %s")
+                .formatted(store.path(), Recovery.command(store.path())));
+      }
+    } catch (IOException | LeaseException e) {
+      throw LeaseFailure.unavailable(
+          "%s cannot be read: %s; check that storage".formatted(store.path(), Reason.of(e)));
+    }
   }
 
-  private Optional<String> missingMount() {
-    return host.missingMount(store.path()).map(ConfiguredMounts.Missing::words);
+  /** Whether the store lacks renewals that this host has seen there. */
+  public boolean isRolledBack() throws LeaseException {
+    Optional<LastSeen> seen =
+        LastSeen.read(host, store.path()).filter(_ -> identified().isPresent());
+    return seen.isPresent() && store.lockspace().filter(seen.get()::isAheadOf).isPresent();
+  }
+
+  private LeaseFailure stranger(String now) throws LeaseFailure {
+    requireMounted();
+    String before =
+        identified().map(Identified::cluster).orElse("no details are known")
+            + storageType().map(type -> ", on " + type).orElse("");
+    String where =
+        store
+            .storageType()
+            .map(type -> ", on " + type)
+            .orElse(", since the directory is not there");
+    String remedy =
+        store.address().identity().isPresent()
+            ? "If the old one is gone for good, end all guests that had leases there, on all hosts,"
+                + " then: leasehold stores remove --gone "
+                + ShellWord.of(store.path())
+            : "If it was replaced or restored, run on each host: %s. If this host is to leave its cluster: %s"
+                .formatted(Recovery.command(store.path()), FORGET);
+    return LeaseFailure.unavailable(
+        ("the lockspace in %s is not the one that this host has used (%s): %s%s. No guest is"
+                + " started here; mount the right storage. %s")
+            .formatted(store.path(), before, now, where, remedy));
   }
 
   private void requireMounted() throws LeaseFailure {
@@ -171,8 +210,8 @@ public final class KnownStore {
     if (missing.isPresent()) {
       throw LeaseFailure.unavailable(
           ("the lease directory %s is not where it should be: %s, and what is in the directory"
-                  + " below is seen by no other host; mount it: mount %s")
-              .formatted(store.path(), missing.get().words(), missing.get().point()));
+                  + " below is seen by no other host; mount it: %s")
+              .formatted(store.path(), missing.get().words(), missing.get().command()));
     }
   }
 
@@ -184,14 +223,14 @@ public final class KnownStore {
   /**
    * Whether a store is a copy: its fingerprint is known to differ from the one that this host used.
    */
-  boolean isCopy(LeaseStore other) {
+  public boolean isCopy(LeaseStore other) {
     Optional<String> known = identified().map(Identified::fingerprint).filter(it -> !it.isEmpty());
     return known.isPresent()
         && other.fingerprint().filter(now -> !now.equals(known.get())).isPresent();
   }
 
   /** The identity that the store had when this host was a member. */
-  Optional<LockspaceIdentity> identity() {
+  public Optional<LockspaceIdentity> identity() {
     return identified().map(Identified::identity);
   }
 
@@ -206,7 +245,7 @@ public final class KnownStore {
   }
 
   /** The primary store that this host joined last, if that is not this store. */
-  Optional<KnownStore> former() {
+  public Optional<KnownStore> former() {
     return newest()
         .filter(last -> !last.path().equals(store.path()))
         .map(last -> at(host, StoreAddress.primary(last.path())));
@@ -223,9 +262,29 @@ public final class KnownStore {
     }
   }
 
-  /** The shell command that makes this host forget all primary stores that it has used. */
-  String forgetAllCommand() {
-    return memory.removalCommand("") + "/*";
+  /** Makes a host forget all stores that it has used, and their settings. */
+  public static void forgetAll(HostSystem host) throws IOException {
+    for (String topic :
+        List.of(PRIMARY_TOPIC, ADDITIONAL_TOPIC, LastSeen.TOPIC, ClusterSettings.MEMORY)) {
+      for (String name : host.memory(topic).names("")) {
+        host.memory(topic).remove(name);
+      }
+    }
+  }
+
+  /** Returns the hosts that this host has last seen in the store. */
+  public List<String> hosts() {
+    return LastSeen.read(host, store.path()).map(LastSeen::hosts).orElse(List.of());
+  }
+
+  /** Returns the name under which the other hosts know this host in the store. */
+  public Optional<String> ownName() {
+    return self().map(it -> SafeText.clean(HostNames.shown(it.signature())));
+  }
+
+  /** Whether the store had Leasehold's format; empty if that is not known. */
+  public Optional<Boolean> hadLeaseholdFormat() {
+    return LastSeen.read(host, store.path()).map(LastSeen::hasLeaseholdFormat);
   }
 
   // ---- the identity of this host in the store ----
@@ -279,6 +338,17 @@ public final class KnownStore {
     return selves()
         .filter(self -> self.member().equals(member) && !self.bootId().equals(bootId))
         .anyMatch(self -> self.networkCards().isEmpty() || isThisMachine(self));
+  }
+
+  /**
+   * Returns the last few host ids of this machine, without those of a machine that it was cloned
+   * from.
+   */
+  public List<Member> ownMembers() {
+    return selves()
+        .filter(self -> self.networkCards().isEmpty() || isThisMachine(self))
+        .map(Self::member)
+        .toList();
   }
 
   /** All members that this host remembers to have been, the latest first. */

@@ -133,9 +133,10 @@ final class LeaseLocator {
     if (removed.isEmpty()) {
       throw LeaseFailure.unavailable(
           ("disk %s has its lease in a store that is not in the cluster's list (lockspace %s). Add"
-                  + " it again: leasehold stores add DIRECTORY; if it was removed, and no guest"
-                  + " uses the disk on any host: rm %s")
-              .formatted(search.disk(), lockspace, pathInPrimary(search)));
+                  + " it again: leasehold stores add DIRECTORY; if it is gone for good, end all"
+                  + " guests, stop all daemons, and run on each host: %s")
+              .formatted(
+                  search.disk(), lockspace, Recovery.command(stores.primary().store().path())));
     }
     stores.finishRemoval(removed.get().store());
     return Optional.empty();

@@ -39,7 +39,7 @@ import java.util.function.Predicate;
 public record PrimaryChange(
     HostSystem host, KnownStore next, Timing timing, Predicate<Duration> sleep) {
   private static final Duration POLL = Duration.ofSeconds(1);
-  private static final String SUCCESSOR = "successor";
+  static final String SUCCESSOR = "successor";
   private static final RecordKind SUCCESSOR_KIND = new RecordKind(SUCCESSOR, 1);
 
   /**
@@ -61,7 +61,7 @@ public record PrimaryChange(
                   own.orElseThrow(),
                   former.orElseThrow().store().path(),
                   shared.get(),
-                  next.forgetAllCommand()));
+                  KnownStore.FORGET));
     }
   }
 
@@ -93,7 +93,7 @@ public record PrimaryChange(
                   HostNames.shown(living.get().record().resourceName()),
                   former.get().store().path(),
                   next.store().path(),
-                  next.forgetAllCommand()));
+                  KnownStore.FORGET));
     }
   }
 
@@ -162,7 +162,7 @@ public record PrimaryChange(
                   path,
                   next.store().path(),
                   away.get().remedy(),
-                  next.forgetAllCommand()));
+                  Recovery.command(next.store().path())));
     }
     try {
       Optional<LockspaceSnapshot> copy =
@@ -183,7 +183,7 @@ public record PrimaryChange(
                     next.store().path(),
                     path,
                     String.join(", ", HostNames.ofHosts(others.stream())),
-                    next.forgetAllCommand()));
+                    Recovery.command(next.store().path())));
       }
     } catch (LeaseException e) {
       // The join will report the next store's fault.
@@ -234,14 +234,13 @@ public record PrimaryChange(
                 .formatted(
                     path,
                     ShellWord.of(successor.get().lines().findFirst().orElse("")),
-                    records.removalCommand(SUCCESSOR)));
+                    Recovery.command(path)));
       }
       records.remove(SUCCESSOR);
     } catch (IOException e) {
       throw LeaseFailure.unavailable(
           "%s cannot be used: %s; check that storage. If the record is damaged: %s"
-              .formatted(
-                  records.describe(SUCCESSOR), Reason.of(e), records.removalCommand(SUCCESSOR)));
+              .formatted(records.describe(SUCCESSOR), Reason.of(e), Recovery.command(path)));
     }
   }
 }

@@ -106,8 +106,8 @@ public record StoreList(List<Entry> entries) {
         }
       } catch (DamagedRecordException e) {
         throw new IOException(
-            "the record %s is damaged, since %s; remove it (%s), and add that store again: leasehold stores add"
-                .formatted(name, e.getMessage(), records.removalCommand(name)),
+            "the record %s is damaged, since %s; end all guests, and run on each host: %s"
+                .formatted(name, e.getMessage(), Recovery.command(primary.path())),
             e);
       }
     }
@@ -116,6 +116,26 @@ public record StoreList(List<Entry> entries) {
       throw tooMany(records, list.used().size());
     }
     return list;
+  }
+
+  /**
+   * Makes all hosts refuse the list until each store in use was added again. Damaged entries are
+   * dropped.
+   */
+  static void disown(Records records) throws IOException {
+    for (String name : records.names(PREFIX)) {
+      String lockspace = name.substring(PREFIX.length());
+      try {
+        Optional<Fields> fields =
+            records.read(name, ENTRY).filter(_ -> StoreAddress.isAdditional(lockspace));
+        if (fields.isPresent()) {
+          Entry entry = entry(lockspace, fields.get());
+          new Entry(entry.store(), new UUID(0, 0), entry.stage()).write(records);
+        }
+      } catch (DamagedRecordException e) {
+        records.remove(name);
+      }
+    }
   }
 
   private static IOException tooMany(Records records, int count) {
@@ -200,7 +220,7 @@ public record StoreList(List<Entry> entries) {
             : ("Guests may run with leases there. On one host: leasehold stores add %s; if that"
                     + " storage is gone for good: leasehold stores remove --gone %s; if this host"
                     + " is to be in another cluster now: %s")
-                .formatted(path, path, host.memory(ClusterSettings.MEMORY).removalCommand(COPY));
+                .formatted(path, path, KnownStore.FORGET);
     throw LeaseFailure.unavailable(
         "the stores of this host are %s, those of the cluster are %s. %s"
             .formatted(

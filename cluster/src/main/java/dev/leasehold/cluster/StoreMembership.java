@@ -124,6 +124,7 @@ final class StoreMembership implements AutoCloseable {
   private final LeaseStore store;
   private final Name name;
   private final KnownStore known;
+  private final LastSeenKeeper lastSeen;
   private final HostRegistry registry;
   private final StoreOutagePort outages;
   private final Supplier<OptionalLong> firstHostId;
@@ -173,6 +174,7 @@ final class StoreMembership implements AutoCloseable {
     this.store = store;
     this.name = Name.of(store.address().lockspace());
     this.known = new KnownStore(services.host(), store);
+    this.lastSeen = new LastSeenKeeper(services, store.path());
     this.registry = registry;
     this.outages = new StoreOutagePort(services, store);
     this.calls = services.host().calls(ClusterServices.CALL, ClusterServices.MOST_CALLS);
@@ -468,6 +470,9 @@ final class StoreMembership implements AutoCloseable {
             all.stream()
                 .filter(host -> !retired.contains(new Member(host.hostId(), host.generation())))
                 .map(HostView::ownerName));
+    if (store.address().identity().isEmpty() && view.lastResult().isEmpty()) {
+      lastSeen.see(view, all, hosts);
+    }
     if (remembered.equals(Optional.of(new Remembered(identity, hosts, Optional.empty())))) {
       return;
     }
@@ -891,6 +896,9 @@ final class StoreMembership implements AutoCloseable {
 
     @Override
     public void lost(Name lockspace, LossReason reason, String words) {
+      if (reason == LossReason.CORRUPT && lockspace.sameName(name)) {
+        lastSeen.wasOverwritten();
+      }
       gone(lockspace);
     }
 

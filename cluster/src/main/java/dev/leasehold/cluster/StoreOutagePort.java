@@ -174,12 +174,12 @@ final class StoreOutagePort implements OutagePort {
     return services.manager().state().bootId();
   }
 
-  private static Member memberIn(Fields fields) throws DamagedRecordException {
+  static Member memberIn(Fields fields) throws DamagedRecordException {
     long generation = fields.get("generation", Long::parseUnsignedLong);
     return fields.get("host_id", hostId -> new Member(Long.parseLong(hostId), generation));
   }
 
-  private static Fields fieldsOf(Member member) {
+  static Fields fieldsOf(Member member) {
     return new Fields()
         .put("host_id", member.hostId())
         .put("generation", Long.toUnsignedString(member.generation()));

@@ -166,6 +166,7 @@ final class StoreSet implements AutoCloseable {
                   boolean isReady = store.isReady(services.config());
                   if (isReady) {
                     known.requireSame(primary.identity());
+                    known.requireCurrent();
                   } else {
                     known.requireNew();
                   }

@@ -3,6 +3,7 @@ package dev.leasehold.guests;
 
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.naming.GuestLease;
+import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainDisk;
@@ -116,5 +117,30 @@ public final class GuestDisks {
         .filter(disk -> !disk.shared())
         .flatMap(disk -> disk.below().stream())
         .toList();
+  }
+
+  /** Returns the disks of a guest with their backing files and data files, but without its CDs. */
+  public static List<String> images(Domain domain) {
+    return domain.disks().stream()
+        .flatMap(
+            disk ->
+                Stream.of(
+                    domain.media().contains(disk.path()) ? List.<String>of() : List.of(disk.path()),
+                    disk.dataFiles(),
+                    disk.backing()))
+        .flatMap(List::stream)
+        .distinct()
+        .toList();
+  }
+
+  /**
+   * Whether a guest is a <i>local guest</i>, which needs no lease store because no other host
+   * reaches any of its disks. Never touches shared storage.
+   */
+  public static boolean isLocal(Domain domain, LocalDisks local) {
+    return domain.leases().isEmpty()
+        && domain.unresolvedVolumes().isEmpty()
+        && domain.unidentifiedDisks().stream().allMatch(local::declares)
+        && images(domain).stream().allMatch(local::isLocal);
   }
 }

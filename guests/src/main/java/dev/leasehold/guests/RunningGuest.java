@@ -3,6 +3,7 @@ package dev.leasehold.guests;
 
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainDisk;
@@ -25,13 +26,22 @@ import java.util.stream.Stream;
  *
  * @param pid the pid of its QEMU
  * @param disks the disks that it writes to
+ * @param backing the backing files of those disks
  * @param unidentified the disks that it writes to, and that can have no lease
  */
-public record RunningGuest(String name, int pid, List<String> disks, List<String> unidentified) {
+public record RunningGuest(
+    String name, int pid, List<String> disks, List<String> backing, List<String> unidentified) {
   /** Copies the lists. */
   public RunningGuest {
     disks = List.copyOf(disks);
+    backing = List.copyOf(backing);
     unidentified = List.copyOf(unidentified);
+  }
+
+  /** Returns this guest without its local disks, which need no leases. */
+  public RunningGuest withoutLocalDisks(LocalDisks local) {
+    return new RunningGuest(
+        name, pid, disks.stream().filter(it -> !local.isLocal(it)).toList(), backing, unidentified);
   }
 
   /**
@@ -128,6 +138,7 @@ public record RunningGuest(String name, int pid, List<String> disks, List<String
                       name,
                       status.pid(),
                       disks(status.domain()),
+                      GuestDisks.belowExclusive(status.domain()),
                       GuestDisks.unprotected(status.domain(), _ -> false)))
           .filter(guest -> !guest.disks().isEmpty() || !guest.unidentified().isEmpty())
           .ifPresent(found::add);

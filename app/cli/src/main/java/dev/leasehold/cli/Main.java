@@ -111,7 +111,10 @@ public final class Main {
 
   private static List<OtherWriters.GuestProcess> guests() {
     return RunningGuest.allWriters(ConfigFiles.RUNNING_GUESTS).stream()
-        .map(guest -> new OtherWriters.GuestProcess(guest.name(), guest.pid(), guest.disks()))
+        .map(
+            guest ->
+                new OtherWriters.GuestProcess(
+                    guest.name(), guest.pid(), guest.disks(), guest.backing()))
         .toList();
   }
 

@@ -266,7 +266,7 @@ final class Daemon {
             new UnprotectedGuests(
                 DiskLeases.World.GUESTS,
                 () -> manager.leases().snapshot(),
-                LastStart.localDisks()::declares,
+                LastStart.localDisks(),
                 known,
                 events);
         ports.tasks().start("looks", () -> watch(restart, known, guests, ports.tasks()));

@@ -152,6 +152,11 @@ public final class LibvirtService implements Service {
     }
 
     @Override
+    public void diskShared(Guest guest, String words) {
+      context.events().guestLeases(EventName.DISK_SHARED, guest.name(), words);
+    }
+
+    @Override
     public void leaseRestored(ResourceLocation lease, String words) {
       Map<String, Object> facts = Map.of("file", lease.disks().getFirst().path());
       context.events().add(EventName.LEASE_RESTORED, lease.id().lockspace(), facts, words);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon;
 
+import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.Problem.Field;
 import dev.leasehold.console.report.ProblemKind;
@@ -23,7 +24,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
@@ -38,7 +38,7 @@ final class UnprotectedGuests {
 
   private final DirectoryScan<List<RunningGuest>> writers;
   private final Supplier<ResourceSnapshot> leases;
-  private final Predicate<String> isDeclaredLocal;
+  private final LocalDisks local;
   private final Troubles troubles;
   private final EventLog events;
   private Set<Integer> before = Set.of();
@@ -46,15 +46,14 @@ final class UnprotectedGuests {
 
   /**
    * @param directory where libvirt keeps the status files of running guests
-   * @param isDeclaredLocal whether {@code local_directories} covers a disk that can have no lease
    */
   UnprotectedGuests(
       Path directory,
       Supplier<ResourceSnapshot> leases,
-      Predicate<String> isDeclaredLocal,
+      LocalDisks local,
       Troubles troubles,
       EventLog events) {
-    this.isDeclaredLocal = isDeclaredLocal;
+    this.local = local;
     this.events = events;
     Map<String, StatusFile> statusFiles = new HashMap<>();
     this.writers =
@@ -97,12 +96,12 @@ final class UnprotectedGuests {
   }
 
   private Optional<Problem> problemOf(RunningGuest guest, List<LeaseSnapshot> held) {
-    if (!guest.hasLeases(held)) {
+    if (!guest.hasLeases(held) && !guest.withoutLocalDisks(local).hasLeases(held)) {
       return Optional.of(
           ProblemKind.GUEST_WITHOUT_LEASES.problem().with(Field.GUEST, guest.name()));
     }
     return guest.unidentified().stream()
-        .filter(isDeclaredLocal.negate())
+        .filter(disk -> !local.declares(disk))
         .findFirst()
         .map(
             disk ->

@@ -4,6 +4,7 @@ package dev.leasehold.run;
 import static dev.leasehold.run.RunLeases.LOCKSPACE;
 
 import dev.leasehold.cluster.KnownStore;
+import dev.leasehold.cluster.Recovery;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -26,8 +27,10 @@ import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.run.local.HostRecords;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -88,8 +91,11 @@ final class Joiner {
 
   LockspaceView join() throws Failure, InterruptedException {
     try {
-      known.requireSame(
-          manager.lockspaces().readLockspace(path(), 0, 0, Optional.of(LOCKSPACE)).identity());
+      Optional<LockspaceIdentity> found =
+          manager.lockspaces().readLockspace(path(), 0, 0, Optional.of(LOCKSPACE)).identity();
+      if (!isRecovered(found)) {
+        known.requireSame(found);
+      }
       OptionalLong id = options.hostId();
       LockspaceView joined = id.isPresent() ? joinAs(id.getAsLong()) : joinAsAny();
       engine.interruption().check();
@@ -100,6 +106,21 @@ final class Joiner {
     } catch (LeaseException e) {
       engine.interruption().check();
       throw failed(e);
+    }
+  }
+
+  /**
+   * Whether the hosts have recovered the store since the last run. A run has nothing of its own to
+   * recover.
+   */
+  private boolean isRecovered(Optional<LockspaceIdentity> found) throws LeaseFailure {
+    try {
+      Recovery.requireFinished(known.store());
+      return known.clusterId().equals(found.map(LockspaceIdentity::id))
+          && Recovery.of(known.store(), found).isPresent();
+    } catch (IOException e) {
+      return false; // This user may not read the records. The join reports any fault of the
+      // storage.
     }
   }
 

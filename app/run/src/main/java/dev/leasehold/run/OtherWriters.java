@@ -14,6 +14,7 @@ public interface OtherWriters {
    * The process of one guest.
    *
    * @param disks the paths that it writes to
+   * @param backing the images that those disks are based on
    */
-  record GuestProcess(String name, int pid, List<String> disks) {}
+  record GuestProcess(String name, int pid, List<String> disks, List<String> backing) {}
 }

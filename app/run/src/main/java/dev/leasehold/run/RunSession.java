@@ -13,6 +13,7 @@ import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.disk.Disk;
+import dev.leasehold.console.disk.DiskLeaseNames;
 import dev.leasehold.console.disk.DiskMode;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
@@ -32,6 +33,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.UUID;
+import java.util.stream.Stream;
 
 /**
  * One run from its start to its end. It first locks its disks against the other runs of this
@@ -50,7 +52,7 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
     List<Disk> disks = options.leasedDisks();
     if (directory.isDefault()) {
       try (RunEntry entry = holders.enter(RunRecord.local(options.commandLine(), disks))) {
-        requireNoGuest(disks);
+        requireNoGuest(disks.stream().filter(it -> it.mode() == DiskMode.EXCLUSIVE).toList());
         return become(entry.lock());
       }
     }
@@ -80,10 +82,11 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
       if (guest.pid() == ProcessHandle.current().pid()) {
         continue; // this run is the guest's emulator, and will execute QEMU
       }
-      for (String path : guest.disks()) {
+      for (String path : Stream.concat(guest.disks().stream(), guest.backing().stream()).toList()) {
         Disk used = seen(path, hanging);
         for (Disk disk : disks) {
-          if (disk.mode() == DiskMode.EXCLUSIVE && disk.isSameAs(used)) {
+          if ((disk.mode() == DiskMode.EXCLUSIVE || guest.disks().contains(path))
+              && disk.isSameAs(used)) {
             throw new Failure(
                 ExitCode.LEASE_BUSY,
                 "disk %s is in use by guest %s on this host\nShut that down first."
@@ -91,6 +94,18 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
           }
         }
       }
+    }
+  }
+
+  /**
+   * A local guest has no leases. It looks for those of runs, so a run looks for it only once it has
+   * its leases.
+   */
+  private void requireNoLocalGuest() throws Failure {
+    List<Disk> local =
+        options.leasedDisks().stream().filter(it -> DiskLeaseNames.isLocal(it.path())).toList();
+    if (!local.isEmpty()) {
+      requireNoGuest(local);
     }
   }
 
@@ -153,7 +168,12 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
                   + " has no effect, because this run does not join the lease directory by itself");
         }
         return Supervision.run(
-            options, terminal, entry, kept, run -> new DaemonLeases(run, daemon.get(), kept));
+            options,
+            terminal,
+            entry,
+            kept,
+            this::requireNoLocalGuest,
+            run -> new DaemonLeases(run, daemon.get(), kept));
       }
     }
     if (isNew) {
@@ -167,6 +187,7 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
           terminal,
           entry,
           watchdog,
+          this::requireNoLocalGuest,
           run -> new EngineLeases(run, watchdog, unpublishedFire));
     }
   }

@@ -74,6 +74,7 @@ final class Supervision {
       Terminal terminal,
       RunEntry entry,
       KeptConnection kept,
+      Check withLeases,
       Function<Needs, RunLeases> keeper)
       throws Failure {
     String mark = MarkedProcesses.newMark(entry.run().owner());
@@ -93,15 +94,23 @@ final class Supervision {
                 announcer,
                 HostPorts.processes())) {
       entry.change(run -> run.running(command.id(), kept.peer()));
-      return new Supervision(options, terminal, announcer, entry, command, keeper).supervise();
+      return new Supervision(options, terminal, announcer, entry, command, keeper)
+          .supervise(withLeases);
     }
   }
 
-  private int supervise() throws Failure {
+  /** A condition that is checked when the run has its leases, before its command starts. */
+  @FunctionalInterface
+  interface Check {
+    void require() throws Failure;
+  }
+
+  private int supervise(Check withLeases) throws Failure {
     Signals.handle(interruption::signal);
     standstill.watch(this::tellIfHeld);
     try {
       leases.take(command.id());
+      withLeases.require();
       interruption.start(this::start, command::pass);
       return finish(command.awaitEnd());
     } catch (InterruptedException e) {

@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.naming;
 
-import dev.leasehold.linux.Mounts;
 import dev.leasehold.linux.Target;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,8 +17,7 @@ import java.util.stream.Stream;
  * <p>A shared disk that is mistaken for a local one has no protection against other hosts. In every
  * case of doubt a disk therefore keeps its plain path as its key.
  *
- * <p>The mount table is consulted before a path is resolved, so a disk on a shared mount is not
- * touched. A method can still block if a symbolic link leads to storage that hangs. Thread-safe.
+ * <p>Each call examines the host anew. Only {@link #secondKey} touches shared storage. Thread-safe.
  *
  * @param host the name of this host
  * @param directories the absolute paths in {@code local_directories}
@@ -44,8 +40,7 @@ public record LocalDisks(String host, List<String> directories, DiskFacts facts)
 
   /** Returns {@code HOST:PATH} for a local disk, and the unchanged path for any other disk. */
   String key(String path) {
-    boolean local = NetworkDisks.socket(path).map(this::declares).orElseGet(() -> isLocal(path));
-    return local ? scoped(host, path) : path;
+    return isLocal(path) ? scoped(host, path) : path;
   }
 
   /**
@@ -72,134 +67,83 @@ public record LocalDisks(String host, List<String> directories, DiskFacts facts)
     return host + ":" + key;
   }
 
-  private boolean isLocal(String path) {
+  /** Whether a disk is in a local directory, and nothing suggests that another host reaches it. */
+  public boolean isLocal(String path) {
     if (directories.isEmpty() || !path.startsWith("/")) {
-      return false;
+      return NetworkDisks.socket(path).filter(this::declares).isPresent();
     }
-    try {
-      Mounts mounts = facts.mounts();
-      List<Path> named = namedDirectories(mounts);
-      if (!isBelow(Path.of(path), named)) {
-        return false;
-      }
-      Optional<Path> real = unsharedRealPath(path, mounts).filter(file -> isBelow(file, named));
-      return real.isPresent() && isOnOwnFileSystem(real.get(), named, mounts);
-    } catch (InvalidPathException e) {
-      return false;
-    }
+    Exposure exposure = new Exposure(facts);
+    return exposure.resolve(path).filter(real -> isNamed(Path.of(path), real, exposure)).isPresent()
+        && exposure.of(path).isEmpty();
   }
 
   /**
-   * Whether a file is on a local file system, or on the file system of a named directory. The type
-   * of a file system such as CIFS or FUSE does not tell whether it is shared. By naming a directory
-   * the administrator vouches for that directory's file system, but not for other file systems that
-   * are mounted below it.
+   * A device must be named by a directory below /dev, such as that of its volume group, or by its
+   * own path.
    */
-  private static boolean isOnOwnFileSystem(Path file, List<Path> named, Mounts mounts) {
-    Optional<Mounts.Mount> mount = mounts.above(file.toString());
-    return mount.isPresent()
-        && (Sharing.of(mount.get().type()) == Sharing.LOCAL
-            || named.stream()
-                .filter(file::startsWith)
-                .anyMatch(directory -> mounts.above(directory.toString()).equals(mount)));
+  private boolean isNamed(Path written, Path real, Exposure exposure) {
+    if (Exposure.blockDevice(real).isPresent() || real.startsWith("/dev")) {
+      return directories.stream()
+          .map(Path::of)
+          .filter(it -> it.startsWith("/dev") && it.getNameCount() > 1)
+          .anyMatch(written.normalize()::startsWith);
+    }
+    return covers(written, exposure) && covers(real, exposure);
+  }
+
+  private boolean covers(Path file, Exposure exposure) {
+    return directories.stream()
+        .flatMap(
+            it -> Stream.concat(Stream.of(Path.of(it).normalize()), exposure.resolve(it).stream()))
+        .anyMatch(file.normalize()::startsWith);
+  }
+
+  /** Says why another host may reach a disk or a directory, in words that follow "is". */
+  public Optional<String> exposure(String path) {
+    return new Exposure(facts).of(path);
   }
 
   /**
-   * Returns the directories that must be added to {@code local_directories} to make a disk local.
-   * The list is empty if the disk is local already, or if its file system does not look local.
+   * Whether a path leads below a mount point of this host's configuration at which nothing is
+   * mounted.
+   */
+  public boolean lacksMount(String path) {
+    Exposure exposure = new Exposure(facts);
+    return exposure.resolve(path).flatMap(exposure::missingMount).isPresent();
+  }
+
+  /**
+   * Returns a value that is equal for all paths of one file or device of this host, also for hard
+   * links.
+   */
+  public Object identityOf(String path) {
+    Optional<Path> real = new Exposure(facts).resolve(path);
+    try {
+      return real.isPresent() ? Target.of(real.get()) : path;
+    } catch (IOException e) {
+      return real.orElseThrow(); // The file is yet to be created.
+    }
+  }
+
+  /**
+   * Returns the directories that must be added to {@code local_directories} to make an image local.
+   * The list is empty if the image is local already, or does not look local.
    */
   public List<String> missingDirectories(String path) {
-    if (!path.startsWith("/")) {
-      return List.of();
-    }
-    try {
-      Mounts mounts = facts.mounts();
-      Optional<Path> real =
-          unsharedRealPath(path, mounts).filter(file -> sharing(file, mounts) == Sharing.LOCAL);
-      if (real.isEmpty()) {
-        return List.of();
+    Exposure exposure = new Exposure(facts);
+    Optional<Path> real =
+        exposure.resolve(path).filter(it -> !it.startsWith("/dev") && exposure.of(path).isEmpty());
+    List<String> all = new ArrayList<>(directories);
+    for (Path file : real.map(it -> List.of(Path.of(path).normalize(), it)).orElse(List.of())) {
+      if (!new LocalDisks(host, all, facts).covers(file, exposure)) {
+        all.add(String.valueOf(file.getParent()));
       }
-      List<Path> named = namedDirectories(mounts);
-      List<String> missing = new ArrayList<>();
-      for (Path file : List.of(Path.of(path).normalize(), real.get())) {
-        Path parent = file.getParent();
-        if (parent != null && !isBelow(file, named)) {
-          missing.add(parent.toString());
-          named = Stream.concat(named.stream(), spellings(parent.toString(), mounts)).toList();
-        }
-      }
-      return List.copyOf(missing);
-    } catch (InvalidPathException e) {
-      return List.of();
     }
+    return List.copyOf(all.subList(directories.size(), all.size()));
   }
 
-  /** Tells whether other hosts see the file system of a directory, which need not exist yet. */
-  public Sharing sharingOf(String directory) {
-    try {
-      Mounts mounts = facts.mounts();
-      return sharing(spellings(directory, mounts).toList().getLast(), mounts);
-    } catch (InvalidPathException e) {
-      return Sharing.UNKNOWN;
-    }
-  }
-
-  private List<Path> namedDirectories(Mounts mounts) {
-    return directories.stream().flatMap(directory -> spellings(directory, mounts)).toList();
-  }
-
-  /** Returns a directory as it is written, followed by its real path unless it is shared. */
-  private Stream<Path> spellings(String directory, Mounts mounts) {
-    Path written = Path.of(directory).normalize();
-    try {
-      return sharing(written, mounts) == Sharing.SHARED
-          ? Stream.of(written)
-          : Stream.of(written, Path.of(facts.canonical(written.toString())));
-    } catch (IOException e) {
-      return Stream.of(written);
-    }
-  }
-
-  /**
-   * Resolves the path of a disk. The result is empty if the path cannot be resolved, if the disk is
-   * on a shared file system, or if it is a device: the location of a device node does not tell
-   * which hosts reach the device.
-   */
-  private Optional<Path> unsharedRealPath(String path, Mounts mounts) {
-    if (sharing(Path.of(path).normalize(), mounts) == Sharing.SHARED) {
-      return Optional.empty();
-    }
-    try {
-      Path real = Path.of(facts.canonical(path));
-      if (real.startsWith("/dev") || sharing(real, mounts) == Sharing.SHARED) {
-        return Optional.empty();
-      }
-      // The device number also reveals a shared file system that is mounted over other mounts.
-      boolean mayBeShared =
-          switch (Target.of(Files.exists(real) ? real : real.resolveSibling("."))) {
-            case Target.Block _ -> true;
-            case Target.Regular file -> isShared(file.fileSystem(), mounts);
-            case Target.Other other -> isShared(other.fileSystem(), mounts);
-          };
-      return mayBeShared ? Optional.empty() : Optional.of(real);
-    } catch (IOException e) {
-      return Optional.empty();
-    }
-  }
-
-  private static boolean isShared(Target.Device fileSystem, Mounts mounts) {
-    return sharing(mounts.ofDevice(fileSystem.toString())) == Sharing.SHARED;
-  }
-
-  private static Sharing sharing(Path path, Mounts mounts) {
-    return sharing(mounts.above(path.toString()));
-  }
-
-  private static Sharing sharing(Optional<Mounts.Mount> mount) {
-    return mount.map(Mounts.Mount::type).map(Sharing::of).orElse(Sharing.UNKNOWN);
-  }
-
-  private static boolean isBelow(Path file, List<Path> directories) {
-    return directories.stream().anyMatch(file.normalize()::startsWith);
+  /** Whether a directory, which need not exist yet, is on a file system of a local kind. */
+  public boolean isOnLocalFileSystem(String directory) {
+    return new Exposure(facts).resolve(directory).isPresent();
   }
 }

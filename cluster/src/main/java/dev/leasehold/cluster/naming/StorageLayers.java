@@ -8,6 +8,7 @@ import dev.leasehold.linux.Target;
 import dev.leasehold.linux.Target.Device;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.NoSuchFileException;
@@ -17,6 +18,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
@@ -32,6 +34,14 @@ public final class StorageLayers {
   private static final int DRBD_MAJOR = 147;
   private static final long RBD_EXCLUSIVE_LOCK = 1 << 2;
   private static final String RBD_DEVICES = "sys/bus/rbd/devices";
+
+  /**
+   * Matches the sysfs path of a disk on iSCSI, Fibre Channel or another network, and that of a loop
+   * device, whose file may be anywhere.
+   */
+  private static final Pattern REMOTE =
+      Pattern.compile(
+          "/(session[0-9]+|rport-[^/]+|nvme-fabrics|(drbd|rbd|nbd|loop)[0-9]+|etherd[^/]+)(/|$)");
 
   private final DiskFacts facts;
   private final SystemProgram programs;
@@ -74,6 +84,40 @@ public final class StorageLayers {
         .flatMap(device -> drbd(subject, device).stream())
         .distinct()
         .toList();
+  }
+
+  /**
+   * Names the replicated or networked device that a block device is made of; empty if it has none.
+   */
+  Optional<String> remoteBelow(Device device) {
+    Set<Device> layers = new LinkedHashSet<>();
+    descend(device, layers);
+    for (Device layer : layers) {
+      try {
+        Path real = inSysfs(layer).toRealPath();
+        if (REMOTE.matcher(real.toString()).find()
+            || facts.multipathId(layer).isPresent()
+            || isOnNvmeFabric(real)) {
+          return Optional.of("/dev/" + real.getFileName());
+        }
+      } catch (IOException e) {
+        // A file system such as tmpfs or ZFS has no block device.
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** With NVMe multipath, the controllers of a disk lie beside that disk in sysfs. */
+  private static boolean isOnNvmeFabric(Path disk) throws IOException {
+    try (DirectoryStream<Path> siblings = Files.newDirectoryStream(disk.resolve(".."), "nvme*")) {
+      for (Path sibling : siblings) {
+        if (Files.exists(sibling.resolve("transport"))
+            && !read(sibling, "transport").equals("pcie")) {
+          return true;
+        }
+      }
+      return false;
+    }
   }
 
   private Optional<Finding> drbd(String subject, Device device) {

@@ -3,7 +3,6 @@ package dev.leasehold.cluster.state;
 
 import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.linux.Threads;
-import dev.leasehold.ondisk.ShellWord;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -230,10 +229,5 @@ public final class RecordDirectory implements Records {
   @Override
   public String describe(String name) {
     return directory.resolve(name).toString();
-  }
-
-  @Override
-  public String removalCommand(String name) {
-    return "rm " + ShellWord.of(describe(name));
   }
 }

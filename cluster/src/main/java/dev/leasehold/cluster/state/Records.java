@@ -100,7 +100,4 @@ public interface Records {
    * all records.
    */
   String describe(String name);
-
-  /** The shell command with which a person removes a record, for messages. */
-  String removalCommand(String name);
 }

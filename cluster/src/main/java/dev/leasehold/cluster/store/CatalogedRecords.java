@@ -134,20 +134,6 @@ final class CatalogedRecords implements Records {
     return name.isEmpty() ? path : "the record " + name + " on " + path;
   }
 
-  @Override
-  public String removalCommand(String name) {
-    try {
-      return reading(
-          device -> {
-            Optional<Extent> extent = device.catalog().find(name);
-            return (extent.isPresent() ? device.copies(extent.get()) : device.catalogCopies())
-                .wipingCommand();
-          });
-    } catch (IOException e) {
-      return "run \"leasehold check\" when " + path + " can be read";
-    }
-  }
-
   /** Returns advice on how to give a device more room for records. */
   static String enlargement(String path) {
     return ("enlarge the device (a logical volume: lvextend --size +1G %1$s, then on each other"

@@ -35,7 +35,7 @@ record DeviceRecords(Storage storage, String device) implements Records {
 
   /** The records that exist once. A new name is added at the end; there is room for six. */
   private static final List<String> SINGLE =
-      List.of("settings", "successor", "format", "maintenance", "setup");
+      List.of("settings", "successor", "format", "maintenance", "setup", "recovery");
 
   private static List<String> allNames() {
     return Stream.concat(
@@ -109,14 +109,5 @@ record DeviceRecords(Storage storage, String device) implements Records {
   @Override
   public String describe(String name) {
     return "the record " + name + " on " + device;
-  }
-
-  @Override
-  public String removalCommand(String name) {
-    try (BlockStore open = storage.openReadOnly(device, LeaseStore.TIMEOUT)) {
-      return copies(open, allNames().indexOf(name)).wipingCommand();
-    } catch (StorageException | LeaseException e) {
-      return "run \"leasehold check\" when " + device + " can be read";
-    }
   }
 }

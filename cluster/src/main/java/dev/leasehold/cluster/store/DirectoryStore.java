@@ -92,7 +92,7 @@ final class DirectoryStore extends LeaseStore {
   @Override
   public Optional<Detachment> detachment() {
     return host.missingMount(path())
-        .map(mount -> new Detachment(mount.words(), "mount it: mount " + mount.point()));
+        .map(mount -> new Detachment(mount.words(), "mount it: " + mount.command()));
   }
 
   @Override
@@ -126,7 +126,7 @@ final class DirectoryStore extends LeaseStore {
     Optional<ConfiguredMounts.Missing> mount = host.missingMount(path());
     if (mount.isPresent()) {
       throw LeaseFailure.unavailable(
-          mount.get().words() + "; mount it first: mount " + mount.get().point());
+          mount.get().words() + "; mount it first: " + mount.get().command());
     }
     if (host.typeOf(path()) == FileType.BLOCK_DEVICE) {
       throw LeaseFailure.unavailable(absence().orElse(path()));
@@ -456,11 +456,6 @@ final class DirectoryStore extends LeaseStore {
       @Override
       public String describe(String name) {
         return files.describe(name);
-      }
-
-      @Override
-      public String removalCommand(String name) {
-        return files.removalCommand(name);
       }
     };
   }

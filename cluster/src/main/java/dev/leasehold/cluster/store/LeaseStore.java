@@ -17,6 +17,7 @@ import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.lease.ValidityCheck;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.storage.Block;
@@ -279,16 +280,42 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
       throws LeaseException {
     LockspaceIdentity identity =
         new LockspaceIdentity(id, found.identity().map(LockspaceIdentity::madeAt).orElse(0L));
+    rewrite(found, List.of(), identity, validity);
+  }
+
+  /**
+   * Frees all host ids of a lockspace that no host uses any more, and then gives it another
+   * identity.
+   */
+  public final void reset(LockspaceSnapshot found, LockspaceIdentity identity)
+      throws LeaseException {
+    rewrite(found, found.members(), identity, ValidityCheck.NONE);
+  }
+
+  private void rewrite(
+      LockspaceSnapshot found,
+      List<LeaderRecord> freed,
+      LockspaceIdentity identity,
+      ValidityCheck validity)
+      throws LeaseException {
     Geometry geometry = found.geometry();
     try (BlockStore file = storage.open(address.lockspacePath(), TIMEOUT)) {
       try {
-        new LeaseArea(file, 0, geometry)
-            .writeSector(
-                geometry.identityOffset(),
-                sector -> identity.encode(sector, 0, geometry.sectorSize()),
-                TIMEOUT,
-                TIMEOUT,
-                validity);
+        LeaseArea area = new LeaseArea(file, 0, geometry);
+        for (LeaderRecord host : freed) {
+          area.writeSector(
+              geometry.deltaOffset(host.ownerId()),
+              sector -> host.deltaReleased().encodeSector(sector, 0, geometry.sectorSize()),
+              TIMEOUT,
+              TIMEOUT,
+              validity);
+        }
+        area.writeSector(
+            geometry.identityOffset(),
+            sector -> identity.encode(sector, 0, geometry.sectorSize()),
+            TIMEOUT,
+            TIMEOUT,
+            validity);
       } finally {
         file.awaitWritesSettled();
       }

@@ -21,28 +21,25 @@ import java.util.UUID;
  *
  * @param address the path of the store, with the name that its lockspace has
  * @param first the delta lease of host id 1, which has not been checked
- * @param members the delta leases of the hosts that have not left
+ * @param used the delta leases that have ever had an owner
  */
 public record LockspaceSnapshot(
     StoreAddress address,
     Geometry geometry,
     Optional<LockspaceIdentity> identity,
     LeaderRecord first,
-    List<LeaderRecord> members) {
+    List<LeaderRecord> used) {
 
   /** Reads the lockspace of the store at a path from its open file. */
   static LockspaceSnapshot read(String path, BlockStore file, Duration timeout)
       throws LeaseException {
     Geometry geometry = DeltaRecords.probe(file, 0, 0, timeout);
     try (Block area = new LeaseArea(file, 0, geometry).read(0, geometry.alignSize(), timeout)) {
-      List<LeaderRecord> members = new ArrayList<>();
+      List<LeaderRecord> used = new ArrayList<>();
       for (long id = 1; id <= geometry.maxHosts(); id++) {
         long at = geometry.deltaOffset(id);
         if (LeaderRecord.ownerIdAt(area.bytes(), at) == id) {
-          LeaderRecord record = LeaderRecord.decode(area.bytes(), at);
-          if (!record.isFree()) {
-            members.add(record);
-          }
+          used.add(LeaderRecord.decode(area.bytes(), at));
         }
       }
       LeaderRecord first = LeaderRecord.decode(area.bytes(), 0);
@@ -51,7 +48,7 @@ public record LockspaceSnapshot(
           geometry,
           LockspaceIdentity.decode(area.bytes(), geometry.identityOffset()),
           first,
-          members);
+          used);
     }
   }
 
@@ -63,5 +60,15 @@ public record LockspaceSnapshot(
   /** Whether leases may be granted in the store; see {@link StoreAddress#isOpen}. */
   public boolean isOpen() {
     return address.isOpen(identity);
+  }
+
+  /** Returns the delta leases of the hosts that have not left. */
+  public List<LeaderRecord> members() {
+    return used.stream().filter(it -> !it.isFree()).toList();
+  }
+
+  /** Returns the delta lease of a host id; empty if that id was never used. */
+  public Optional<LeaderRecord> recordOf(long hostId) {
+    return used.stream().filter(it -> it.ownerId() == hostId).findFirst();
   }
 }

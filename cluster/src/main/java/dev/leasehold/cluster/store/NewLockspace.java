@@ -11,6 +11,7 @@ import dev.leasehold.ondisk.AreaImages;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.NewFile;
 import dev.leasehold.storage.Publication;
 import dev.leasehold.storage.StorageException;
@@ -91,10 +92,12 @@ public record NewLockspace(HostSystem host, StoreAddress store) {
     return ("the lease directory %s has %s%s but no lockspace (%s): it was removed, or only a part"
             + " of the directory was put back. Hosts may still use it, and with a new one their"
             + " disks could be taken from running guests. End all guests that have leases"
-            + " there, and all programs that do, on all hosts; then remove the lease files, too"
-            + " (those with names of 32 hexadecimal digits, named-* and .named-*): everything"
-            + " is created again as needed")
+            + " there, and all programs that do, on all hosts; then run on each host: %s")
         .formatted(
-            directory, leases, leases == 1 ? " lease" : " leases", LeaseholdConfig.LOCKSPACE);
+            directory,
+            leases,
+            leases == 1 ? " lease" : " leases",
+            LeaseholdConfig.LOCKSPACE,
+            "leasehold setup --recover " + ShellWord.of(directory));
   }
 }

@@ -147,7 +147,7 @@ final class DeltaAcquire {
       throw ErrorCode.HOSTID_BUSY.fault(
           busy(record).detail()
               + ", which is unresponsive, but leases in this lockspace never expire; make sure that"
-              + " none of its guests runs any more, then confirm that on another host: leasehold"
+              + " none of its guests runs any more, then confirm that: leasehold"
               + " fenced "
               + ShellWord.ofHost(HostNames.shown(record.resourceName()), own.hostId())
               + " (sanlock client set_host if it is no lockspace of libvirt's disks)");

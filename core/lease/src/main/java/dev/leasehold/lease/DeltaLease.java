@@ -248,6 +248,12 @@ public final class DeltaLease {
           ErrorCode.RENEW_OWNER,
           "was taken by another host or process, named " + found.resourceName());
     }
+    // A file server that has lost its power may lack the last few renewals, but not more.
+    if (!found.isFree()
+        && before.timestamp() - found.timestamp() > own.timing().renewalFail().toSeconds()) {
+      return changed(
+          ErrorCode.RENEW_DIFF, "is older than this host wrote it, so the storage was rolled back");
+    }
     // After a failed attempt it is not known which of two records is there.
     return lastAttemptSucceeded && !found.equals(before)
         ? changed(ErrorCode.RENEW_DIFF, "has other content than this host wrote")

@@ -9,16 +9,26 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
- * The mounts that a host should have, according to fstab(5) and the mount units of systemd. If such
- * a mount failed at boot, its mount point still exists as a local directory. Nothing here touches
- * the storage.
+ * The mounts that a host should have, according to fstab(5), the mount units of systemd and
+ * libvirt's storage pools. If such a mount failed at boot, its mount point still exists as a local
+ * directory. Nothing here touches the storage.
  */
 public final class ConfiguredMounts {
   private static final List<String> UNITS =
       List.of("etc/systemd/system", "run/systemd/system", "run/systemd/generator");
   private static final String WHERE = "Where=";
+  private static final String POOLS = "etc/libvirt/storage";
+
+  /**
+   * Matches a pool that libvirt mounts, in the form in which libvirt writes it. The group is its
+   * mount point.
+   */
+  private static final Pattern MOUNTED_POOL =
+      Pattern.compile("<pool type='(?:net)?fs'.*<target>\\s*<path>(/[^<]*)</path>");
 
   /** The file that configures each mount, by mount point. */
   private final Map<String, String> configured = new LinkedHashMap<>();
@@ -35,6 +45,13 @@ public final class ConfiguredMounts {
     public String words() {
       return "nothing is mounted at " + point + ", for which " + source + " has a mount";
     }
+
+    /** Returns the command that mounts it. */
+    public String command() {
+      return source.endsWith(".xml")
+          ? "virsh pool-start " + source.replaceAll(".*/|[.]xml$", "")
+          : "mount " + point;
+    }
   }
 
   /**
@@ -50,7 +67,21 @@ public final class ConfiguredMounts {
       }
     }
     UNITS.forEach(directory -> readUnits(root, directory));
+    readPools(root);
     mounted = Mounts.below(root);
+  }
+
+  private void readPools(Path root) {
+    try (DirectoryStream<Path> pools = Files.newDirectoryStream(root.resolve(POOLS), "*.xml")) {
+      for (Path pool : pools) {
+        Matcher point = MOUNTED_POOL.matcher(String.join("", lines(pool)));
+        if (point.find()) {
+          configured.putIfAbsent(plainPath(point.group(1)), "/" + POOLS + "/" + pool.getFileName());
+        }
+      }
+    } catch (IOException e) {
+      // libvirt has no pools, or only root may read them.
+    }
   }
 
   private void readUnits(Path root, String directory) {

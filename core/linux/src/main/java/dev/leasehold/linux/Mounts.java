@@ -39,12 +39,14 @@ public record Mounts(Map<Integer, Mount> byId) {
    *
    * @param parent id of the mount that its point is on
    * @param device of its file system, {@code major:minor}; the same in every mount namespace
+   * @param root the directory of that file system which is mounted, as in a bind mount
    * @param options of the file system, e.g. {@code rw,vers=4.2,addr=192.0.2.7}
    * @param followsLinks false if it has the mount option {@code nosymfollow}
    */
   public record Mount(
       int parent,
       String device,
+      String root,
       String point,
       String type,
       String source,
@@ -179,6 +181,7 @@ public record Mounts(Map<Integer, Mount> byId) {
             new Mount(
                 Integer.parseInt(left[1]),
                 left[2],
+                plain(left[3]),
                 plain(left[4]),
                 right[0],
                 plain(right[1]),
@@ -190,7 +193,7 @@ public record Mounts(Map<Integer, Mount> byId) {
   }
 
   /** Decodes a field in which blanks and backslashes are escaped as three octal digits. */
-  static String plain(String escaped) {
+  public static String plain(String escaped) {
     return ESCAPED
         .matcher(escaped)
         .replaceAll(one -> Matcher.quoteReplacement("" + (char) Integer.parseInt(one.group(1), 8)));

@@ -21,7 +21,7 @@ public final class SafeText {
   /**
    * Replaces invalid characters, and those that could move a terminal's cursor or reverse its text.
    */
-  static String clean(String text) {
+  public static String clean(String text) {
     return text.codePoints()
         .map(c -> isHarmless(c) ? c : REPLACEMENT)
         .collect(StringBuilder::new, StringBuilder::appendCodePoint, StringBuilder::append)

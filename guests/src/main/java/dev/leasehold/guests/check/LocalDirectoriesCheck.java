@@ -9,16 +9,16 @@ import dev.leasehold.cluster.fault.Finding.Level;
 import dev.leasehold.cluster.fault.Finding.Topic;
 import dev.leasehold.cluster.naming.DiskFacts;
 import dev.leasehold.cluster.naming.LocalDisks;
-import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.cluster.store.LeaseStore;
+import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.LibvirtFiles;
+import dev.leasehold.ondisk.ShellWord;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
-import java.util.Set;
-import java.util.TreeSet;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Compares {@code local_directories} with this host's file systems and the disks of its guests. */
 public final class LocalDirectoriesCheck {
@@ -26,60 +26,84 @@ public final class LocalDirectoriesCheck {
 
   /**
    * Returns a warning for each named directory that is on shared storage, and a hint if guests have
-   * local disks that the setting does not cover. The hint has the level OK, since nothing is wrong
-   * until another host uses the same path.
+   * local disks that the setting does not cover. The hint has the level OK, since only an
+   * administrator knows whether they are local.
    */
   public static List<Finding> of(Surroundings host, LeaseholdConfig config, String leaseDirectory) {
-    LocalDisks localDisks =
-        new LocalDisks(
-            config.hostName().orElse(host.hostName()),
-            config.localDirectories(),
-            new DiskFacts(host.root()));
     List<Finding> findings = new ArrayList<>();
     for (String directory : config.localDirectories()) {
-      if (localDisks.sharingOf(directory) == Sharing.SHARED) {
-        findings.add(
-            Finding.warning(
-                Topic.CONFIGURATION,
-                ("local_directories names %s, which is on shared storage: its disks are still"
-                        + " leased for all hosts")
-                    .formatted(directory),
-                "remove that directory from local_directories"));
-      }
+      localDisks(host, config)
+          .exposure(directory)
+          .ifPresent(
+              why ->
+                  findings.add(
+                      Finding.warning(
+                          Topic.CONFIGURATION,
+                          "local_directories names %s, which is %s: its disks are still leased for all hosts"
+                              .formatted(directory, why),
+                          "remove that directory from local_directories")));
     }
-    if (localDisks.sharingOf(leaseDirectory) != Sharing.LOCAL
-        || LeaseStore.at(host.system(), StoreAddress.primary(leaseDirectory))
-            .storageType()
-            .filter(LeaseStore::mayBeShared)
-            .isPresent()) {
-      hint(host, localDisks).ifPresent(findings::add);
+    List<String> missing = unnamed(host, config, leaseDirectory, images(host));
+    if (!missing.isEmpty()) {
+      findings.add(
+          new Finding(
+              Level.OK,
+              Topic.LEASES,
+              "the disks in %s look local, but their guests start and run only with the lease store"
+                  .formatted(String.join(", ", missing)),
+              "if no other host can reach those files: leasehold setup %s %s"
+                  .formatted(
+                      missing.stream()
+                          .map(it -> "--local " + ShellWord.of(it))
+                          .collect(Collectors.joining(" ")),
+                      ShellWord.of(leaseDirectory))));
     }
     return findings;
   }
 
-  private static Optional<Finding> hint(Surroundings host, LocalDisks localDisks) {
+  /**
+   * Returns the directories that look local and are not named: those with images of guests, and
+   * libvirt's default directory.
+   */
+  public static List<String> proposals(
+      Surroundings host, LeaseholdConfig config, String leaseDirectory) {
+    return unnamed(
+        host,
+        config,
+        leaseDirectory,
+        Stream.concat(images(host), Stream.of("/var/lib/libvirt/images/any")));
+  }
+
+  private static List<String> unnamed(
+      Surroundings host, LeaseholdConfig config, String leaseDirectory, Stream<String> images) {
+    LocalDisks disks = localDisks(host, config);
+    // If even the store looks local, this host is alone, or it cannot tell what it shares.
+    if (disks.isOnLocalFileSystem(leaseDirectory)
+        && disks.exposure(leaseDirectory).isEmpty()
+        && LeaseStore.at(host.system(), StoreAddress.primary(leaseDirectory))
+            .storageType()
+            .filter(LeaseStore::mayBeShared)
+            .isEmpty()) {
+      return List.of();
+    }
+    return images
+        .flatMap(image -> disks.missingDirectories(image).stream())
+        .distinct()
+        .sorted()
+        .toList();
+  }
+
+  private static Stream<String> images(Surroundings host) {
     Path definitions = host.file(ConfigFiles.LIBVIRT.resolve("qemu").toString());
-    Set<String> missing = new TreeSet<>();
-    for (String guest : LibvirtFiles.names(definitions)) {
-      Domain.read(definitions, guest).stream()
-          .flatMap(domain -> domain.writableDisks().stream())
-          .forEach(disk -> missing.addAll(localDisks.missingDirectories(disk.path())));
-    }
-    if (missing.isEmpty()) {
-      return Optional.empty();
-    }
-    List<String> all = new ArrayList<>(localDisks.directories());
-    all.addAll(missing);
-    return Optional.of(
-        new Finding(
-            Level.OK,
-            Topic.LEASES,
-            ("the local disks in %s are leased by their paths, which is safe, but two guests on"
-                    + " different hosts cannot use the same local path at once")
-                .formatted(String.join(", ", missing)),
-            ("optional: to allow that, if no other host can reach those files, set"
-                    + " local_directories = \"%s\" in /etc/leasehold/leasehold.conf and restart the"
-                    + " daemon")
-                .formatted(String.join(" ", all))));
+    return LibvirtFiles.names(definitions).stream()
+        .flatMap(guest -> Domain.read(definitions, guest).stream())
+        .flatMap(domain -> GuestDisks.images(domain).stream());
+  }
+
+  private static LocalDisks localDisks(Surroundings host, LeaseholdConfig config) {
+    return new LocalDisks(
+        config.hostName().orElse(host.hostName()),
+        config.localDirectories(),
+        new DiskFacts(host.root()));
   }
 }

@@ -9,8 +9,8 @@ import java.util.Optional;
 
 /**
  * The part of {@link GuestMachine} that decides about a guest with autostart, once after each boot.
- * libvirt does its own autostart, and {@link StartGate} refuses the guests that must not start
- * here. libvirt tries each guest only once, so the controller starts the rest. Does no I/O.
+ * libvirt itself starts the guests that need no lease. {@link StartGate} refuses the others, and
+ * the controller starts them once their storage is there. Does no I/O.
  */
 final class AutostartRules {
   private AutostartRules() {}
@@ -33,6 +33,9 @@ final class AutostartRules {
   static Verdict judge(GuestView view) {
     if (!view.note().autostart().orElseThrow().needsLeases()) {
       return Verdict.STARTS;
+    }
+    if (!view.host().settings().restarts().isOn()) {
+      return view.host().member().isPresent() ? Verdict.STARTS : Verdict.LATER;
     }
     Optional<Examination> found =
         view.examinationOf(view.record())

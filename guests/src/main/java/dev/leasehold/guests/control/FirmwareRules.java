@@ -197,6 +197,13 @@ record FirmwareRules(
           : Optional.empty();
     }
     FirmwareVersion last = version.get();
+    if (last.isInDoubt() && !isChosen) {
+      return refusal(
+          copy,
+          "its storage was restored, and the %s in its record may not belong to its disks"
+              .formatted(what),
+          false);
+    }
     if (!last.isFinal() && mayBeRecorded && !isChosen && !last.machine().equals(host.machine())) {
       return refusal(
           copy,

@@ -44,6 +44,9 @@ final class GuestController {
   /** The pause after an action that has failed, or has found the guest claimed by another host. */
   private static final Duration AGAIN = Duration.ofSeconds(3);
 
+  /** The longest pause between two starts of a guest whose disks are not there yet. */
+  private static final Duration FOR_STORAGE = Duration.ofSeconds(20);
+
   private static final Duration LONGEST_PAUSE = Duration.ofMinutes(5);
 
   private final UUID uuid;
@@ -111,7 +114,6 @@ final class GuestController {
       Ports ports,
       ClusterReader cluster,
       PackingSlots slots,
-      AutostartWindow autostarts,
       Supplier<GuestView.Host> host,
       Runnable wake,
       Runnable observe) {}
@@ -129,7 +131,7 @@ final class GuestController {
     this.examiner = new Examiner(ports, ledger);
     this.starter = new Starter(ports, ledger, cluster);
     this.leftover = new LeftoverRemoval(ports, ledger);
-    this.gate = new StartGate(ports, this, ledger, runs, cluster, shared.autostarts());
+    this.gate = new StartGate(ports, this, ledger, runs, cluster);
     this.compareAt = ports.nanos();
     this.pausedUntil = compareAt;
   }
@@ -192,6 +194,30 @@ final class GuestController {
   boolean isOwedAStart() {
     GuestNote note = note();
     return note.autostart().isPresent() || note.outage().isPresent();
+  }
+
+  /** Whether a mount or a device that this host's definition of the guest needs is missing. */
+  boolean lacksStorage() {
+    return ports.definitions().lacksStorage(name());
+  }
+
+  /**
+   * Whether the guest is to be started because this host has booted or rejoined, and not in a
+   * failover.
+   */
+  boolean startsAtBoot() {
+    return note().autostart().isPresent()
+        || record()
+            .map(GuestRecord::run)
+            .filter(
+                it ->
+                    it.machine().equals(ports.settings().machine())
+                        && !ports.cluster().primary().member().equals(Optional.of(it.member())))
+            .isPresent();
+  }
+
+  boolean hasProcess() {
+    return process.isPresent();
   }
 
   /** Whether the guest had HA when this daemon last wrote its record; empty if it has not. */
@@ -268,6 +294,7 @@ final class GuestController {
     stir();
     Optional<GuestProcess> complete = now.filter(it -> !it.isStarting() && !it.isArriving());
     if (complete.isPresent()) {
+      ports.definitions().hasStarted(uuid);
       int pid = complete.get().guest().pid();
       if (!underWay.isStart()
           && note()
@@ -762,7 +789,9 @@ final class GuestController {
     GuestView.Attempts before = view.progress().attempts();
     int failures = before.failures() + (failure.isPresent() ? 1 : 0);
     long pause =
-        Math.min(AGAIN.toNanos() << Math.min(failures, Byte.SIZE), LONGEST_PAUSE.toNanos());
+        Math.min(
+            AGAIN.toNanos() << Math.min(failures, Byte.SIZE),
+            (lacksStorage() ? FOR_STORAGE : LONGEST_PAUSE).toNanos());
     attempts =
         new GuestView.Attempts(
             failures, failure.or(before::failure), Optional.of(ports.nanos() + pause));
@@ -877,40 +906,6 @@ final class GuestController {
   }
 
   // ---- the gate's side ----
-
-  /** Judges the autostart that libvirt is making, and gives it up if it is refused for good. */
-  AutostartRules.Verdict judgeAutostart() {
-    Optional<ClusterSnapshot> snapshot = cluster.snapshot();
-    Optional<Examination> found =
-        snapshot.map(it -> examiner.examine(Optional.empty(), it.hosts()));
-    GuestView.Progress none =
-        new GuestView.Progress(
-            Optional.empty(),
-            Action.NONE,
-            GuestView.Comparison.NOT_DUE,
-            true,
-            false,
-            GuestView.Attempts.NONE);
-    GuestView view =
-        new GuestView(
-            uuid,
-            host.get(),
-            snapshot,
-            record(),
-            Optional.empty(),
-            note(),
-            found,
-            none,
-            GuestView.Turn.NONE);
-    AutostartRules.Verdict verdict =
-        view.note().autostart().isEmpty()
-            ? AutostartRules.Verdict.LATER
-            : AutostartRules.judge(view);
-    if (verdict == AutostartRules.Verdict.MOVED || verdict == AutostartRules.Verdict.LOST) {
-      skipAutostart(verdict);
-    }
-    return verdict;
-  }
 
   /** Notes the end of the guest's last process now, if the scheduler has not seen it yet. */
   void catchUpBefore(Guest next) {

@@ -287,7 +287,7 @@ final class GuestMachine {
         && (record.run().watchdog()
             || liveness == Liveness.FENCED
             || liveness == Liveness.LEFT
-            || record.isAtHome(view.host().settings().machine(), cluster().hosts().me()))
+            || record.isUnderHostId(view.host().settings().machine(), cluster().hosts().me()))
         && cluster()
             .facts()
             .policyOf(record)

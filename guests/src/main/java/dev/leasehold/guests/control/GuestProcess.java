@@ -163,4 +163,7 @@ public interface GuestProcess {
 
   /** Returns the files of the process's firmware state, as they relate to the guest's record. */
   FirmwareFiles firmware(Optional<Kept> recorded) throws IOException;
+
+  /** Whether no other host reaches any disk of the guest. Such a guest gets no record. */
+  boolean isLocal();
 }

@@ -44,7 +44,7 @@ public enum GuestReason {
   LEFT_TO_OTHERS("it is left to the other hosts"),
   LEAVES_THIS_HOST(
       "it was stopped for the maintenance of this host, and another host is to start it"),
-  EARLIER_GROUP("it waits for %s, which comes earlier in restart_first"),
+  EARLIER_GROUP("it waits for %s, because of restart_first or auto_start_delay"),
   QUEUED("it waits for its turn"),
   STARTING("it is being started on host %s"),
 

@@ -42,9 +42,12 @@ public final class GuestScheduler {
   /** For this long after a change of a process, its leases may follow, as after a migration. */
   private static final Duration AFTER_CHANGE = Duration.ofSeconds(20);
 
+  /** For this long after a boot, the silence of libvirt is not reported as a fault. */
+  private static final Duration LONGEST_AUTOSTART = Duration.ofMinutes(10);
+
   private final Ports ports;
   private final ClusterReader cluster;
-  private final AutostartWindow autostarts;
+  private final long createdAt;
   private final GuestController.Shared shared;
   private final Tasks.Signal woken;
   private final Map<UUID, GuestController> controllers = new ConcurrentHashMap<>();
@@ -79,14 +82,13 @@ public final class GuestScheduler {
   public GuestScheduler(Ports ports) throws IOException {
     this.ports = ports;
     this.cluster = new ClusterReader(ports);
-    this.autostarts = new AutostartWindow(ports);
+    this.createdAt = ports.nanos();
     this.woken = ports.tasks().newSignal();
     this.shared =
         new GuestController.Shared(
             ports,
             cluster,
             new PackingSlots(ports),
-            autostarts,
             this::host,
             woken::raise,
             this::observeProcesses);
@@ -95,7 +97,7 @@ public final class GuestScheduler {
         .notes()
         .readAll(ports::warn)
         .forEach((guest, note) -> controllers.put(guest, new GuestController(guest, note, shared)));
-    if (ports.records().isPresent() && !ports.notes().areAutostartsListed()) {
+    if (!ports.notes().areAutostartsListed()) {
       ports
           .definitions()
           .autostarts()
@@ -310,7 +312,7 @@ public final class GuestScheduler {
     return controllers.values().stream()
         .flatMap(it -> it.record().stream())
         .filter(it -> RecordedLeases.mayHold(it, missing.resource().toString(), hosts))
-        .filter(it -> me.filter(own -> it.isAtHome(ports.settings().machine(), own)).isEmpty())
+        .filter(it -> me.filter(own -> it.isUnderHostId(ports.settings().machine(), own)).isEmpty())
         .findFirst()
         .map(
             it ->
@@ -420,8 +422,9 @@ public final class GuestScheduler {
    * Whether libvirt may be busy with its autostart, so that it is no fault if it does not answer.
    */
   public boolean mayLibvirtBeAutostarting() {
-    return autostarts.mayBeOpen(
-        controllers.values().stream().anyMatch(it -> it.note().autostart().isPresent()));
+    return !ports.starts().hasLibvirtAnswered()
+        && ports.nanos() - createdAt < LONGEST_AUTOSTART.toNanos()
+        && controllers.values().stream().anyMatch(it -> it.note().autostart().isPresent());
   }
 
   /** Names a guest that is failing over, or that waits for its host to come back. */

@@ -138,7 +138,8 @@ public record GuestView(
    * @param room the memory in MiB that is left for the guest, after the starts that are under way
    * @param areStartsUnderWay whether other guests are being started, which may leave more room
    * @param isOpen whether a further start may begin
-   * @param earlierGuest a guest of an earlier group of {@code restart_first} that is yet to run
+   * @param earlierGuest a guest of an earlier group of {@code restart_first} that is yet to run, or
+   *     the guest after whose start {@code auto_start_delay} has yet to pass
    * @param takesReservedRoom whether the guest would use memory that is kept for other guests
    * @param isPoorChoice whether this host has, or is to get, another guest of the same {@code
    *     --apart} group, or has no carrier on the guest's network

@@ -75,4 +75,15 @@ public interface LocalDefinitions {
 
   /** Forgets that choice, because the guest has started. */
   void forgetFirmwareChoice(UUID guest);
+
+  /**
+   * Whether a mount or a device that a defined guest needs is missing, or was a moment ago. Never
+   * touches shared storage.
+   */
+  default boolean lacksStorage(String name) {
+    return false;
+  }
+
+  /** Notes that a guest runs, so that a recovery no longer holds its autostart back. */
+  default void hasStarted(UUID guest) {}
 }

@@ -9,6 +9,7 @@ import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.RecordedLease;
 import dev.leasehold.guests.record.GuestRecords;
 import dev.leasehold.lease.Clock;
+import dev.leasehold.lease.Member;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -43,9 +44,40 @@ public record Ports(
    * @param name the name of this host
    * @param store the path of the primary store, for messages
    * @param rebootWait how long the guests of a host that was shut down wait for that host
+   * @param autostartDelay libvirt's {@code auto_start_delay}
+   * @param formerSelves the host ids that this machine has had in the primary store, each with its
+   *     last generation
    */
   public record Settings(
-      String machine, String name, String store, RestartPolicy restarts, Duration rebootWait) {}
+      String machine,
+      String name,
+      String store,
+      RestartPolicy restarts,
+      Duration rebootWait,
+      Duration autostartDelay,
+      List<Member> formerSelves) {
+    /**
+     * Creates the settings of a host that has never had another host id, and starts its guests
+     * without a delay.
+     */
+    public Settings(
+        String machine, String name, String store, RestartPolicy restarts, Duration rebootWait) {
+      this(machine, name, store, restarts, rebootWait, Duration.ZERO, List.of());
+    }
+
+    /**
+     * Whether a guest ran on this very machine. A clone may have the same machine id, but not a
+     * host id of this machine.
+     */
+    boolean isHomeOf(GuestRecord guest, Member me) {
+      Member ran = guest.run().member();
+      return guest.isUnderHostId(machine, me)
+          || (guest.run().machine().equals(machine)
+              && formerSelves.stream()
+                  .anyMatch(
+                      it -> it.hostId() == ran.hostId() && it.generation() >= ran.generation()));
+    }
+  }
 
   /** The port to the rest of the daemon. Only {@link #claim} may block. Thread-safe. */
   public interface Site {

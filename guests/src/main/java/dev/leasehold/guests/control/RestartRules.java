@@ -393,8 +393,7 @@ final class RestartRules {
               "a guest with its UUID has a process here; if that is a suspended old copy, end it"
                   + " with \"virsh destroy\""));
     }
-    if (record.isAfterRebootOf(host.settings().machine(), hosts().me())
-        && found.leases().coversAll(record)) {
+    if (record.run().end() == End.HOST_SHUTDOWN && isAtHome() && found.leases().coversAll(record)) {
       return Optional.empty(); // This is no failover, but only what libvirt-guests would do.
     }
     if (!view.isOfThisMachine(record) && found.policies().ofThisHost().drained()) {
@@ -407,7 +406,7 @@ final class RestartRules {
         record.run().end().isUnintended()
             || liveness() == Liveness.FENCED
             || liveness() == Liveness.LEFT
-            || isAtHome()
+            || record.isUnderHostId(host.settings().machine(), hosts().me())
             || record.tried();
     Veto.Loss loss =
         new Veto.Loss(paused.isPresent(), isAtHome(), found.leases().coversAll(record), hasEnded);
@@ -539,7 +538,7 @@ final class RestartRules {
   }
 
   private boolean isAtHome() {
-    return record.isAtHome(host.settings().machine(), hosts().me());
+    return host.settings().isHomeOf(record, hosts().me());
   }
 
   private Liveness liveness() {

@@ -294,6 +294,14 @@ final class RunRecorder {
     }
 
     Optional<GuestRecord> make() throws IOException {
+      if (leases.isEmpty()
+          && own.isEmpty()
+          && runOnThisMachine().isPresent()
+          && process.isLocal()) {
+        // The record is from before the guest became local, and would have it restarted.
+        ports.store().remove(guest.uuid());
+        return ledger.read();
+      }
       // A guest that lacks some of its leases may run on another host, so its record is left alone.
       // The exception is a paused guest whose disks a snapshot has changed.
       boolean mayRunElsewhere =

@@ -38,71 +38,45 @@ public final class StartGate {
   private final GuestLedger ledger;
   private final RunRecorder runs;
   private final ClusterReader cluster;
-  private final AutostartWindow autostarts;
-
-  /** The last process of libvirt's own autostart that this gate has admitted. */
-  private volatile Optional<Guest> admitted = Optional.empty();
 
   StartGate(
       Ports ports,
       GuestController controller,
       GuestLedger ledger,
       RunRecorder runs,
-      ClusterReader cluster,
-      AutostartWindow autostarts) {
+      ClusterReader cluster) {
     this.ports = ports;
     this.controller = controller;
     this.ledger = ledger;
     this.runs = runs;
     this.cluster = cluster;
-    this.autostarts = autostarts;
   }
 
   // ---- a new process ----
 
   /**
-   * Judges a process of libvirt's autostart, and admits any other. libvirt answers nobody until its
-   * autostart has ended, so a start that arrives before libvirt's first answer is an autostart.
-   *
-   * @return false if the start must wait, so that this method is called again in a moment
+   * Refuses a process of libvirt's autostart, and admits any other. libvirt answers nobody until
+   * its autostart has ended, so it must not wait for the store: the controller starts the guest
+   * instead. A start that arrives before libvirt's first answer is an autostart.
    */
-  public boolean admits(Guest guest) throws LeaseFailure {
+  public void admit(Guest guest) throws LeaseFailure {
     controller.leftover().admit(guest);
     controller.catchUpBefore(guest);
-    if (ledger.note().autostart().isEmpty() || ports.starts().hasLibvirtAnswered()) {
-      if (!isAutostart(guest)) {
-        // A person or a failover has taken charge of the guest.
-        ledger.change(it -> it.withAutostart(Optional.empty()));
-      }
-      return true;
+    if (ledger.note().autostart().filter(GuestNote.Autostart::needsLeases).isPresent()
+        && !ports.starts().hasLibvirtAnswered()) {
+      throw LeaseFailure.unavailable(
+          "the autostart of guest %s is left to Leasehold, which first waits for the lease store; see \"leasehold status\""
+              .formatted(guest.name()));
     }
-    boolean mayWait = autostarts.mayWait();
-    AutostartRules.Verdict verdict = controller.judgeAutostart();
-    if (verdict == AutostartRules.Verdict.STARTS) {
-      admitted = Optional.of(guest);
-      return true;
+    if (ports.starts().hasLibvirtAnswered() && controller.underWay() != Action.AUTOSTART) {
+      // A person or a failover has taken charge of the guest.
+      ledger.change(it -> it.withAutostart(Optional.empty()));
     }
-    if (verdict == AutostartRules.Verdict.LATER && mayWait) {
-      return false;
-    }
-    String cause =
-        switch (verdict) {
-          case MOVED -> "this host is not known to be the last one that has run it";
-          case LOST -> "it has HA, so Leasehold restarts it";
-          default -> "its last host is not known yet; Leasehold starts it once that is known";
-        };
-    throw LeaseFailure.unavailable(
-        "the autostart of guest %s is refused, because %s; see \"leasehold guests\""
-            .formatted(guest.name(), cause));
-  }
-
-  private boolean isAutostart(Guest guest) {
-    return admitted.equals(Optional.of(guest)) || controller.underWay() == Action.AUTOSTART;
   }
 
   /** Whether no person has asked for this start. */
-  private boolean isUnattended(Guest guest) {
-    return ledger.note().restart().isPresent() || isAutostart(guest);
+  private boolean isUnattended() {
+    return ledger.note().restart().isPresent() || ledger.note().autostart().isPresent();
   }
 
   /** Notes that a process is the destination of a migration. Does not block. */
@@ -115,7 +89,7 @@ public final class StartGate {
    * make that file invalid XML, by the name of a backing file. Does not block.
    */
   public void startsUnchecked(Guest guest) throws LeaseFailure {
-    if (isUnattended(guest)) {
+    if (isUnattended()) {
       throw LeaseFailure.unavailable(
           ("libvirt's status file of guest %s cannot be read, so its images cannot be checked; look"
                   + " at their backing files with \"qemu-img info\", and start the guest by hand")
@@ -143,7 +117,7 @@ public final class StartGate {
           "the last definition of guest %s cannot be read in %s: %s; check the storage"
               .formatted(guest.name(), ports.settings().store(), Reason.of(e)));
     }
-    if (isUnattended(guest)) {
+    if (isUnattended()) {
       requireKnownBackingFiles(guest, process, last.isPresent());
     }
     Optional<String> older =

@@ -46,6 +46,7 @@ final class StartQueue {
 
   private Optional<Plan> plan = Optional.empty();
   private Optional<Memory> memory = Optional.empty();
+  private Optional<Start> lastStart = Optional.empty();
 
   // The following fields describe the present round.
   private final List<GuestController> starting = new ArrayList<>();
@@ -55,6 +56,8 @@ final class StartQueue {
   private boolean isRoomAwaited;
 
   private record Plan(MembershipView hosts, FailoverPlan placement) {}
+
+  private record Start(String guest, long endedAt) {}
 
   private record Memory(long free, long readAt) {}
 
@@ -76,6 +79,9 @@ final class StartQueue {
    */
   void beginRound(List<GuestController> due) {
     boolean hadStarts = !starting.isEmpty();
+    starting.stream()
+        .filter(GuestController::hasProcess)
+        .forEach(it -> lastStart = Optional.of(new Start(it.name(), ports.nanos())));
     starting.clear();
     waiting.clear();
     passed.clear();
@@ -130,8 +136,11 @@ final class StartQueue {
     return new GuestView.Turn(
         room,
         !starting.isEmpty(),
-        starting.size() < AT_ONCE && !isRoomAwaited,
-        firstPending.filter(it -> it.rank() < guest.rank()).map(GuestController::name),
+        starting.size() < AT_ONCE && !isRoomAwaited && (seemsLost || !guest.lacksStorage()),
+        firstPending
+            .filter(it -> it.rank() < guest.rank())
+            .map(GuestController::name)
+            .or(() -> delayedBy(guest)),
         placement.filter(it -> it.takesReservedRoom(record.orElseThrow(), room, waits)).isPresent(),
         placement
             .filter(
@@ -180,6 +189,22 @@ final class StartQueue {
             .downtime()
             .filter(it -> it.blockedSince().isEmpty() && !host.isOver(it.dueSince(), GROUP_TIME))
             .isPresent();
+  }
+
+  /** Names the guest after whose start libvirt's {@code auto_start_delay} has yet to pass. */
+  private Optional<String> delayedBy(GuestController guest) {
+    Duration delay = ports.settings().autostartDelay();
+    if (!delay.isPositive() || !guest.startsAtBoot()) {
+      return Optional.empty();
+    }
+    return starting.stream()
+        .map(GuestController::name)
+        .findFirst()
+        .or(
+            () ->
+                lastStart
+                    .filter(it -> ports.nanos() - it.endedAt() < delay.toNanos())
+                    .map(Start::guest));
   }
 
   private long freeMemory() {

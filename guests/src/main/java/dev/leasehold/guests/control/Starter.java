@@ -182,10 +182,11 @@ final class Starter {
 
   private GuestStarts.Origin originOf(GuestRecord lost, Member me) {
     String machine = ports.settings().machine();
-    if (!lost.isAtHome(machine, me) || lost.leftovers().wasRemoved(machine, definitionOf(lost))) {
+    if (!ports.settings().isHomeOf(lost, me)
+        || lost.leftovers().wasRemoved(machine, definitionOf(lost))) {
       return GuestStarts.Origin.OTHER_HOST;
     }
-    return lost.isAfterRebootOf(machine, me)
+    return lost.run().end() == End.HOST_SHUTDOWN
         ? GuestStarts.Origin.REBOOT
         : GuestStarts.Origin.THIS_HOST;
   }

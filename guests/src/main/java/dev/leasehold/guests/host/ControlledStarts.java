@@ -12,8 +12,8 @@ public record ControlledStarts(GuestScheduler scheduler, LocalGuests guests)
     implements DiskLeases.Witness {
 
   @Override
-  public boolean admits(Guest guest) throws LeaseFailure {
-    return scheduler.gateOf(guest).admits(guest);
+  public void admit(Guest guest) throws LeaseFailure {
+    scheduler.gateOf(guest).admit(guest);
   }
 
   @Override

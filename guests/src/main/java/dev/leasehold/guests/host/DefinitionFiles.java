@@ -3,6 +3,7 @@ package dev.leasehold.guests.host;
 
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.control.FirmwareChoice;
 import dev.leasehold.guests.control.FirmwareFiles;
@@ -22,6 +23,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -29,6 +31,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 
@@ -40,7 +43,15 @@ public final class DefinitionFiles implements LocalDefinitions {
   private static final String ALWAYS = ".xml";
   private static final String ONCE = ".xml.once";
 
+  /**
+   * How long storage counts as missing after it has appeared. Its pool is started within that time.
+   */
+  private static final Duration POOL_START = Duration.ofSeconds(15);
+
+  private final LocalDisks disks;
+  private final Map<String, Long> lackedStorageAt = new ConcurrentHashMap<>();
   private final Path leases;
+  private final HeldGuests held;
   private final FirmwareChoices choices;
   private final Clock clock;
   private final Consumer<String> log;
@@ -57,6 +68,8 @@ public final class DefinitionFiles implements LocalDefinitions {
    */
   public DefinitionFiles(LeaseholdConfig config, Path state, Clock clock, Consumer<String> log) {
     this.leases = Path.of(config.diskLeaseDir());
+    this.disks = config.localDisks();
+    this.held = new HeldGuests(state);
     this.choices = new FirmwareChoices(state);
     this.clock = clock;
     this.log = log;
@@ -185,7 +198,7 @@ public final class DefinitionFiles implements LocalDefinitions {
     return new OpenFirmwareFiles(FirmwareFile.of(ranIn(packed)), log);
   }
 
-  private static Domain ranIn(GuestArchive archive) throws IOException {
+  static Domain ranIn(GuestArchive archive) throws IOException {
     return archive
         .xml(GuestArchive.RUNNING)
         .flatMap(GuestFiles::parse)
@@ -205,6 +218,28 @@ public final class DefinitionFiles implements LocalDefinitions {
       log.accept(
           "the choice of firmware state for guest %s stays until it expires: %s"
               .formatted(guest, Reason.of(e)));
+    }
+  }
+
+  @Override
+  public boolean lacksStorage(String name) {
+    long now = clock.bootNanos();
+    if (GuestFiles.definitionOf(name).stream()
+        .flatMap(it -> GuestDisks.images(it).stream())
+        .anyMatch(
+            it -> it.startsWith("/dev/") ? Files.notExists(Path.of(it)) : disks.lacksMount(it))) {
+      lackedStorageAt.put(name, now);
+    }
+    lackedStorageAt.values().removeIf(at -> now - at > POOL_START.toNanos());
+    return lackedStorageAt.containsKey(name);
+  }
+
+  @Override
+  public void hasStarted(UUID guest) {
+    try {
+      held.release(guest);
+    } catch (IOException e) {
+      log.accept("the autostart of guest %s stays held back: %s".formatted(guest, Reason.of(e)));
     }
   }
 }

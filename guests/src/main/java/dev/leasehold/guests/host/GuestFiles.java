@@ -4,7 +4,6 @@ package dev.leasehold.guests.host;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.naming.DiskFacts;
-import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.guests.GuestDisks;
@@ -216,10 +215,10 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
       if (variables.equals(Optional.of(disk))) {
         continue;
       }
-      if (isDevice(disk)
-          ? FACTS.key(disk).isEmpty()
-          : (isCluster && Sharing.ofFile(disk) == Sharing.LOCAL)
-              || !config.localDisks().leaseName(disk).equals(LeaseName.ofPath(disk))) {
+      if (config.localDisks().isLocal(disk)
+          || (isDevice(disk)
+              ? FACTS.key(disk).isEmpty()
+              : isCluster && Sharing.ofFile(disk) == Sharing.LOCAL)) {
         return (domain().directories().contains(disk) ? "the local directory " : "the local disk ")
             + disk;
       }

@@ -84,6 +84,7 @@ public record GuestStarter(
 
   @Override
   public void autostart(UUID guest, String name) throws IOException {
+    new HeldGuests(state).requireFree(guest);
     requireNoPlantedLink(name);
     libvirt.start(guest, false, patience());
   }

@@ -112,7 +112,7 @@ public record OldDefinitions(Libvirt libvirt, Path state) {
     }
   }
 
-  private static void putMemoryAside(String guest, Instant now) throws IOException {
+  static void putMemoryAside(String guest, Instant now) throws IOException {
     String file = guest + ".save";
     try (OpenDirectory saved = OpenDirectory.byRootsLinks(RebootStart.SAVED)) {
       if (saved.find(file).isPresent()) {

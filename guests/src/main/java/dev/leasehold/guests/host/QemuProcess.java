@@ -265,4 +265,9 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
   public FirmwareFiles firmware(Optional<Kept> recorded) throws IOException {
     return new FirmwareState(files.domain(), recorded, leaseDirectory(), log);
   }
+
+  @Override
+  public boolean isLocal() {
+    return !disks().isEmpty() && GuestDisks.isLocal(files.domain(), config.localDisks());
+  }
 }

@@ -36,7 +36,7 @@ public final class DiskLeases implements AutoCloseable {
   /** How long an image's storage may take to answer one file access. */
   private static final Duration ACCESS_TIMEOUT = Duration.ofSeconds(30);
 
-  private static final Duration ADMISSION_POLL = Duration.ofMillis(250);
+  private static final Duration LOCAL_POLL = Duration.ofSeconds(10);
 
   private final LeaseManager manager;
   private final LeaseholdConfig config;
@@ -74,14 +74,10 @@ public final class DiskLeases implements AutoCloseable {
     Witness NONE = new Witness() {};
 
     /**
-     * A guest has a new process, which may be that of libvirt's autostart. A failure refuses the
-     * start.
-     *
-     * @return false if the start must wait, so that this method is called again in a moment
+     * A guest that needs leases has a new process, which may be that of libvirt's autostart. A
+     * failure refuses the start.
      */
-    default boolean admits(Guest guest) throws LeaseFailure {
-      return true;
-    }
+    default void admit(Guest guest) throws LeaseFailure {}
 
     /** A guest's new process is the destination of a migration. This method must not block. */
     default void arrives(Guest guest) {}
@@ -145,7 +141,16 @@ public final class DiskLeases implements AutoCloseable {
         new DirectoryScan<>(world.guests(), () -> LibvirtFiles.names(world.guests()));
     this.follower = new GuestFollower(world, log);
     GuestServices services =
-        new GuestServices(manager, world, config, planner, cluster, witness, files, log);
+        new GuestServices(
+            manager,
+            world,
+            config,
+            planner,
+            new LocalLocks(config.localDisks(), planner, manager, world.guests()),
+            cluster,
+            witness,
+            files,
+            log);
     this.holders = new GuestHolders(services, new LossProgram(config), follower::follow);
   }
 
@@ -158,7 +163,18 @@ public final class DiskLeases implements AutoCloseable {
     holders.recover();
     follower.start();
     world.tasks().start("lease files", this::watchLeaseFiles);
+    world.tasks().start("local images", this::watchLocalImages);
     DomainStatus.loadParser();
+  }
+
+  /**
+   * Has local images examined again and again, because no event says that a directory has become
+   * shared.
+   */
+  private void watchLocalImages() {
+    while (!config.localDirectories().isEmpty() && !closed.await(0, LOCAL_POLL)) {
+      guests().stream().filter(it -> it.local().hasAny()).forEach(follower::wake);
+    }
   }
 
   private void watchLeaseFiles() {
@@ -237,11 +253,12 @@ public final class DiskLeases implements AutoCloseable {
    */
   public void beforeExec(Guest guest) throws LeaseFailure {
     GuestHolder holder = holders.of(guest);
-    while (config.restarts().isOn()
-        && !files.get("the record of " + guest, () -> witness.admits(guest))) {
-      world.tasks().sleep(ADMISSION_POLL);
-    }
     Optional<DomainStatus> status = holder.firstStatus();
+    boolean isLocal =
+        status.filter(it -> GuestDisks.isLocal(it.domain(), config.localDisks())).isPresent();
+    if (!isLocal) {
+      files.run("the record of " + guest, () -> witness.admit(guest));
+    }
     if (status.isEmpty()) {
       witness.startsUnchecked(guest);
       return;
@@ -251,7 +268,8 @@ public final class DiskLeases implements AutoCloseable {
       if (status.get().is(Operation.MIGRATION_IN)) {
         witness.arrives(guest);
       }
-      boolean isWitnessed = keepsRecords() && !status.get().migrates() && inherited.isEmpty();
+      boolean isWitnessed =
+          keepsRecords() && !isLocal && !status.get().migrates() && inherited.isEmpty();
       if (isWitnessed && status.get().is(Operation.START)) {
         files.run("the record of " + guest, () -> witness.starts(guest, status.get()));
       }
@@ -306,7 +324,7 @@ public final class DiskLeases implements AutoCloseable {
     try {
       boolean isNew = holder.acquire(wanted);
       if (wanted instanceof Wanted.Disk(String path, boolean shared) && !shared) {
-        if (isNew && keepsRecords()) {
+        if (isNew && keepsRecords() && !holder.local().isLocalGuest()) {
           tellWitness(holder, wanted, path);
         }
         if (!config.autoDiskLeases() && config.requireLeaseForDisks() && !holder.hasAny()) {

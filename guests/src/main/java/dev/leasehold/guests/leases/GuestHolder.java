@@ -73,6 +73,7 @@ final class GuestHolder {
   private final Processes.Handle process;
   private final StatusFile statusFile;
   private final HeldLeases held;
+  private final LocalImages local;
   private final GuestLeases leases;
   private final MigrationLease migration;
   private final Handover handover;
@@ -118,7 +119,8 @@ final class GuestHolder {
     this.process = process;
     this.statusFile = new StatusFile(services.world().guests(), guest.name());
     this.held = new HeldLeases(services.manager(), services.world(), guest, id, services.log());
-    this.leases = new GuestLeases(services, held);
+    this.local = new LocalImages(services, held, process::alive);
+    this.leases = new GuestLeases(services, held, local);
     this.migration = new MigrationLease(services, guest, held);
     this.handover = new Handover(migration::hasDestination);
     this.history = new DiskHistory(services, guest, id, process.id());
@@ -146,6 +148,11 @@ final class GuestHolder {
   /** Whether the process holds a lease for {@code key}. The answer may be outdated at once. */
   boolean has(Wanted.Key key) {
     return !held.forThing(key).isEmpty();
+  }
+
+  /** Returns what was last found out about the guest's local images. */
+  LocalImages local() {
+    return local;
   }
 
   /** Whether the process holds any lease. */
@@ -218,7 +225,9 @@ final class GuestHolder {
     rememberAnnouncements();
     Map<Wanted.Key, Wanted> wanted = new LinkedHashMap<>(listed);
     announcements.all().forEach(announced -> Planner.add(wanted, announced));
-    return new GuestNeeds(status, listed, wanted);
+    GuestNeeds needs = new GuestNeeds(status, listed, wanted);
+    leases.planAgain(local.examine(needs));
+    return needs;
   }
 
   private void rememberAnnouncements() {
@@ -243,6 +252,7 @@ final class GuestHolder {
     try {
       startedBy = Optional.of(status.job());
       GuestNeeds needs = needs(Optional.of(status));
+      local.lock(needs.wanted().values());
       if (status.is(Operation.MIGRATION_IN)) {
         prepareArrival(needs, status);
       } else if (status.is(Operation.SNAPSHOT) || !inherited.isEmpty()) {
@@ -250,7 +260,7 @@ final class GuestHolder {
         leases.take(
             needs.wanted().values(), waiting(this::requireNotMigrating).inheriting(inherited));
         hasWritten = true;
-      } else {
+      } else if (!local.isLocalGuest()) {
         Optional<SavedMemory> saved =
             services.files().get("the memory of " + guest, () -> SavedMemory.ofStart(guest));
         mayBeRestored = saved.isEmpty();
@@ -455,6 +465,8 @@ final class GuestHolder {
     rememberAnnouncements();
     Wanted wanted = announcements.get(asked.key()).orElseThrow().wanted();
     try {
+      GuestNeeds _ = needs(needs.status()); // This finds out whether the new image is local.
+      local.lock(List.of(wanted));
       leases.take(
           List.of(wanted), waiting(this::requireNotMigrating).waitingForSameGuest(patience(needs)));
       return !before.map(Announcement::wanted).equals(Optional.of(wanted));
@@ -519,6 +531,7 @@ final class GuestHolder {
     try {
       announcements.withdraw(key);
       GuestNeeds needs = needs(status());
+      local.follow(needs);
       if (needs.listed().containsKey(key)) {
         handover.cpusStopped(needs.status().orElseThrow(), statusWritten());
       }
@@ -615,6 +628,7 @@ final class GuestHolder {
       if (needs.isComplete()) {
         limitation = Optional.empty();
       }
+      local.follow(needs);
       return reconcile(needs);
     } catch (LeaseFailure e) {
       return new Outcome(false, List.of(), List.of(e), false);

@@ -19,6 +19,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * Translates between what one process wants leases for (each {@link Wanted} is a disk, a backing
@@ -32,6 +33,7 @@ final class GuestLeases {
 
   private final GuestServices services;
   private final HeldLeases held;
+  private final LocalImages local;
 
   /**
    * The leases of each wanted image or lease element, with their stores. The first lease of each
@@ -101,7 +103,8 @@ final class GuestLeases {
     }
   }
 
-  GuestLeases(GuestServices services, HeldLeases held) {
+  GuestLeases(GuestServices services, HeldLeases held, LocalImages local) {
+    this.local = local;
     this.services = services;
     this.held = held;
   }
@@ -130,6 +133,9 @@ final class GuestLeases {
   }
 
   private List<Need> planAnew(Wanted wanted, Terms terms) throws LeaseFailure {
+    if (!local.needsLease(wanted)) {
+      return List.of();
+    }
     try {
       return locate(wanted, services.planner().needs(wanted), terms);
     } catch (LeaseFailure e) {
@@ -210,6 +216,11 @@ final class GuestLeases {
     former.keySet().removeAll(needs.wanted().values());
     plans.keySet().removeAll(former.keySet());
     return former;
+  }
+
+  /** Forgets which leases these images need, because the names of those leases have changed. */
+  void planAgain(Set<Wanted.Key> images) {
+    plans.keySet().removeIf(it -> images.contains(it.key()));
   }
 
   // ---- taking leases ----

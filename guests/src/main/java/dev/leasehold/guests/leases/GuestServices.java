@@ -16,6 +16,7 @@ record GuestServices(
     DiskLeases.World world,
     LeaseholdConfig config,
     Planner planner,
+    LocalLocks localLocks,
     Cluster cluster,
     DiskLeases.Witness witness,
     TimedCalls files,

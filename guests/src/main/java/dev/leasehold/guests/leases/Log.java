@@ -26,4 +26,9 @@ public interface Log extends ClusterLog {
   default void leaseRestored(ResourceLocation lease, String words) {
     say(System.Logger.Level.ERROR, words);
   }
+
+  /** Reports that another host may reach a disk of a running guest which was local. */
+  default void diskShared(Guest guest, String words) {
+    warn(words);
+  }
 }

@@ -42,6 +42,16 @@ public record FirmwareVersion(
     written = Map.copyOf(written);
   }
 
+  /** Returns this version for a guest whose disks were restored, and may be of another time. */
+  public FirmwareVersion inDoubt() {
+    return new FirmwareVersion("", host, member, run, since, until, written, true);
+  }
+
+  /** Whether only a person can say if this state belongs to the guest's disks. */
+  public boolean isInDoubt() {
+    return machine.isEmpty() && !host.isEmpty();
+  }
+
   /** Whether a process on a machine is the run of this version. */
   public boolean isOf(String otherMachine, RunId process) {
     return machine.equals(otherMachine) && run.matches(process);

@@ -109,6 +109,28 @@ public record GuestRecord(
           digest);
     }
 
+    /**
+     * Returns these traits without the {@link #identities} on the store's storage, because restored
+     * disks are other files.
+     */
+    public Traits withoutIdentities() {
+      return new Traits(
+          uuid,
+          name,
+          wanted,
+          definition,
+          memory,
+          disks,
+          unleased,
+          below,
+          former,
+          identities.stream().filter(it -> !it.withLeases()).toList(),
+          paths,
+          bound,
+          unfit,
+          digest);
+    }
+
     /** Returns these traits with another value of {@link #unfit}. */
     public Traits withUnfit(Optional<Unfit> why) {
       return new Traits(
@@ -542,16 +564,8 @@ public record GuestRecord(
    * Whether the guest ran on this machine under this host id. The id counts too, because cloned
    * hosts have the same machine id.
    */
-  public boolean isAtHome(String machine, Member member) {
+  public boolean isUnderHostId(String machine, Member member) {
     return run.machine().equals(machine) && run.member().hostId() == member.hostId();
-  }
-
-  /**
-   * Whether the guest was stopped for a shutdown of this very host. Starting it here is then no
-   * failover, but only what libvirt-guests would do.
-   */
-  public boolean isAfterRebootOf(String machine, Member member) {
-    return run.end() == End.HOST_SHUTDOWN && isAtHome(machine, member);
   }
 
   /** Whether {@code name} is the guest's name or its UUID. */

@@ -224,6 +224,14 @@ public final class GuestStore implements GuestRecords {
     return new SealedHaRecord(this::files, serials);
   }
 
+  /**
+   * Makes this host accept older records of guests than it has seen, because a person has restored
+   * them.
+   */
+  public void acceptRestored() throws IOException {
+    serials.forget(GUEST);
+  }
+
   /** The directory or the device that has the records, for messages. */
   public String directory() {
     return directory.describe("");
@@ -295,8 +303,8 @@ public final class GuestStore implements GuestRecords {
         messages.add(
             ("this host keeps its own copy of the policy %s, because %s. Other hosts may lack that"
                     + " policy, so repeat on this host the \"leasehold ha\", \"drain\" or \"guests"
-                    + " --pause\" that has set it. To discard the copy instead: %s")
-                .formatted(directory.describe(name), file.getValue(), serials.forgetCommand(name)));
+                    + " --pause\" that has set it")
+                .formatted(directory.describe(name), file.getValue()));
       }
     }
     return messages;
@@ -496,9 +504,10 @@ public final class GuestStore implements GuestRecords {
             .orElseThrow(() -> new DamagedRecordException("it has no serial number"));
     if (serial < prior.serial()) {
       throw new DamagedRecordException(
-          ("this host has seen a newer record of guest %s, so an old one was put back (to accept"
-                  + " it, after a restore from a backup: %s)")
-              .formatted(record.guest().name(), serials.forgetCommand(name)));
+          ("this host has seen a newer record of guest %s, so an old one was put back (a start by"
+                  + " hand replaces it; after a restore from a backup, see \"leasehold setup"
+                  + " --recover\")")
+              .formatted(record.guest().name()));
     }
     if (serial > prior.serial()) {
       serials.remember(files.cluster(), name, serial);

@@ -117,8 +117,12 @@ final class SerialMemory {
     }
   }
 
-  /** The shell command that makes this host forget what it has seen of a record. */
-  String forgetCommand(String name) {
-    return records.removalCommand(name);
+  /**
+   * Forgets the numbers of the records with this prefix, so that older records are accepted again.
+   */
+  void forget(String prefix) throws IOException {
+    for (String name : records.names(prefix)) {
+      records.remove(name);
+    }
   }
 }

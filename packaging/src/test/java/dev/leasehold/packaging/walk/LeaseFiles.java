@@ -4,7 +4,6 @@ package dev.leasehold.packaging.walk;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.ondisk.BallotArea;
 import dev.leasehold.ondisk.Geometry;
-import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.ModeBlock;
 import java.io.IOException;
@@ -13,12 +12,7 @@ import java.io.UncheckedIOException;
 import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Comparator;
-import java.util.HashMap;
-import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.stream.Stream;
 
 /** Reads from the lease directory who holds the lease of an image, without asking any daemon. */
 final class LeaseFiles {
@@ -32,41 +26,14 @@ final class LeaseFiles {
   private static final int MAX_SECTOR = 4096;
 
   private final Path directory;
-  private final Map<Path, String> notedImages = new HashMap<>();
 
   LeaseFiles(Path directory) {
     this.directory = directory;
   }
 
   Hold hold(Host host, String image) {
-    return filesOf(image).stream()
-        .map(file -> hold(host.id(), file))
-        .max(Comparator.naturalOrder())
-        .orElse(Hold.NONE);
-  }
-
-  /** The leases of a local image have a name for each host, and are found by the holder's note. */
-  private List<Path> filesOf(String image) {
-    if (!image.startsWith(Cluster.LOCAL)) {
-      Path file = directory.resolve(LeaseName.ofPath(image));
-      return Files.exists(file) ? List.of(file) : List.of();
-    }
-    try (Stream<Path> files = Files.list(directory)) {
-      return files
-          .filter(file -> LeaseName.is(file.getFileName().toString()))
-          .filter(file -> image.equals(notedImages.computeIfAbsent(file, LeaseFiles::notedImage)))
-          .toList();
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-  }
-
-  /** The path in the note of the last exclusive holder, or null if there is no note yet. */
-  private static String notedImage(Path file) {
-    return geometry(file)
-        .flatMap(sizes -> HolderNote.decode(read(file, sizes.noteOffset(), HolderNote.SIZE), 0))
-        .map(HolderNote::diskPath)
-        .orElse(null);
+    Path file = directory.resolve(LeaseName.ofPath(image));
+    return Files.exists(file) ? hold(host.id(), file) : Hold.NONE;
   }
 
   private Hold hold(int hostId, Path file) {

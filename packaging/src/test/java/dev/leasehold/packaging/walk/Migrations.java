@@ -170,12 +170,9 @@ final class Migrations {
       String path = local.bootDisk().top();
       local.createImage(destination, path, "");
       destination.virsh("create " + neighbour.definition(local.disks, Disk::top));
-      step.checks.awaitLeases(local);
       destination.virsh("destroy " + neighbour.name);
-      step.checks.awaitLeases(local);
       local.host.virsh(command(local, destination, copyOptions(local)));
       local.host = destination;
-      step.checks.awaitLeases(local);
       step.checks.assertData(local);
     } finally {
       neighbour.remove();

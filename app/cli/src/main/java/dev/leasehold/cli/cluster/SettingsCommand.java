@@ -241,11 +241,10 @@ public final class SettingsCommand implements Command {
       Records records = primary.records();
       throw new Failure(
           ExitCode.BAD_CONFIGURATION,
-          "%s is damaged: %s\nRemove it (%s). A daemon then restores it from its host's copy."
+          "%s is damaged: %s\nTo replace it by this host's copy, set any value: leasehold settings KEY VALUE"
               .formatted(
                   records.describe(ClusterSettings.RECORD),
-                  Printable.line(String.valueOf(e.getMessage())),
-                  records.removalCommand(ClusterSettings.RECORD)),
+                  Printable.line(String.valueOf(e.getMessage()))),
           e);
     } catch (IOException e) {
       throw new Failure(
@@ -296,7 +295,15 @@ public final class SettingsCommand implements Command {
       String value,
       Terminal terminal)
       throws Failure, IOException {
-    ClusterSettings before = ClusterSettings.read(primary.records());
+    ClusterSettings before;
+    try {
+      before = ClusterSettings.read(primary.records());
+    } catch (DamagedRecordException e) {
+      terminal.say("the cluster's settings are damaged, so this host's copy replaces them");
+      before =
+          ClusterSettings.remembered(
+              HostPorts.system().memory(ClusterSettings.MEMORY), primary.path());
+    }
     ClusterSettings after;
     try {
       Optional<String> wanted = Optional.of(value).filter(text -> !text.equals(UNSET));

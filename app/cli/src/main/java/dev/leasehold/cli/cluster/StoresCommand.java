@@ -5,6 +5,7 @@ import dev.leasehold.cli.view.LocalHost;
 import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cli.view.VisibleEffect;
 import dev.leasehold.cli.view.WatchedRead;
+import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.OutagePreparation;
 import dev.leasehold.cluster.StoreChange;
 import dev.leasehold.cluster.StoreFormat;
@@ -26,6 +27,7 @@ import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.report.OutageText;
@@ -46,7 +48,8 @@ import java.util.function.Consumer;
 /** {@code leasehold stores}: lists, adds, removes and converts the lease stores of the cluster. */
 public final class StoresCommand implements Command {
   /** The number of operands of each action, including the action itself. */
-  private static final Map<String, Integer> OPERANDS = Map.of("", 0, "add", 2, "remove", 2);
+  private static final Map<String, Integer> OPERANDS =
+      Map.of("", 0, "forget", 1, "add", 2, "remove", 2);
 
   @Override
   public CommandSpec spec() {
@@ -67,7 +70,10 @@ public final class StoresCommand implements Command {
             "convert: with --to leasehold, guests outlive an outage of the storage, and sanlock's"
                 + " daemon cannot join the store any more; each host then opens a UDP port (7655"
                 + " unless witness_listen says otherwise). --to sanlock undoes that. Without"
-                + " DIRECTORY all stores are converted.")
+                + " DIRECTORY all stores are converted.",
+            "forget: this host leaves its cluster, and accepts any store afterwards. It must no"
+                + " longer share a disk with the other hosts. After the loss of a storage, use"
+                + " \"leasehold setup --recover\" instead.")
         .with(
             Configuration.CONFIG,
             AcceptedRisks.OPTION,
@@ -78,7 +84,7 @@ public final class StoresCommand implements Command {
                     + " with a lease there runs on any host."),
             Option.flag(
                 "yes", "With remove: do not ask before a failover is cancelled. For scripts."))
-        .taking("[add|remove|convert]", "[DIRECTORY]")
+        .taking("[add|remove|convert|forget]", "[DIRECTORY]")
         .example("leasehold stores", "Lists the stores, the primary one first.")
         .example(
             "leasehold stores add /mnt/fast/leases",
@@ -93,7 +99,8 @@ public final class StoresCommand implements Command {
     boolean converts = action.equals("convert");
     if (!converts && operands.size() != OPERANDS.getOrDefault(action, -1)) {
       throw new UsageException(
-          "give add or remove, and a directory; or convert; or nothing: " + spec().usage());
+          "give add or remove, and a directory; or convert, or forget; or nothing: "
+              + spec().usage());
     }
     if (converts != arguments.flag("to")) {
       throw new UsageException("convert and --to go together: " + OutageText.CONVERT);
@@ -102,6 +109,9 @@ public final class StoresCommand implements Command {
       if (arguments.flag(option) && !action.equals("remove")) {
         throw new UsageException("--" + option + " is for remove");
       }
+    }
+    if (action.equals("forget")) {
+      return forget(terminal);
     }
     ConfigFiles files = Configuration.read(arguments);
     LeaseholdConfig config = files.config();
@@ -159,6 +169,23 @@ public final class StoresCommand implements Command {
           config,
           terminal);
     }
+    return ExitCode.OK.number();
+  }
+
+  private static int forget(Terminal terminal) throws Failure {
+    try {
+      KnownStore.forgetAll(HostPorts.system());
+      KnownStore.forgetAll(HostPorts.system(StateDirectory.path().resolve("run")));
+    } catch (IOException e) {
+      throw new Failure(
+          ExitCode.IO_ERROR,
+          "%s cannot be changed: %s\nCheck that disk, and run this again."
+              .formatted(StateDirectory.path(), Reason.of(e)),
+          e);
+    }
+    terminal.print(
+        "This host has forgotten its stores. To put it into a cluster: leasehold setup"
+            + " DIRECTORY\n");
     return ExitCode.OK.number();
   }
 

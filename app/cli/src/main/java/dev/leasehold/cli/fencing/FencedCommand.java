@@ -8,6 +8,7 @@ import dev.leasehold.cli.view.View;
 import dev.leasehold.cli.view.VisibleEffect;
 import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.Liveness;
+import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
@@ -31,6 +32,7 @@ import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.report.Problem.Field;
 import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.daemon.verdict.SeenHost;
+import dev.leasehold.guests.RunningGuest;
 import dev.leasehold.lease.FencedHost;
 import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.lease.Member;
@@ -70,8 +72,8 @@ public final class FencedCommand implements Command {
                 + " network or its storage may still write: then its guests and those that are"
                 + " started elsewhere damage the same disks. A host that renews its lease is left"
                 + " alone.",
-            "A host that is itself a virtual machine may name the host id that it had before it was"
-                + " reset. You then confirm that no other copy of this machine runs anywhere.")
+            "A host may name the host id that it had before it was reset or reinstalled. You then"
+                + " confirm that no other copy of this machine runs anywhere.")
         .with(
             LeaseDirectories.READ_ONLY_OPTION,
             Option.flag("yes", "Do not ask whether the host is powered off. For scripts."))
@@ -232,8 +234,8 @@ public final class FencedCommand implements Command {
             ExitCode.USAGE,
             which
                 + " has the name of this host, which is not off\n"
-                + "If you mean another host of that name, run this on a host with a different"
-                + " name.");
+                + "For a former host id of this host, start its daemon, and end its guests that"
+                + " have no leases.");
       }
       if (host.isDamaged()) {
         throw new Failure(
@@ -256,8 +258,15 @@ public final class FencedCommand implements Command {
    * a virtual machine cannot prove that no other copy of it runs, but its administrator may know.
    */
   private static boolean isOfEarlierBoot(View view, SeenHost host) {
-    return KnownStore.at(HostPorts.system(), view.directory().address())
-        .wasBefore(HostPorts.processes().bootId(), host.member());
+    KnownStore known = KnownStore.at(HostPorts.system(), view.directory().address());
+    String boot = HostPorts.processes().bootId();
+    // A reinstalled host has forgotten its former host id. Its new daemon knows all its guests.
+    return known.wasBefore(boot, host.member())
+        || (view.daemon().said().isPresent()
+            && !HostNames.isRun(host.signed())
+            && known.self(boot).filter(it -> it.member().equals(host.member())).isEmpty()
+            && RunningGuest.allWriters(ConfigFiles.RUNNING_GUESTS).stream()
+                .allMatch(view.host()::hasLeases));
   }
 
   /**

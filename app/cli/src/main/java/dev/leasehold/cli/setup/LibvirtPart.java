@@ -224,7 +224,8 @@ final class LibvirtPart {
 
   /** Adds the steps that undo {@link #addTo}, and the line that keeps a host out of HA. */
   void addRemovalTo(Plan plan, SetupHost machine) throws Failure {
-    for (ConfLine line : List.of(MANAGER, DIRECTORY, HaPart.optOut(machine))) {
+    for (ConfLine line :
+        List.of(MANAGER, DIRECTORY, HaPart.optOut(machine), LocalPart.line(machine))) {
       if (line.isOurs()) {
         plan.step(line.key() + " is in " + line.file() + " as before", _ -> line.restore());
       }

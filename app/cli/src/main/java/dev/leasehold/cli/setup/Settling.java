@@ -202,6 +202,11 @@ final class Settling {
         && (!hasOthers || !outage.witnesses().isEmpty() || outage.announcedUntil().isPresent());
   }
 
+  /** Whether this host's daemon runs with this store, and knows of no obstacle to its join. */
+  boolean isUnhindered() {
+    return DaemonInquiry.uses(leases) && !isHindered(ask());
+  }
+
   private static boolean isHindered(DaemonAnswer daemon) {
     return daemon.said().flatMap(DaemonReport::obstacle).isPresent();
   }

@@ -56,6 +56,8 @@ public final class SetupCommand implements Command {
                 + " another host, a watchdog, and an open UDP port. Options turn each part off.",
             "A cluster that an older version or sanlock has created gets only disk leases. The"
                 + " command names what it lacks, and adds the parts that options ask for.",
+            "If the storage was replaced, restored or rolled back, the command says so, and"
+                + " recovers the cluster. Run it on each host, one after the other.",
             "Settings that are correct already stay, so a second run changes nothing. --remove"
                 + " restores the previous configuration.",
             "The exit code is that of \"leasehold status\" at the end: 0 if guests are protected."
@@ -77,6 +79,8 @@ public final class SetupCommand implements Command {
     all.add(Option.flag("yes", "Do not ask for confirmation."));
     all.add(Option.flag("dry-run", "Show what would be changed, and change nothing."));
     all.addAll(Choices.OPTIONS);
+    all.add(LocalPart.OPTION);
+    all.addAll(RecoveryPart.OPTIONS);
     all.add(Option.flag("remove", "Undo the setup. Give no directory with this option."));
     all.add(AcceptedRisks.OPTION);
     return all.toArray(Option[]::new);
@@ -108,10 +112,25 @@ public final class SetupCommand implements Command {
     ClusterStores.requireSafe(
         ReplicationCheck.ofAllGuests(), AcceptedRisks.of(arguments), terminal);
     LibvirtPart.requireNobodyElsewhere(leases);
-    LibvirtPart.requireTogether(config, Path.of(leases.path()), terminal);
 
     SetupHost machine = machine(config.hostName().orElseGet(HostName::current), daemonUser());
     Settling settling = new Settling(machine, leases, terminal);
+    if (!new RecoveryPart(machine, files, store, arguments, terminal)
+        .run(choices, settling.isUnhindered())) {
+      return ExitCode.NO.number();
+    }
+    LibvirtPart.requireTogether(config, Path.of(leases.path()), terminal);
+    List<String> proposed =
+        machine.usesPlugin()
+            ? List.of()
+            : LocalDirectoriesCheck.proposals(host, config, store.path());
+    boolean asks = choices.isAttended() && !arguments.flag("dry-run");
+    List<String> local =
+        LocalPart.confirm(
+            arguments.values(LocalPart.OPTION.name()),
+            proposed,
+            config.localDisks(),
+            question -> asks ? terminal.ask(question) : Optional.empty());
     Site site = Site.read(machine, files, store);
     if (!arguments.flag("dry-run") && KeyPart.hasNobodyToAskYet(site, choices)) {
       site = settling.awaitFounder(site);
@@ -119,6 +138,7 @@ public final class SetupCommand implements Command {
     while (true) {
       printHosts(leases, terminal);
       Plan plan = planOfParts(site, choices, preparation);
+      LocalPart.addTo(plan, site, local, proposed);
       new LibvirtPart(programs).addTo(plan, site, host, leases);
       noteStorage(plan, site, choices, host);
       terminal.print(plan.text());
@@ -164,6 +184,7 @@ public final class SetupCommand implements Command {
   private static void noteStorage(Plan plan, Site site, Choices choices, Surroundings host) {
     String store = site.store().path();
     List<Finding> found = new ArrayList<>(LocalDirectoriesCheck.of(host, site.config(), store));
+    found.removeIf(it -> it.level() == Finding.Level.OK);
     if (choices.outages().isWanted(site)) {
       OutageCheck.of(host, site.config(), List.of(store)).stream()
           .filter(it -> it.level() != Finding.Level.OK && !OutageCheck.isOfLostLocks(it))

@@ -201,8 +201,12 @@ record Site(
   /** Lets the hosts that are set up later know whether the cluster has the defaults. */
   void mark() throws IOException {
     if (hasDefaults) {
-      store.records().replace(DEFAULTS, DEFAULTS_KIND.encode(new Fields()));
+      mark(store);
     }
+  }
+
+  static void mark(LeaseStore store) throws IOException {
+    store.records().replace(DEFAULTS, DEFAULTS_KIND.encode(new Fields()));
   }
 
   void endFounding() throws IOException {

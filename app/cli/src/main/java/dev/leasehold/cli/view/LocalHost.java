@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.cluster.config.LastStart;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.console.ClockTime;
@@ -311,8 +312,12 @@ public record LocalHost(
 
   /** Whether this host's daemon holds all leases of a guest. */
   public boolean hasLeases(RunningGuest guest) {
-    return living().anyMatch(holder -> holder.process().pid() == guest.pid())
-        && noted().filter(known -> guest.hasLeases(known.left().resources().leases())).isPresent();
+    RunningGuest shared = guest.withoutLocalDisks(LastStart.localDisks());
+    return (shared.disks().isEmpty() && !guest.disks().isEmpty())
+        || (living().anyMatch(holder -> holder.process().pid() == guest.pid())
+            && noted()
+                .filter(known -> shared.hasLeases(known.left().resources().leases()))
+                .isPresent());
   }
 
   /** A lease of this host, according to the daemon's journal. */

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LastStart;
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.console.Briefly;
 import dev.leasehold.console.ClockTime;
@@ -24,6 +27,8 @@ import dev.leasehold.daemon.status.FullReport;
 import dev.leasehold.daemon.status.LeaseQuery;
 import dev.leasehold.daemon.verdict.StatusVerdict;
 import dev.leasehold.guests.GuestDisks;
+import dev.leasehold.guests.RunningGuest;
+import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainDisk;
 import dev.leasehold.guests.host.DefinitionFiles;
 import dev.leasehold.guests.host.DiskSuccession;
@@ -38,6 +43,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -200,6 +206,48 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
   /** Whether the operand has a slash, and so cannot be the name of a guest. */
   boolean isPath() {
     return operand.contains("/");
+  }
+
+  /** Describes a local guest, or a local disk that a guest uses. No lease tells of either. */
+  Optional<StatusVerdict> local() {
+    LocalDisks local = LastStart.localDisks();
+    if (local.directories().isEmpty()) {
+      return Optional.empty();
+    }
+    Optional<Domain> guest =
+        isPath()
+            ? Optional.empty()
+            : GuestFiles.of(operand)
+                .map(GuestFiles::domain)
+                .or(() -> GuestFiles.definitionOf(operand));
+    List<String> disks =
+        guest
+            .map(it -> GuestDisks.isLocal(it, local) ? GuestDisks.exclusive(it) : List.<String>of())
+            .orElse(disk.filter(local::isLocal).stream().toList());
+    Optional<RunningGuest> user =
+        RunningGuest.allWriters(ConfigFiles.RUNNING_GUESTS).stream()
+            .filter(it -> !Collections.disjoint(it.disks(), disks))
+            .findFirst();
+    if (user.isEmpty()) {
+      return guest
+          .filter(_ -> !disks.isEmpty())
+          .map(
+              _ ->
+                  StatusVerdict.ok(
+                      guest() + " can start: its disks are local, and need no lease",
+                      WhyCommand.start(operand, true, false)));
+    }
+    if (user.get().name().equals(operand)) {
+      return Optional.of(
+          StatusVerdict.ok(guest() + " runs on this host, and has only local disks", "")
+              .claiming(StatusVerdict.Claim.GUEST_RUNS));
+    }
+    String what = guest.isPresent() ? "a disk of " + guest() : words();
+    return Optional.of(
+        StatusVerdict.critical(
+            "%s is in use by guest %s on this host"
+                .formatted(what, Printable.line(user.get().name())),
+            "end that guest first"));
   }
 
   /** Whether libvirt knows a guest of that name on this host. */

@@ -62,6 +62,29 @@ public final class WhoCommand implements Command {
 
   private static Answer inAllStores(Subject asked, Arguments arguments, Terminal terminal)
       throws Failure {
+    Optional<StatusVerdict> local =
+        asked
+            .local()
+            .filter(
+                it ->
+                    asked.isDefinedGuest()
+                        ? it.claim() == StatusVerdict.Claim.GUEST_RUNS
+                        : !it.isOk());
+    if (local.isPresent()) {
+      Json json = new Json().put("lease_dir", asked.directory().path());
+      json =
+          asked.isDefinedGuest()
+              ? json.put("guest", asked.operand()).put("leases", List.of())
+              : json.put("lease", asked.lease())
+                  .put("disk", asked.disk())
+                  .put("holders", List.of());
+      return new Answer(
+          ExitCode.OK,
+          (arguments.flag("json")
+                  ? JsonWriter.render(json.put("state", "local"))
+                  : local.get().words())
+              + "\n");
+    }
     LocalHost first = asked.askDaemon();
     List<Failure> unread = new ArrayList<>();
     List<Answer> answers = new ArrayList<>();

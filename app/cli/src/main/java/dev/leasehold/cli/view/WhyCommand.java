@@ -57,7 +57,12 @@ public final class WhyCommand implements Command {
   public int run(Arguments arguments, Terminal terminal) throws Failure {
     StatusVerdict answer =
         Subject.ask(
-            arguments, subject -> inAllStores(subject, arguments, terminal), one -> !one.isOk());
+            arguments,
+            subject -> {
+              Optional<StatusVerdict> local = subject.local();
+              return local.isPresent() ? local.get() : inAllStores(subject, arguments, terminal);
+            },
+            one -> !one.isOk());
     if (arguments.flag("json")) {
       terminal.print(answer.json());
     } else {

@@ -107,6 +107,8 @@ public enum EventName {
   IMAGE_DENIED(System.Logger.Level.ERROR, false),
   /** The file of a held lease was removed or replaced, and this host has put the lease back. */
   LEASE_RESTORED(System.Logger.Level.ERROR, false),
+  /** A local disk of a running guest has become reachable by other hosts. */
+  DISK_SHARED(System.Logger.Level.WARNING, false),
   /** The image of a running guest was removed or replaced. */
   IMAGE_REMOVED(System.Logger.Level.ERROR, false),
   /**

@@ -2,6 +2,9 @@
 package dev.leasehold.daemon.failover;
 
 import dev.leasehold.cluster.KnownStore;
+import dev.leasehold.cluster.config.ConfException;
+import dev.leasehold.cluster.config.ConfFile;
+import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.key.ClusterKey;
@@ -173,7 +176,9 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
             machine.name(),
             config.diskLeaseDir(),
             config.restarts(),
-            config.maintenance().rebootWait());
+            config.maintenance().rebootWait(),
+            autostartDelay(),
+            new KnownStore(cluster.host(), primary()).ownMembers());
     // A daemon that runs beside the host's own daemon must leave that daemon's notes alone.
     Path notesBelow =
         hasHa || context.environment().ownsState() ? state : context.environment().runDirectory();
@@ -270,6 +275,17 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
     return new GuestNotes(
         RecordDirectory.readableByAll(own.resolve("notes")),
         RecordDirectory.runtime(untilBoot, 1 << 20));
+  }
+
+  private static Duration autostartDelay() {
+    try {
+      return Duration.ofMillis(
+          ConfFile.readOrEmpty(ConfigFiles.LIBVIRT.resolve("qemu.conf"))
+              .number("auto_start_delay")
+              .orElse(0L));
+    } catch (ConfException e) {
+      return Duration.ZERO; // libvirt does not start with such a file either.
+    }
   }
 
   private LeaseStore primary() {

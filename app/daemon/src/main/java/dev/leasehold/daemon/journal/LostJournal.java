@@ -3,6 +3,7 @@ package dev.leasehold.daemon.journal;
 
 import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.StoreList;
+import dev.leasehold.cluster.config.LastStart;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.Failure;
@@ -51,6 +52,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
 
 /**
  * Rebuilds the previous daemon's journal if it is missing or unreadable. Guests of that daemon may
@@ -295,11 +297,15 @@ public final class LostJournal {
   }
 
   /**
-   * Adds all running guests as possible sharers, because a shared lease's note names only one of
-   * its holders.
+   * Adds all running guests but the local ones as possible sharers, because a shared lease's note
+   * names only one of its holders.
    */
   private void knowGuests() {
     for (RunningGuest guest : RunningGuest.allWriters(DiskLeases.World.GUESTS)) {
+      if (Stream.concat(guest.disks().stream(), guest.backing().stream())
+          .allMatch(LastStart.localDisks()::isLocal)) {
+        continue;
+      }
       Optional<Processes.Handle> found = processes.find(guest.pid());
       if (found.isPresent()) {
         know(found.get().id(), new HolderLabel(guest.name(), true, Optional.empty()));

@@ -11,6 +11,8 @@ import dev.leasehold.engine.outage.PromiseMessage.RenewalQuestion;
 import dev.leasehold.engine.outage.SplitNotes;
 import dev.leasehold.engine.outage.SplitNotes.StaleRecord;
 import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.lease.DeltaHold;
+import dev.leasehold.lease.HostSighting;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Pause;
 import dev.leasehold.lease.Timing;
@@ -91,6 +93,9 @@ final class SplitWatch {
 
   /** Synchronized, so that an older record is never checked after a newer one. */
   private synchronized void check(HostStatusTable hosts) {
+    if (lacksOwnRenewal(hosts)) {
+      return;
+    }
     hosts
         .lastScanStarted()
         .ifPresent(
@@ -99,6 +104,21 @@ final class SplitWatch {
                 hosts.sighting(hostId).ifPresent(seen -> renewals.check(hostId, seen, started));
               }
             });
+  }
+
+  /**
+   * A replica has all renewals of the hosts that write to it. Storage that lacks them was rolled
+   * back, and has not split.
+   */
+  private boolean lacksOwnRenewal(HostStatusTable hosts) {
+    Optional<DeltaHold> own = lockspace.membership().map(it -> it.lease().hold());
+    return own.flatMap(it -> hosts.sighting(it.member().hostId()))
+        .map(HostSighting::record)
+        .filter(
+            it ->
+                it.ownerGeneration() < own.orElseThrow().member().generation()
+                    || it.timestamp() < own.orElseThrow().timestamp())
+        .isPresent();
   }
 
   /** See {@link dev.leasehold.engine.spi.MemberLockspace#ensureNotSplit}. */

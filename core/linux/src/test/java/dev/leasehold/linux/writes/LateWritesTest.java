@@ -86,7 +86,7 @@ class LateWritesTest {
 
   private static OpenFile onServer(Path disk) throws IOException {
     String device = Device.of((long) Files.getAttribute(disk, "unix:dev")).toString();
-    Mount nfs = new Mount(1, device, "/nowhere", "nfs4", "nas:/images", "rw", true);
+    Mount nfs = new Mount(1, device, "/", "/nowhere", "nfs4", "nas:/images", "rw", true);
     return new OpenFile(disk.toString(), Optional.of(nfs), device, true);
   }
 

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
+import dev.leasehold.lease.Member;
 import dev.leasehold.simulator.kernel.Dice;
 import java.util.EnumSet;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 
 /** One machine of a {@link World}, with what outlives a reset of it. */
 final class FailoverHost {
@@ -18,6 +21,8 @@ final class FailoverHost {
   private final LocalDisk notes = new LocalDisk();
   private final Set<Trait> traits = EnumSet.noneOf(Trait.class);
   private Optional<SimDaemon> daemon = Optional.empty();
+  private final Map<Long, Member> selves = new TreeMap<>();
+  private int hostId;
   private int boots;
   private boolean isDeadForGood;
 
@@ -29,6 +34,9 @@ final class FailoverHost {
     NO_HA,
     NO_KEY,
     FENCE_COMMAND,
+
+    /** libvirt has an {@code auto_start_delay} of a minute. */
+    START_DELAY,
     /** Each read of a guest's record takes longer than a line of a scenario. */
     SLOW_READS,
     /**
@@ -42,6 +50,7 @@ final class FailoverHost {
   FailoverHost(World world, int id, String name, boolean hasWatchdog, long memory, Dice dice) {
     this.world = world;
     this.id = id;
+    this.hostId = id;
     this.name = name;
     this.dice = dice;
     this.hasWatchdog = hasWatchdog;
@@ -51,6 +60,20 @@ final class FailoverHost {
 
   int id() {
     return id;
+  }
+
+  /** The host id under which the host joins. */
+  int hostId() {
+    return hostId;
+  }
+
+  void takeAnotherHostId() {
+    hostId = world.hosts().size() + id;
+  }
+
+  /** The last membership of the primary store under each of the host's ids. */
+  Map<Long, Member> selves() {
+    return selves;
   }
 
   String machine() {

@@ -256,4 +256,11 @@ final class HostFiles implements LocalDefinitions {
       }
     }
   }
+
+  @Override
+  public boolean lacksStorage(String name) {
+    return allDefined().stream()
+        .map(Defined::definition)
+        .anyMatch(it -> it.name().equals(name) && it.guest().has(Vm.Trait.UNMOUNTED_DISK));
+  }
 }

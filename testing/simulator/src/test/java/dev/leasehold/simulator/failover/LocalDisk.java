@@ -72,9 +72,4 @@ class LocalDisk implements Records {
   public String describe(String name) {
     return name;
   }
-
-  @Override
-  public String removalCommand(String name) {
-    return "rm " + name;
-  }
 }

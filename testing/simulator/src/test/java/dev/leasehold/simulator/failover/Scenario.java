@@ -303,6 +303,8 @@ public final class Scenario implements World.Driver {
       case "panics" -> guest.running().orElseThrow().halt(Optional.of(Halt.PANIC));
       case "fills its storage" -> guest.running().orElseThrow().halt(Optional.of(Halt.NO_SPACE));
       case "has space again" -> guest.running().orElseThrow().halt(Optional.empty());
+      case "disk is not mounted" -> guest.traits().add(Vm.Trait.UNMOUNTED_DISK);
+      case "disk is mounted" -> guest.traits().remove(Vm.Trait.UNMOUNTED_DISK);
       case "disk hangs" -> guest.traits().add(Vm.Trait.HANGING_DISK);
       case "disk answers" -> guest.traits().remove(Vm.Trait.HANGING_DISK);
       case "firmware files become unreadable" -> guest.traits().add(Vm.Trait.UNREADABLE_FIRMWARE);
@@ -335,6 +337,7 @@ public final class Scenario implements World.Driver {
       case "libvirt hangs" -> faults.get().add(SimLibvirt.Fault.HANGS);
       case "libvirt forgets why guests end" -> faults.get().add(SimLibvirt.Fault.FORGETS);
       case "libvirt refuses starts" -> faults.get().add(SimLibvirt.Fault.REFUSES_STARTS);
+      case "gets another host id" -> host.takeAnotherHostId();
       case "libvirt fails starts late" -> faults.get().add(SimLibvirt.Fault.FAILS_STARTS_LATE);
       case "libvirt fails starts" -> faults.get().add(SimLibvirt.Fault.FAILS_STARTS);
       case "libvirt delays starts" -> faults.get().add(SimLibvirt.Fault.DELAYS_STARTS);

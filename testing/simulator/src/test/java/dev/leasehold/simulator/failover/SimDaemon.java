@@ -22,6 +22,7 @@ import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.lease.DeltaRecords;
 import dev.leasehold.lease.FencedHost;
 import dev.leasehold.lease.LeaseArea;
+import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Predecessor;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.Geometry;
@@ -275,9 +276,12 @@ final class SimDaemon {
   private void join(StoreAddress store) throws LeaseException {
     Name name = Name.of(store.lockspace());
     if (!isShuttingDown && manager.lockspaces().find(name).isEmpty()) {
-      LockspaceSpec spec = new LockspaceSpec(name, host.id(), store.lockspacePath(), 0);
+      LockspaceSpec spec = new LockspaceSpec(name, host.hostId(), store.lockspacePath(), 0);
       JoinOptions options = nextJoin.getOrDefault(store, JoinOptions.DEFAULT);
       LockspaceView joined = manager.lockspaces().addLockspace(spec, options);
+      if (store.identity().isEmpty()) {
+        host.selves().put(spec.hostId(), new Member(spec.hostId(), joined.generation()));
+      }
       Predecessor self = Predecessor.unproven(manager.config().hostName(), joined.generation());
       nextJoin.put(store, JoinOptions.DEFAULT.withPredecessor(self));
       host.say("has joined " + store.path() + " in generation " + joined.generation());
@@ -308,7 +312,7 @@ final class SimDaemon {
     Name lockspace = Name.of(store.lockspace());
     try (BlockStore file = storage.open(store.lockspacePath(), timeout)) {
       LeaseArea area = new LeaseArea(file, 0, Geometry.SECTOR_512);
-      LeaderRecord shown = DeltaRecords.read(area, lockspace, other.id(), timeout);
+      LeaderRecord shown = DeltaRecords.read(area, lockspace, other.hostId(), timeout);
       if (other.daemon().isEmpty() && !shown.isFree()) {
         host.say("confirms " + other + " as fenced in " + store.path());
         FencedHost fencing =

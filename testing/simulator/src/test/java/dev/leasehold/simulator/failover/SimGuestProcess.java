@@ -202,4 +202,9 @@ record SimGuestProcess(
   public FirmwareFiles firmware(Optional<Kept> recorded) {
     return files().firmware(qemu.definition(), recorded);
   }
+
+  @Override
+  public boolean isLocal() {
+    return false;
+  }
 }

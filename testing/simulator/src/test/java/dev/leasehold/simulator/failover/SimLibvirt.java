@@ -39,7 +39,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 
 /**
@@ -270,6 +269,9 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
       throws IOException, LeaseException {
     daemon.tasks().sleep(Duration.ofMillis(20));
     Vm guest = definition.guest();
+    if (guest.has(Vm.Trait.UNMOUNTED_DISK)) {
+      throw new IOException("its disk is missing");
+    }
     if (processes.stream().anyMatch(it -> it.guest().uuid().equals(guest.uuid()))) {
       throw new IOException("the guest has a process here");
     }
@@ -297,11 +299,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
   /** Has the gate admit a process, and runs the rest of its start. A failure ends the process. */
   private void run(Qemu qemu, SimDaemon.Work rest) throws IOException, LeaseException {
     try {
-      AtomicBoolean isAdmitted = new AtomicBoolean(!daemon.hasHa());
-      while (!isAdmitted.get()) {
-        daemon.gate(qemu, gate -> isAdmitted.set(gate.admits(qemu.named())));
-        daemon.tasks().sleep(Duration.ofMillis(isAdmitted.get() ? 0 : 250));
-      }
+      daemon.gate(qemu, gate -> gate.admit(qemu.named()));
       rest.run();
     } finally {
       if (!qemu.runs()) {

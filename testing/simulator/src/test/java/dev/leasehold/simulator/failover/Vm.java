@@ -73,6 +73,7 @@ final class Vm {
   enum Trait {
     LOCAL_DISK,
     HANGING_DISK,
+    UNMOUNTED_DISK,
     UNREADABLE_FIRMWARE,
     SLOW_START
   }

@@ -61,9 +61,4 @@ record MemoryRecords(String directory, SortedMap<String, byte[]> files, Access a
   public String describe(String name) {
     return directory + "/" + name;
   }
-
-  @Override
-  public String removalCommand(String name) {
-    return "rm " + describe(name);
-  }
 }

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cli.setup;
+
+import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.naming.LocalDisks;
+import dev.leasehold.console.ExitCode;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.Printable;
+import dev.leasehold.console.args.Option;
+import dev.leasehold.ondisk.ShellWord;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Plans {@code local_directories}. No host can prove that a directory is local, so a person or an
+ * option confirms each one.
+ */
+final class LocalPart {
+  static final Option OPTION =
+      Option.repeated(
+          "local",
+          "DIRECTORY",
+          "Confirm that no other host can reach this directory. Guests whose disks all lie there"
+              + " need no lease store.");
+
+  private LocalPart() {}
+
+  static ConfLine line(SetupHost machine) {
+    return new ConfLine(machine.conf(), Key.LOCAL_DIRECTORIES.text(), Key.LOCAL_DIRECTORIES.text());
+  }
+
+  /**
+   * Asks about each proposed directory, and returns those that are confirmed.
+   *
+   * @param named the directories of the option, which need no question
+   * @param ask returns a person's answer; empty if nobody can be asked
+   */
+  static List<String> confirm(
+      List<String> named,
+      List<String> proposed,
+      LocalDisks disks,
+      Function<String, Optional<String>> ask)
+      throws Failure {
+    Set<String> confirmed = new LinkedHashSet<>();
+    for (String given : named) {
+      String directory = Path.of(given).toAbsolutePath().normalize().toString();
+      Optional<String> fault =
+          disks
+              .exposure(directory)
+              .or(
+                  () ->
+                      Optional.of("missing")
+                          .filter(_ -> given.isEmpty() || !Files.exists(Path.of(directory))))
+              .or(() -> Optional.of("named with a space").filter(_ -> !directory.matches("\\S+")));
+      if (fault.isPresent()) {
+        throw new Failure(
+            ExitCode.BAD_CONFIGURATION,
+            "--local %s is refused, because it is %s\nName another directory, or leave the option out."
+                .formatted(Printable.line(given), fault.get()));
+      }
+      confirmed.add(directory);
+    }
+    for (String directory : proposed) {
+      String question =
+          "%s looks local, so its guests could run without the shared storage.\nIs it certain that no other host reaches its files, or has a replica that it could start? [y/N] "
+              .formatted(Printable.line(directory));
+      if (directory.matches("\\S+")
+          && confirmed.stream().noneMatch(Path.of(directory)::startsWith)
+          && ask.apply(question).filter(it -> it.strip().matches("(?i)y|yes")).isPresent()) {
+        confirmed.add(directory);
+      }
+    }
+    confirmed.removeAll(disks.directories());
+    return List.copyOf(confirmed);
+  }
+
+  static void addTo(Plan plan, Site site, List<String> confirmed, List<String> proposed) {
+    proposed.stream()
+        .filter(it -> confirmed.stream().noneMatch(Path.of(it)::startsWith))
+        .forEach(
+            it ->
+                plan.note(
+                    "%s looks local. If no other host can reach it, add --local %s: its guests then start and run without the lease store."
+                        .formatted(it, ShellWord.of(it))));
+    if (!confirmed.isEmpty()) {
+      String all =
+          Stream.concat(site.config().localDirectories().stream(), confirmed.stream())
+              .collect(Collectors.joining(" "));
+      plan.step(
+          "guests in %s are local: from their next start on, they need no lease store and have no HA (%s)"
+              .formatted(String.join(", ", confirmed), site.machine().conf()),
+          _ -> line(site.machine()).set(all));
+      plan.restartDaemon();
+    }
+  }
+}

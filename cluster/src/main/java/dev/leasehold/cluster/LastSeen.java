@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster;
+
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.store.LockspaceSnapshot;
+import dev.leasehold.lease.Member;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LeaderRecord;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * What a host has last seen in its primary store, kept on its own disk. It shows that the store was
+ * rolled back, and tells a {@link Recovery} what a lost store was like.
+ *
+ * @param hosts the names of the hosts that have been in the store, except the retired ones
+ * @param renewals renewals that the store must never lack again, this host's own first
+ */
+record LastSeen(List<String> hosts, boolean hasLeaseholdFormat, List<Renewal> renewals) {
+  static final String TOPIC = "last-seen";
+
+  /** The most names and renewals that are kept, so that the record stays small. */
+  static final int MAX_HOSTS = 250;
+
+  private static final RecordKind KIND = new RecordKind(TOPIC, 1);
+
+  /** One renewal of a host, with its timestamp by that host's clock. */
+  record Renewal(Member member, long timestamp) {
+    private boolean isLackedBy(LeaderRecord record) {
+      return Long.compareUnsigned(record.ownerGeneration(), member.generation()) < 0
+          || (isRenewedIn(record) && record.timestamp() < timestamp);
+    }
+
+    private boolean isFollowedBy(LeaderRecord record) {
+      return isRenewedIn(record) && record.timestamp() > timestamp;
+    }
+
+    private boolean isRenewedIn(LeaderRecord record) {
+      return record.ownerGeneration() == member.generation()
+          && !record.isFree()
+          && HostNames.fencer(record.resourceName()).isEmpty();
+    }
+  }
+
+  /**
+   * Whether a lockspace is older than this host has seen it. A late write can set this host's own
+   * record back too, but the other hosts then go on renewing.
+   */
+  boolean isAheadOf(LockspaceSnapshot lockspace) {
+    return !renewals.isEmpty()
+        && lockspace
+            .recordOf(renewals.getFirst().member().hostId())
+            .map(renewals.getFirst()::isLackedBy)
+            .orElse(true)
+        && renewals.stream()
+            .noneMatch(
+                it ->
+                    lockspace.recordOf(it.member().hostId()).filter(it::isFollowedBy).isPresent());
+  }
+
+  /** Reads the record of a store; empty if it is missing or damaged. */
+  static Optional<LastSeen> read(HostSystem host, String store) {
+    try {
+      Optional<Fields> fields = host.memory(TOPIC).read(LeaseName.ofPath(store), KIND);
+      if (fields.isEmpty()) {
+        return Optional.empty();
+      }
+      List<Renewal> renewals = new ArrayList<>();
+      for (Fields item : fields.get().items("renewal")) {
+        renewals.add(
+            new Renewal(StoreOutagePort.memberIn(item), item.get("timestamp", Long::parseLong)));
+      }
+      return Optional.of(
+          new LastSeen(
+              fields.get().all("host"),
+              fields.get().get("leasehold_format", Boolean::parseBoolean),
+              renewals));
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  void write(HostSystem host, String store) throws IOException {
+    Fields fields =
+        new Fields()
+            .putAll("host", hosts)
+            .put("leasehold_format", hasLeaseholdFormat)
+            .putItems(
+                "renewal",
+                renewals.stream()
+                    .map(
+                        it ->
+                            StoreOutagePort.fieldsOf(it.member()).put("timestamp", it.timestamp()))
+                    .toList());
+    host.memory(TOPIC).replace(LeaseName.ofPath(store), KIND.encode(fields));
+  }
+}

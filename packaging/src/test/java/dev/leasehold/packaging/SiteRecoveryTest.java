@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.packaging;
+
+import static dev.leasehold.packaging.LibvirtService.awaitEvent;
+import static dev.leasehold.packaging.LibvirtService.awaitRunning;
+import static dev.leasehold.packaging.LibvirtService.awaitState;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.testkit.NeedsRoot;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.api.parallel.ResourceLock;
+
+/**
+ * Two hosts come back after a late NAS, a rollback and a new NAS. The tests tell one story, and
+ * each builds on the one before.
+ */
+@NeedsRoot
+@Order(1) // This class takes long, so it begins first.
+@Execution(ExecutionMode.CONCURRENT)
+@ResourceLock("site-recovery") // The class runs beside other classes, but its methods run in turn.
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+class SiteRecoveryTest {
+  private static final String SETUP =
+      "leasehold setup --yes --accept shared --accept watchdog --no-watchdog /srv/nas/leases";
+  private static final String LOCAL = "/var/lib/libvirt/images";
+  private static final String VARIABLES = "/var/lib/libvirt/qemu/nvram/web_VARS.fd";
+  private static final String JOINED = "sanlock client gets | grep -x 's [^ ]* *'";
+
+  private DebianHost kvm1;
+  private DebianHost kvm2;
+
+  @BeforeAll
+  void setUpOneOfTwoHosts() throws Exception {
+    Path directory = DebianHost.directory("site-recovery", "");
+    Tool.ok(
+        "install", Tool.SOURCES + "/testing/lab/host-pair/prepare-site.sh", directory + "/share");
+    Tool.ok("install", "-d", directory + "/share/nas");
+    kvm1 = DebianHost.boot(directory, "kvm1", "trixie");
+    kvm2 = DebianHost.boot(directory, "kvm2", "trixie");
+    kvm1.ok("/mnt/share/prepare-site.sh");
+    kvm2.ok("/mnt/share/prepare-site.sh");
+    kvm1.type(SETUP + " --local " + LOCAL);
+    kvm1.until(JOINED);
+    kvm1.ok("leasehold key export >/mnt/share/key");
+  }
+
+  @AfterAll
+  void endHosts() throws Exception {
+    try (DebianHost _ = kvm1;
+        DebianHost _ = kvm2) {
+      // Both hosts are ended, even if ending one of them fails.
+    }
+  }
+
+  @Test
+  @Order(1)
+  void aLocalGuestRunsBeforeTheNasAndTheOthersAfterItUnderAnotherHostId() throws Exception {
+    kvm1.ok(
+        """
+        set -e; mkdir /srv/own; guest router %s/router.qcow2; guest bound /srv/own/bound.qcow2; guest web /srv/nas/web.qcow2
+        virsh 'autostart router; autostart bound; autostart web; start router; start bound'
+        echo ON_SHUTDOWN=suspend >>/etc/default/libvirt-guests; systemctl start libvirt-guests
+        """
+            .formatted(LOCAL));
+    awaitState(kvm1, "bound", "running");
+    kvm1.shutDown();
+    kvm2.type(SETUP + " --key-file /mnt/share/key");
+    assertThat(kvm2.until(JOINED)).as("kvm2 has the host id of kvm1").contains(":1:");
+    kvm2.ok("mv /mnt/share/nas /mnt/share/off");
+
+    kvm1.reboot();
+    assertThat(kvm1.ok("virsh list --name").strip()).isEqualTo("router");
+    kvm1.ok("virsh destroy router && virsh start router && leasehold why router");
+    assertThat(kvm1.type("leasehold status").out())
+        .contains("mount /srv/nas")
+        .doesNotContain("--recover");
+
+    kvm2.ok("mv /mnt/share/off /mnt/share/nas");
+    awaitRunning(kvm1, "web");
+    awaitRunning(kvm1, "bound");
+    kvm1.ok("virsh destroy bound && virsh undefine --nvram bound");
+  }
+
+  @Test
+  @Order(2)
+  void aLocalDiskHasOneUserAndGetsALeaseWhenItIsExported() throws Exception {
+    kvm1.ok(
+        "cd %s && ln router.qcow2 link.qcow2 && guest twin $PWD/link.qcow2 && systemctl restart leasehold"
+            .formatted(LOCAL));
+    kvm1.until(JOINED);
+    String image = LOCAL + "/router.qcow2";
+    for (String command :
+        List.of(
+            "virsh start twin",
+            "virsh attach-disk web " + image + " vdb",
+            "leasehold run --lease-dir /srv/nas/leases --disk " + image + ":shared -- true")) {
+      assertThat(kvm1.type(command).out()).as(command).contains("is in use by guest router");
+    }
+    kvm1.ok(
+        """
+        set -e; virsh destroy router
+        leasehold run --lease-dir /srv/nas/leases --disk %s -- sh -c '! virsh start router'
+        """
+            .formatted(image));
+    kvm1.until("virsh start router");
+
+    kvm1.ok("echo '%s *(rw)' >/etc/exports".formatted(LOCAL));
+    awaitEvent(kvm1, "disk_shared", "router");
+    kvm2.until("leasehold who --no-wait %s | grep 'guest router'".formatted(image));
+    awaitState(kvm1, "router", "running");
+
+    kvm1.ok("rm /etc/exports; virsh destroy router; virsh start router");
+    kvm1.until("test ! -e /srv/nas/leases/guests/guest-$(virsh domuuid router)");
+  }
+
+  @Test
+  @Order(3)
+  void afterARollbackAGuestGetsTheDefinitionAndTheVariablesOfItsDisk() throws Exception {
+    restartWebWithVariables("old");
+    kvm1.ok("touch /srv/nas/web.qcow2");
+    kvm1.until("rm -rf /mnt/share/snapshot && cp -a /srv/nas /mnt/share/snapshot");
+    kvm1.ok("virsh snapshot-create-as web overlay --disk-only");
+    restartWebWithVariables("new");
+    kvm1.ok("virsh destroy web");
+    awaitState(kvm2, "web", "stopped");
+    // This file changes after four renewals, so the snapshot then lacks renewals of both hosts.
+    for (int changes = 0; changes < 2; changes++) {
+      String sum = "cat /var/lib/leasehold/last-seen/* | cksum";
+      kvm1.until("test \"$(%s)\" != '%s'".formatted(sum, kvm1.ok(sum).strip()));
+    }
+    // The lockspace keeps its inode, as in a rollback of ZFS.
+    kvm1.ok(
+        """
+        set -e; cd /mnt/share/snapshot; rm /srv/nas/web.overlay
+        mv leases/__LIBVIRT__DISKS__ ..; dd if=../__LIBVIRT__DISKS__ of=/srv/nas/leases/__LIBVIRT__DISKS__ bs=8M conv=notrunc,fsync
+        """);
+    for (DebianHost host : List.of(kvm1, kvm2)) {
+      host.until("leasehold status | grep ROLLED");
+    }
+    kvm1.ok("cp -a /mnt/share/snapshot/. /srv/nas");
+
+    assertThat(kvm1.type(SETUP).out()).contains("was rolled back", "is not confirmed");
+    assertThat(kvm1.type(SETUP + " --recover").out()).contains("This host is recovered");
+    assertThat(kvm1.type("virsh start web").out()).contains("waits for kvm2");
+    assertThat(kvm2.type(SETUP + " --recover").out()).contains("This host is recovered");
+
+    awaitRunning(kvm1, "web");
+    assertThat(kvm1.ok("virsh domblklist web; virsh snapshot-list web"))
+        .contains("web.qcow2")
+        .doesNotContain("overlay");
+    assertThat(kvm1.ok("head -q -c 3 %1$s %1$s.replaced-*".formatted(VARIABLES)))
+        .isEqualTo("oldnew");
+    kvm1.ok("grep web.overlay /var/lib/leasehold/guests/replaced/web.xml.*");
+  }
+
+  private void restartWebWithVariables(String text) throws Exception {
+    kvm1.ok(
+        "virsh destroy web && printf %s | dd of=%s conv=notrunc && virsh start web"
+            .formatted(text, VARIABLES));
+  }
+
+  @Test
+  @Order(4)
+  void aNewNasWithoutLeasesGetsTheClustersSettingsAndGuestsStayDown() throws Exception {
+    kvm1.ok("leasehold ha web off; virsh destroy web");
+    kvm2.cutPower();
+    kvm1.ok("systemctl stop leasehold; rm -r /srv/nas/leases");
+    kvm1.reboot();
+    kvm1.until("leasehold status | grep -e --recover");
+
+    assertThat(kvm1.type(SETUP + " --recover").out())
+        .contains("has lost its lockspace", "web STAYS DOWN", "waits for kvm2")
+        .doesNotContain("guest router");
+    assertThat(kvm1.type(SETUP + " --recover --off kvm2").out()).contains("This host is recovered");
+
+    assertThat(awaitEvent(kvm1, "autostart_skipped", "web")).contains("its storage was restored");
+    kvm1.ok("virsh start web");
+    assertThat(kvm1.ok("leasehold settings")).containsPattern("restart_guests +all");
+    kvm1.ok("test -e /srv/nas/leases/guests/pause-$(virsh domuuid web)");
+    kvm1.until("grep leasehold_format=true /var/lib/leasehold/last-seen/*");
+    kvm2.reboot();
+    kvm2.until("leasehold status | grep -e --recover");
+    assertThat(kvm2.type(SETUP + " --recover").out()).contains("This host is recovered");
+    awaitState(kvm2, "web", "running");
+  }
+}
