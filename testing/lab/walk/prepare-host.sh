@@ -25,6 +25,9 @@ cgroup_controllers = [ ]
 shared_filesystems = [ "/mnt/share" ]
 X
 echo "host_uuid = \"1111111$id-aaaa-4aaa-8aaa-0000000000a$id\"" >>/etc/libvirt/libvirtd.conf
+# A post-copy migration needs this device, because QEMU does not run as root.
+echo "c /dev/userfaultfd 0666 - - - $(cat /sys/class/misc/userfaultfd/dev)" >/etc/tmpfiles.d/walk.conf
+systemd-tmpfiles --create walk.conf
 # An idle libvirtd would exit after two minutes.
 echo 'LIBVIRTD_ARGS=""' >/etc/default/libvirtd
 

@@ -322,7 +322,7 @@ final class RunRecorder {
       }
       if (!process.isStarting() || process.migrates() || ledger.note().restart().isPresent()) {
         rescue = Optional.empty();
-      } else if (own.isEmpty() && stored.filter(GuestRecord::wantsFailover).isPresent()) {
+      } else if (own.isEmpty() && stored.filter(this::isSurelyLost).isPresent()) {
         rescue = Optional.of(process.id());
       }
       Traits traits = describe();
@@ -344,6 +344,15 @@ final class RunRecorder {
       written = Optional.of(recordOf.apply(packed));
       ledger.change(it -> it.asStarter(false));
       return written;
+    }
+
+    /**
+     * Without a watchdog, the leases that this process has got do not prove that the recorded run
+     * has ended.
+     */
+    private boolean isSurelyLost(GuestRecord record) {
+      return record.wantsFailover()
+          && (record.run().watchdog() || record.run().end().isUnintended() || record.tried());
     }
 
     private Optional<GuestRecord> withSameDisks() {

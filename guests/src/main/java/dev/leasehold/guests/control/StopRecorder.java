@@ -73,7 +73,9 @@ final class StopRecorder {
     return isOwnRun(record)
         || isAwayFromHome(record)
         || hasOwnFirmware(record)
-        || (record.firmware().isPresent() && isOver(record) && ledger.note().ending().isPresent());
+        || ((record.firmware().isPresent() || record.isDeleted())
+            && isOver(record)
+            && ledger.note().ending().isPresent());
   }
 
   /** Whether this host has the files of the newest firmware state, and so must watch them. */
@@ -209,6 +211,13 @@ final class StopRecorder {
         return false;
       }
     }
+    if (defined.isPresent() && ending.isPresent() && hasArrivedUnrecorded(known, ending.get())) {
+      next =
+          new Kept(
+              next.record()
+                  .fetchedBy(ports.settings().machine(), ports.settings().name(), defined.get()),
+              next.archive());
+    }
     next = withDefinition(next, defined);
     if (!next.record().equals(known)
         || next.archive().digest() != stored.get().archive().digest()) {
@@ -228,6 +237,23 @@ final class StopRecorder {
   }
 
   // ---- the end ----
+
+  /**
+   * Whether a guest only seems deleted: it has migrated to this host, and has ended here before its
+   * arrival was recorded.
+   */
+  private boolean hasArrivedUnrecorded(GuestRecord record, GuestNote.Ending ending)
+      throws IOException {
+    return record.isDeleted()
+        && !isOwnRun(record)
+        && ledger
+            .lastWriter(record.leases())
+            .filter(
+                it ->
+                    ending.run().isWriter(ports.settings().name(), it)
+                        && it.since().isAfter(record.run().noted()))
+            .isPresent();
+  }
 
   /**
    * Whether the guest has just migrated, so that its new host may have written a record that this
