@@ -7,7 +7,14 @@ set -eu
 printf '%s\n' '#!/bin/sh' 'mount --make-rshared / && mount --bind /mnt/share/nas /srv/nas' | install /dev/stdin /sbin/mount.nas
 mkdir /srv/nas
 echo 'nas /srv/nas nas _netdev 0 0' >>/etc/fstab
-systemctl daemon-reload
+
+# All hosts run on one kernel, but the daemon must see a new boot id after each boot.
+cd /etc/systemd/system
+printf '%s\n' '[Unit]' DefaultDependencies=no Before=sysinit.target '[Install]' WantedBy=sysinit.target '[Service]' Type=oneshot RemainAfterExit=yes \
+  "ExecStart=sh -c 'cat /proc/sys/kernel/random/uuid >/run/boot-id && mount --bind /run/boot-id /proc/sys/kernel/random/boot_id'" >boot-id.service
+mkdir -p leasehold.service.d
+printf '%s\n' '[Service]' BindReadOnlyPaths=/run/boot-id:/proc/sys/kernel/random/boot_id >leasehold.service.d/boot-id.conf
+systemctl enable --now boot-id.service
 systemctl start srv-nas.mount
 
 # "guest NAME IMAGE" defines a guest. SeaBIOS stands in for UEFI, and leaves the file of the variables as the test writes it.

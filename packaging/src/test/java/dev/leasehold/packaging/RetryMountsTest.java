@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -20,6 +21,10 @@ class RetryMountsTest {
       """
       for unit; do :; done
       case $* in
+        is-system-running) cat system ;;
+        *libvirtd*) ;;
+        *iscsi*) echo inactive ;;
+        show*) cat "$unit.worked" 2>/dev/null || echo 0 ;;
         *is-active*) head -n 1 "$unit" && sed -i 1d "$unit" ;;
         *) printf '%s\\n' "$*" ;;
       esac
@@ -27,23 +32,45 @@ class RetryMountsTest {
 
   @TempDir private Path directory;
 
+  @BeforeEach
+  void boot() throws IOException {
+    unit("system", "starting");
+    unit("pools");
+  }
+
   @Test
   void aFailedMountIsStartedUntilItWorks() throws Exception {
-    unit("mnt-a\\x2db.mount", "failed", "activating", "failed", "active");
+    unit("mnt-a\\x2db.mount", "failed", "inactive", "active");
     unit("mnt-other.mount", "active", "active", "active", "active");
     String start = "--no-block start -- mnt-a\\x2db.mount";
-    assertThat(calls())
-        .containsExactly(start, "sleep", "sleep", start, "sleep", "-q pool-start 6b5f");
+    assertThat(calls()).containsExactly(start, "sleep", start, "sleep");
   }
 
   @Test
   void aShareThatWasUnmountedStaysUnmounted() throws Exception {
     unit("mnt-share.mount", "inactive");
+    unit("mnt-share.mount.worked", "4711");
     assertThat(calls()).isEmpty();
   }
 
   @Test
   void withoutNetworkMountsTheScriptEndsAtOnce() throws Exception {
+    assertThat(calls()).isEmpty();
+  }
+
+  @Test
+  void aPoolIsStartedUntilItWorksButNotOneThatWasStoppedSince() throws Exception {
+    unit("pools", "6b5f", "6b5f", "6b5f 77aa", "77aa");
+
+    assertThat(calls())
+        .containsExactly("sleep", "-q pool-start 6b5f", "sleep", "-q pool-start 6b5f", "sleep");
+  }
+
+  @Test
+  void aRestartOfTheDaemonAfterTheBootStartsNothing() throws Exception {
+    unit("system", "running");
+    unit("pools", "6b5f", "6b5f");
+
     assertThat(calls()).isEmpty();
   }
 
@@ -55,7 +82,10 @@ class RetryMountsTest {
   private List<String> calls() throws Exception {
     program("systemctl", SYSTEMCTL);
     program("find", "ls --literal | grep mount$");
-    program("virsh", "case $* in *pool-list*) echo 6b5f ;; *) echo \"$*\" ;; esac");
+    program(
+        "virsh",
+        "case $* in *pool-list*) head -n 1 pools && sed -i 1d pools ;; *) echo \"$*\" && false ;;"
+            + " esac");
     program("sleep", "echo sleep");
     String run = "cd \"$1\" && PATH=$1:$PATH timeout 60 sh \"$2\"";
     return Tool.ok("sh", "-c", run, "sh", directory.toString(), SCRIPT.toString()).lines().toList();

@@ -175,7 +175,7 @@ class SiteRecoveryTest {
   void aNewNasWithoutLeasesGetsTheClustersSettingsAndGuestsStayDown() throws Exception {
     kvm1.ok("leasehold ha web off; virsh destroy web");
     kvm2.cutPower();
-    kvm1.ok("systemctl stop leasehold; rm -r /srv/nas/leases");
+    kvm1.ok("systemctl stop leasehold && rm -r /srv/nas/leases && systemctl start leasehold");
     kvm1.reboot();
     kvm1.until("leasehold status | grep -e --recover");
 

@@ -12,6 +12,8 @@ import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests {@code local_directories} with real files and a made-up mount table. */
 class LocalDisksTest {
@@ -84,7 +86,8 @@ class LocalDisksTest {
         images + "/../images2/b.raw",
         link("images/link", outside),
         link("images/directory", root + "/images2") + "/b.raw",
-        link("images/dangling", "nowhere"));
+        link("images/dangling", "../nowhere"),
+        link("images/loop", "loop"));
   }
 
   @Test
@@ -105,8 +108,7 @@ class LocalDisksTest {
     String onXfs = file("images/xfs/c.raw");
     assertNotLocal(onNfs, link("images/link", onNfs), onCifs);
     assertThat(keys(onXfs)).containsExactly("kvm1:" + onXfs);
-    assertThat(naming(LeaseIdentity.PATH, images + "/cifs").keys(onCifs))
-        .containsExactly("kvm1:" + onCifs);
+    assertThat(naming(LeaseIdentity.PATH, images + "/cifs").keys(onCifs)).containsExactly(onCifs);
     assertThat(naming(LeaseIdentity.PATH, images + "/nfs").keys(onNfs)).containsExactly(onNfs);
   }
 
@@ -127,7 +129,10 @@ class LocalDisksTest {
   }
 
   @Test
-  void aDeviceIsNeverLocal() throws Exception {
+  void aDeviceIsLocalOnlyIfItsOwnDirectoryIsNamed() throws Exception {
+    assertThat(naming(LeaseIdentity.PATH, "/dev/vg0").keys("/dev/vg0/a"))
+        .containsExactly("kvm1:/dev/vg0/a");
+    assertThat(naming(LeaseIdentity.PATH, "/dev").keys("/dev/vg0/a")).containsExactly("/dev/vg0/a");
     assertThat(naming(LeaseIdentity.PATH, "/").keys("/dev/null")).containsExactly("/dev/null");
     assertThat(naming(LeaseIdentity.PATH).localDirectoryHint("/dev/null")).isEmpty();
   }
@@ -157,5 +162,55 @@ class LocalDisksTest {
                 + " daemon");
     assertThat(naming.localDisks().missingDirectories(link("images/link", outside)))
         .containsExactly(root + "/images2");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      quoteCharacter = '`',
+      textBlock =
+          """
+          etc/exports                  | %s kvm2(rw)
+          etc/exports.d/zfs.exports    | "%s/.." *(rw)
+          var/lib/nfs/etab             | %s/ *(rw)
+          etc/ganesha/ganesha.conf     | Path = "%s";
+          etc/samba/smb.conf           | path = %s
+          etc/fstab                    | nas:/images %s nfs defaults 0 0
+          etc/libvirt/storage/pool.xml | <pool type='netfs'><target> <path>%s</path></target></pool>
+          .glusterfs/indices           | %s
+          """)
+  void neitherAnExportNorAnEmptyMountPointIsLocal(String file, String line) throws Exception {
+    assertThat(keys(disk)).containsExactly("kvm1:" + disk);
+    Files.writeString(Path.of(file(file)), line.formatted(images) + "\n");
+
+    assertNotLocal(disk);
+    assertThat(naming(LeaseIdentity.PATH).localDirectoryHint(disk)).isEmpty();
+  }
+
+  @Test
+  void anExportOfABindMountCounts() throws Exception {
+    Files.writeString(Path.of(file("etc/exports")), "/export *(rw,crossmnt)\n# " + images + "\n");
+    assertThat(keys(disk)).containsExactly("kvm1:" + disk);
+
+    Files.writeString(
+        root.resolve("proc/self/mountinfo"),
+        "9 1 999:1 %s /export/images rw - ext4 source rw\n".formatted(images),
+        StandardOpenOption.APPEND);
+    assertNotLocal(disk);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "pci0/ata1/block/sda, true",
+    "host3/session1/block/sdb, false",
+    "host4/rport-4:0-1/block/sdc, false",
+    "virtual/block/drbd0, false"
+  })
+  void aLogicalVolumeIsAsLocalAsItsDisk(String device, boolean isLocal) throws Exception {
+    Files.writeString(Path.of(file("sys/dev/block/999:1/slaves/lower/dev")), "8:0");
+    file("sys/devices/" + device + "/dev");
+    link("sys/dev/block/8:0", root + "/sys/devices/" + device);
+
+    assertThat(keys(disk)).containsExactly(isLocal ? "kvm1:" + disk : disk);
   }
 }

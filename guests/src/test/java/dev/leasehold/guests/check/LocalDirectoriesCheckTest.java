@@ -67,7 +67,7 @@ class LocalDirectoriesCheckTest {
     List<Finding> findings = findings("/other", "/share/leases");
     assertThat(findings).extracting(Finding::level).containsExactly(Finding.Level.OK);
     assertThat(findings.getFirst().remedy())
-        .contains("local_directories = \"/other " + root + "/images\"");
+        .contains("leasehold setup --local " + root + "/images /share/leases");
   }
 
   @Test
