@@ -104,13 +104,15 @@ class SiteRecoveryTest {
         List.of(
             "virsh start twin",
             "virsh attach-disk web " + image + " vdb",
-            "leasehold run --lease-dir /srv/nas/leases --disk " + image + ":shared -- true")) {
+            "leasehold run --identity path --lease-dir /srv/nas/leases --disk "
+                + image
+                + ":shared -- true")) {
       assertThat(kvm1.type(command).out()).as(command).contains("is in use by guest router");
     }
     kvm1.ok(
         """
         set -e; virsh destroy router
-        leasehold run --lease-dir /srv/nas/leases --disk %s -- sh -c '! virsh start router'
+        leasehold run --identity path --lease-dir /srv/nas/leases --disk %s -- sh -c '! virsh start router'
         """
             .formatted(image));
     kvm1.until("virsh start router");
@@ -186,7 +188,7 @@ class SiteRecoveryTest {
 
     assertThat(awaitEvent(kvm1, "autostart_skipped", "web")).contains("its storage was restored");
     kvm1.ok("virsh start web");
-    assertThat(kvm1.ok("leasehold settings")).containsPattern("restart_guests +all");
+    assertThat(kvm1.ok("leasehold settings")).containsPattern("cluster.* all ");
     kvm1.ok("test -e /srv/nas/leases/guests/pause-$(virsh domuuid web)");
     kvm1.until("grep leasehold_format=true /var/lib/leasehold/last-seen/*");
     kvm2.reboot();
