@@ -80,7 +80,7 @@ class KnownStoreTest {
         .hasMessageContaining("cluster of kvm1, kvm2 and kvm3 since 3 May 2026, on ")
         .hasMessageContaining("): there is none now")
         .hasMessageContaining("mount the right storage")
-        .hasMessageEndingWith("rm " + note(leases));
+        .hasMessageContaining("leasehold setup --recover " + leases);
     assertThatThrownBy(() -> of(leases).requireSame(Optional.of(OTHER)))
         .hasMessageContaining("a different lockspace is there now, a cluster since 3 May 2026");
     assertThatThrownBy(() -> of(leases).requireSame(Optional.empty()))
@@ -150,7 +150,7 @@ class KnownStoreTest {
         .hasMessageContaining("which no other host sees")
         .hasMessageContaining(
             "has used " + device + ", on a block device, before: set disk_lease_dir")
-        .hasMessageEndingWith("rm " + note(leases).resolveSibling("*"));
+        .hasMessageEndingWith("leasehold stores forget");
 
     of(leases).rememberIdentity(OTHER, List.of());
     changeTo(leases).requireShared();

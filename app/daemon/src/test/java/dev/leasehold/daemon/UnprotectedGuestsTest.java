@@ -3,7 +3,9 @@ package dev.leasehold.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.naming.DiskFacts;
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.daemon.events.DaemonEvent;
 import dev.leasehold.daemon.events.EventLog;
@@ -35,6 +37,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class UnprotectedGuestsTest {
+  private static final LocalDisks LOCAL =
+      new LocalDisks("kvm1", List.of("/run/local.sock"), new DiskFacts(Path.of("/")));
+
   private static final String DISK = "<disk type='file'><source file='/images/a.raw'/></disk>";
 
   @TempDir Path libvirt;
@@ -73,7 +78,7 @@ class UnprotectedGuestsTest {
         new UnprotectedGuests(
             libvirt,
             () -> new ResourceSnapshot(List.of(), List.of(leases)),
-            "/run/local.sock"::equals,
+            LOCAL,
             troubles,
             events);
     guests.poll();
@@ -191,11 +196,7 @@ class UnprotectedGuestsTest {
   void aGuestThatEndsWithoutAChangeOfTheDirectoryIsNoLongerNamed() throws Exception {
     UnprotectedGuests guests =
         new UnprotectedGuests(
-            libvirt,
-            () -> new ResourceSnapshot(List.of(), List.of()),
-            _ -> false,
-            troubles,
-            events);
+            libvirt, () -> new ResourceSnapshot(List.of(), List.of()), LOCAL, troubles, events);
     Process qemu = new ProcessBuilder("cat").start();
     try {
       guest("old", "running", qemu.pid(), DISK);

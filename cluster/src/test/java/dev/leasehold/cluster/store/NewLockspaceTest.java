@@ -40,9 +40,9 @@ class NewLockspaceTest {
   }
 
   @Test
-  void theRemedyCoversNamedLeases() throws Exception {
+  void isNotMadeWhereANamedLeaseIs() throws Exception {
     Files.createFile(directory.resolve(LeaseName.ofName("job")));
-    assertThatThrownBy(this::make).hasMessageContaining("named-* and .named-*");
+    assertThatThrownBy(this::make).hasMessageContaining("has 1 lease but no lockspace");
   }
 
   @Test

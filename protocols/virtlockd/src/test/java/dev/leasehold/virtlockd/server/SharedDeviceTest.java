@@ -68,7 +68,7 @@ class SharedDeviceTest {
     }
 
     try (TestHost host = host("kvm2", 2, old)) {
-      assertThat(start(host)).contains("have them in " + next + " now", "dd if=/dev/zero");
+      assertThat(start(host)).contains("have them in " + next + " now", "setup --recover " + old);
     }
   }
 

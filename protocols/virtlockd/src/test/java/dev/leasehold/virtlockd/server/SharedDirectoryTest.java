@@ -160,7 +160,7 @@ class SharedDirectoryTest {
     // Nobody has leases on the other host: it looks for the directory anew, and says what is wrong.
     eventually(() -> two.cluster.obstacle().isPresent());
     String words = two.cluster.obstacle().map(Obstacle::words).orElseThrow();
-    assertThat(words).contains("there is none now").contains("rm " + directory.resolve("kvm2"));
+    assertThat(words).contains("there is none now").contains("leasehold setup --recover");
     assertThat(start(two, "web")).contains("there is none now");
     assertThat(files(storage)).as("nothing was made").isEmpty();
     // All guests have ended, and somebody says on each host that the old one is gone.
