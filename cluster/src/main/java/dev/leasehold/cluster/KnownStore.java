@@ -507,4 +507,9 @@ public final class KnownStore {
       return Optional.of(memory.describe(name) + " cannot be written: " + Reason.of(e));
     }
   }
+
+  /** Whether this host has accepted the store in a recovery, and has not joined it since. */
+  public boolean isUnusedSinceRecovery() {
+    return identity().isPresent() && LastSeen.read(host, store.path()).isEmpty();
+  }
 }

@@ -57,6 +57,7 @@ class DocumentsTest {
           "printf",
           "mkdir",
           "modprobe",
+          "virsh",
           "touch",
           "sed",
           "systemctl",

@@ -96,13 +96,14 @@ class SiteRecoveryTest {
   @Order(2)
   void aLocalDiskHasOneUserAndGetsALeaseWhenItIsExported() throws Exception {
     kvm1.ok(
-        "cd %s && ln router.qcow2 link.qcow2 && guest twin $PWD/link.qcow2 && systemctl restart leasehold"
+        "cd %s && ln router.qcow2 link.qcow2 && guest twin $PWD/link.qcow2 && ln -s $PWD /vm && guest alias /vm/router.qcow2 && systemctl restart leasehold"
             .formatted(LOCAL));
     kvm1.until(JOINED);
     String image = LOCAL + "/router.qcow2";
     for (String command :
         List.of(
             "virsh start twin",
+            "virsh start alias",
             "virsh attach-disk web " + image + " vdb",
             "leasehold run --identity path --lease-dir /srv/nas/leases --disk "
                 + image
@@ -176,13 +177,17 @@ class SiteRecoveryTest {
   @Order(4)
   void aNewNasWithoutLeasesGetsTheClustersSettingsAndGuestsStayDown() throws Exception {
     kvm1.ok("leasehold ha web off; virsh destroy web");
+    kvm1.ok(
+        "cd %s && qemu-img create -f qcow2 -F qcow2 -b /srv/nas/web.qcow2 thin.qcow2 && guest thin $PWD/thin.qcow2"
+            .formatted(LOCAL));
+    assertThat(kvm1.type(SETUP + "-mistyped --recover").out()).contains("Check the path");
     kvm2.cutPower();
     kvm1.ok("systemctl stop leasehold && rm -r /srv/nas/leases && systemctl start leasehold");
     kvm1.reboot();
     kvm1.until("leasehold status | grep -e --recover");
 
     assertThat(kvm1.type(SETUP + " --recover").out())
-        .contains("has lost its lockspace", "web STAYS DOWN", "waits for kvm2")
+        .contains("has lost its lockspace", "web STAYS DOWN", "thin STAYS DOWN", "waits for kvm2")
         .doesNotContain("guest router");
     assertThat(kvm1.type(SETUP + " --recover --off kvm2").out()).contains("This host is recovered");
 

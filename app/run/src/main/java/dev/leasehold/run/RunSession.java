@@ -103,7 +103,9 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
    */
   private void requireNoLocalGuest() throws Failure {
     List<Disk> local =
-        options.leasedDisks().stream().filter(it -> DiskLeaseNames.isLocal(it.path())).toList();
+        options.leasedDisks().stream()
+            .filter(it -> DiskLeaseNames.mayBeOfLocalGuest(it.path()))
+            .toList();
     if (!local.isEmpty()) {
       requireNoGuest(local);
     }

@@ -52,7 +52,7 @@ final class Exposure {
    * the groups is the path.
    */
   private static final Pattern EXPORT =
-      Pattern.compile("(?i)\\s*(?:\"(/[^\"]*)|(/\\S*)|path\\s*=\\s*\"?(/[^\";]*))");
+      Pattern.compile("(?i)\\s*(?:\"(/[^\"]*)|(/\\S*)|(?:path|directory)\\s*=\\s*\"?(/[^\";]*))");
 
   private final DiskFacts facts;
   private final Mounts mounts;

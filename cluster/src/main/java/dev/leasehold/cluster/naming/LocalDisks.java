@@ -146,4 +146,13 @@ public record LocalDisks(String host, List<String> directories, DiskFacts facts)
   public boolean isOnLocalFileSystem(String directory) {
     return new Exposure(facts).resolve(directory).isPresent();
   }
+
+  /**
+   * Whether a local guest may use a disk without a lease: under another path, or because the disk
+   * was local a moment ago.
+   */
+  public boolean mayBeOfLocalGuest(String path) {
+    return !directories.isEmpty()
+        && (path.startsWith("/") ? isOnLocalFileSystem(path) : isLocal(path));
+  }
 }

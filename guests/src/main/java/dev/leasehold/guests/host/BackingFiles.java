@@ -2,8 +2,11 @@
 package dev.leasehold.guests.host;
 
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.guests.GuestDisks;
+import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainDisk;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.DomainXml;
@@ -18,6 +21,7 @@ import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -39,6 +43,13 @@ import java.util.stream.Stream;
 public final class BackingFiles {
   /** The offset of the version in a qcow2 header, by QEMU's specification of that format. */
   private static final int VERSION = 4;
+
+  private static final int MAGIC = 0x514649fb;
+
+  /** The offset of the position of the backing file's name, which its length follows. */
+  private static final int BACKING_NAME = 8;
+
+  private static final int LONGEST_CHAIN = 200;
 
   /** The offset of the incompatible features, which a header has from version 3 on. */
   private static final int FEATURES = 72;
@@ -248,6 +259,42 @@ public final class BackingFiles {
       at += Math.ceilDiv(length, Long.BYTES) * Long.BYTES;
     }
     return ""; // QEMU may find another name further on.
+  }
+
+  /**
+   * Whether a guest that is shut off is local, also with the backing files that only qcow2 headers
+   * name.
+   */
+  static boolean isLocal(Domain defined, LocalDisks local) {
+    return GuestDisks.isLocal(defined, local)
+        && GuestDisks.images(defined).stream()
+            .flatMap(
+                top ->
+                    Stream.iterate(
+                            Optional.of(top),
+                            Optional::isPresent,
+                            it -> it.filter(local::isLocal).flatMap(BackingFiles::backingOf))
+                        .limit(LONGEST_CHAIN))
+            .allMatch(it -> local.isLocal(it.orElseThrow()));
+  }
+
+  private static Optional<String> backingOf(String image) {
+    try (FileChannel file = open(QemuUser.withoutLinks(image))) {
+      ByteBuffer header = ByteBuffer.wrap(Channels.newInputStream(file).readNBytes(HEADER_BYTES));
+      if (header.getInt(0) != MAGIC || header.getLong(BACKING_NAME) == 0) {
+        return Optional.empty();
+      }
+      String name =
+          StandardCharsets.UTF_8
+              .decode(
+                  header.slice(
+                      (int) header.getLong(BACKING_NAME), header.getInt(BACKING_NAME + Long.BYTES)))
+              .toString();
+      return Optional.of(
+          name.contains(":") ? name : Path.of(image).resolveSibling(name).toString());
+    } catch (IOException | IndexOutOfBoundsException | InvalidPathException e) {
+      return Optional.empty(); // The image is missing, or is no qcow2 image.
+    }
   }
 
   private static boolean isBlockDevice(Path path) {

@@ -3,7 +3,6 @@ package dev.leasehold.guests.host;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.state.RecordDirectory;
-import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.control.FirmwareFiles;
 import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.guests.domain.SnapshotList;
@@ -61,8 +60,11 @@ public record GuestRecovery(
    * Examines all guests that have a record, or a definition with a shared disk on this host.
    *
    * @param isFinished whether the other hosts have finished the recovery while this host was off
+   * @param hasOtherBackup whether this host has the definitions of another backup, from a recovery
+   *     that was not finished
    */
-  public List<RestoredGuest> examine(boolean isFinished) throws IOException {
+  public List<RestoredGuest> examine(boolean isFinished, boolean hasOtherBackup)
+      throws IOException {
     Map<UUID, GuestRecord> records = new HashMap<>();
     Map<UUID, String> names = new HashMap<>();
     for (GuestRecord record :
@@ -77,8 +79,7 @@ public record GuestRecovery(
     }
     for (String name : LibvirtFiles.names(GuestFiles.DEFINITIONS)) {
       GuestFiles.definitionOf(name)
-          .filter(
-              it -> names.containsKey(it.uuid()) || !GuestDisks.isLocal(it, config.localDisks()))
+          .filter(it -> names.containsKey(it.uuid()) || !isLocal(name))
           .ifPresent(it -> names.put(it.uuid(), name));
     }
     Instant restoredTo = restoredTo().orElse(Instant.EPOCH);
@@ -87,19 +88,29 @@ public record GuestRecovery(
       Optional<GuestRecord> record = Optional.ofNullable(records.get(guest.getKey()));
       Optional<Definition.Local> defined = DefinitionFiles.read(guest.getKey(), guest.getValue());
       boolean isCurrent =
-          !isFinished && store.isPresent() && store.get().record(guest.getKey()).isPresent();
+          !isFinished
+              && !hasOtherBackup
+              && store.isPresent()
+              && store.get().record(guest.getKey()).isPresent();
       guests.add(
           new RestoredGuest(
               guest.getKey(),
               guest.getValue(),
               record,
               isCurrent,
+              defined.isPresent() && isLocal(guest.getValue()),
               defined,
               modified(record, defined),
               restoredTo));
     }
     guests.sort(Comparator.comparing(RestoredGuest::name));
     return guests;
+  }
+
+  private boolean isLocal(String name) {
+    return GuestFiles.definitionOf(name)
+        .filter(it -> BackingFiles.isLocal(it, config.localDisks()))
+        .isPresent();
   }
 
   private Map<String, Instant> modified(
@@ -145,7 +156,8 @@ public record GuestRecovery(
       throws IOException {
     Virsh libvirt = Virsh.at(config.libvirtUri());
 
-    if (guest.defined().isPresent()) {
+    boolean wasRestored = guest.defined().isPresent() && !guest.isLocal();
+    if (wasRestored) {
       OldDefinitions.putMemoryAside(guest.name(), now);
     }
     switch (guest.treatment(machine)) {
@@ -154,8 +166,8 @@ public record GuestRecovery(
       case GIVE_BACK ->
           new OldDefinitions(libvirt, state)
               .undefine(guest.uuid(), guest.defined().orElseThrow(), now);
-      case HOLD -> {
-        if (guest.defined().isPresent()) {
+      case HOLD, LOCAL -> {
+        if (wasRestored) {
           new HeldGuests(state).hold(guest.uuid(), guest.doubt().orElseThrow());
         }
         if (guest

@@ -17,6 +17,7 @@ import java.util.stream.Stream;
  *
  * @param record the guest's record in the restored store
  * @param isCurrent whether this host has never seen a newer record
+ * @param isLocal whether the guest has only local disks by now
  * @param defined this host's definition of the guest
  * @param modified when each image of the record and of that definition was last written. An image
  *     that is missing is left out, and one that is no file has {@link Instant#MAX}
@@ -27,6 +28,7 @@ public record RestoredGuest(
     String name,
     Optional<GuestRecord> record,
     boolean isCurrent,
+    boolean isLocal,
     Optional<Definition.Local> defined,
     Map<String, Instant> modified,
     Instant restoredTo) {
@@ -41,6 +43,8 @@ public record RestoredGuest(
     RESTORE,
     /** The guest has come to this host after the backup, so its definition here is put aside. */
     GIVE_BACK,
+    /** The guest has moved to local disks after the backup, so only its record is forgotten. */
+    LOCAL,
     /** Only a person starts the guest. */
     HOLD
   }
@@ -48,7 +52,7 @@ public record RestoredGuest(
   /** Returns the treatment on the host with this machine id. */
   public Treatment treatment(String machine) {
     if (doubt().isPresent()) {
-      return Treatment.HOLD;
+      return isLocal ? Treatment.LOCAL : Treatment.HOLD;
     }
     GuestRecord known = record.orElseThrow();
     if (isCurrent) {
@@ -65,7 +69,7 @@ public record RestoredGuest(
 
   /** Says why the record may not match the guest's disks. */
   public Optional<String> doubt() {
-    if (record.filter(GuestRecord::isListed).isEmpty()) {
+    if (isLocal || record.filter(GuestRecord::isListed).isEmpty()) {
       return Optional.of("no record says which definition matches its disks");
     }
     GuestRecord known = record.get();
@@ -73,6 +77,9 @@ public record RestoredGuest(
     List<String> images = Stream.concat(disks.stream(), known.guest().below().stream()).toList();
     if (known.guest().unfit().isPresent() || (known.wantsFailover() && !known.isWhole())) {
       return Optional.of("its disks were changing during the backup");
+    }
+    if (!isCurrent && !known.guest().bound().isEmpty()) {
+      return Optional.of("it also uses a disk or a device of its host, which was not restored");
     }
     Optional<String> missing =
         first(images, it -> !modified.containsKey(it), "its image %s is missing");

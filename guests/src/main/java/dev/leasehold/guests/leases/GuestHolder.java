@@ -650,6 +650,7 @@ final class GuestHolder {
         if ((role == Role.OWNER || wanted.shared()) && takeMissing(needs, wanted)) {
           late.add(wanted);
         }
+        local.lock(List.of(wanted)); // libvirt does not ask for the backing files of a new disk.
       } catch (LeaseFailure e) {
         failures.add(wanted instanceof Wanted.Backing image ? Refusals.ofBacking(image, e) : e);
       }

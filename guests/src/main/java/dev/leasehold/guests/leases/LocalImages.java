@@ -79,9 +79,15 @@ final class LocalImages {
     return !isLocalGuest || !local.contains(wanted.key());
   }
 
-  /** Locks the local ones of these images, which QEMU is about to open. */
+  /** Locks those of these images that a local guest may use, also under another path. */
   void lock(Collection<Wanted> images) throws LeaseFailure {
-    List<Wanted> own = images.stream().filter(it -> local.contains(it.key())).toList();
+    List<Wanted> own =
+        images.stream()
+            .filter(
+                it ->
+                    it.key() instanceof Wanted.DiskKey(String path)
+                        && disks.mayBeOfLocalGuest(path))
+            .toList();
     if (!own.isEmpty()) {
       services.localLocks().lock(held.guest(), isAlive, own);
     }

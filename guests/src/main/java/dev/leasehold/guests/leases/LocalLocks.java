@@ -31,7 +31,10 @@ final class LocalLocks {
   /** What each process has been granted, which its status file may not list yet. */
   private final Map<Guest, Grant> grants = new HashMap<>();
 
-  private record Grant(BooleanSupplier isAlive, Set<Wanted> images) {}
+  /**
+   * @param images the file that each image was when it was locked, because it may be renamed
+   */
+  private record Grant(BooleanSupplier isAlive, Map<Wanted, Object> images) {}
 
   LocalLocks(LocalDisks disks, Planner planner, LeaseManager manager, Path statusFiles) {
     this.disks = disks;
@@ -47,9 +50,10 @@ final class LocalLocks {
   synchronized void lock(Guest guest, BooleanSupplier isAlive, Collection<Wanted> images)
       throws LeaseFailure {
     grants.values().removeIf(it -> !it.isAlive().getAsBoolean());
-    Grant own = grants.computeIfAbsent(guest, _ -> new Grant(isAlive, new HashSet<>()));
+    Grant own = grants.computeIfAbsent(guest, _ -> new Grant(isAlive, new HashMap<>()));
+    Map<Wanted, Object> added = new HashMap<>();
     for (Wanted image : images) {
-      if (!own.images().contains(image) && image.key() instanceof Wanted.DiskKey(String path)) {
+      if (!own.images().containsKey(image) && image.key() instanceof Wanted.DiskKey(String path)) {
         Optional<String> user =
             otherGuest(guest, path, image.shared()).or(() -> command(path, image.shared()));
         if (user.isPresent()) {
@@ -57,19 +61,20 @@ final class LocalLocks {
               LeaseFailure.Kind.BUSY,
               "disk %s is in use by %s on this host".formatted(path, user.get()));
         }
+        added.put(image, disks.identityOf(path));
       }
     }
-    own.images().addAll(images);
+    own.images().putAll(added);
   }
 
   /** Ends the locks of a process on all but these images. */
   synchronized void keepOnly(Guest guest, Collection<Wanted> images) {
-    Optional.ofNullable(grants.get(guest)).ifPresent(it -> it.images().retainAll(images));
+    Optional.ofNullable(grants.get(guest)).ifPresent(it -> it.images().keySet().retainAll(images));
   }
 
   private Optional<String> otherGuest(Guest guest, String path, boolean isShared) {
     Map<Guest, Set<Wanted>> users = new HashMap<>();
-    grants.forEach((user, grant) -> users.put(user, new HashSet<>(grant.images())));
+    grants.forEach((user, grant) -> users.put(user, new HashSet<>(grant.images().keySet())));
     for (String name : LibvirtFiles.names(statusFiles)) {
       DomainStatus.read(statusFiles, name)
           .filter(DomainStatus::hasProcess)
@@ -86,7 +91,8 @@ final class LocalLocks {
         used ->
             !(isShared && used.shared())
                 && used.key() instanceof Wanted.DiskKey(String other)
-                && disks.identityOf(other).equals(file);
+                && (disks.identityOf(other).equals(file)
+                    || grants.values().stream().anyMatch(it -> file.equals(it.images().get(used))));
     return users.entrySet().stream()
         .filter(
             it -> it.getKey().pid() != guest.pid() && it.getValue().stream().anyMatch(conflicts))

@@ -45,7 +45,7 @@ class RestoredGuestTest {
                 GuestRecord.End.NONE),
             List.of(new GuestRecord.RecordedLease("lease", "/base", 1)));
     return new RestoredGuest(
-        GUEST, "web", Optional.of(record), isCurrent, Optional.of(defined), images, BACKUP);
+        GUEST, "web", Optional.of(record), isCurrent, false, Optional.of(defined), images, BACKUP);
   }
 
   @Test

@@ -114,6 +114,7 @@ final class RecoveryPart {
             "%s has the lockspace of another cluster than this host's\nMount the right storage. If this host is to join that cluster, first run: %s"
                 .formatted(store.path(), KnownStore.FORGET));
       }
+      checkNewPath(found.isPresent());
       terminal.print("The lease store %s %s.\n".formatted(store.path(), cause.get()));
       Path scratch = Files.createTempDirectory("leasehold-recovery");
       try {
@@ -130,6 +131,22 @@ final class RecoveryPart {
               .formatted(store.path(), Reason.of(e)),
           e);
     }
+  }
+
+  /** A path that differs from the former one may be mistyped. */
+  private void checkNewPath(boolean hasLockspace) throws Failure {
+    LeaseStore former = known.store();
+    if (former.path().equals(store.path())) {
+      return;
+    }
+    if (!hasLockspace && Briefly.call(former::hasLockspace, false)) {
+      throw new Failure(
+          ExitCode.BAD_CONFIGURATION,
+          "%s has no lockspace, but this host's lease store %s has one\nCheck the path. If that storage is given up, unmount it first."
+              .formatted(store.path(), former.path()));
+    }
+    terminal.print(
+        "This host has had its leases in ANOTHER PLACE so far: %s.\n".formatted(former.path()));
   }
 
   /** A recovery that is older than this host's memory has come back with a rollback. */
@@ -195,7 +212,10 @@ final class RecoveryPart {
             records.filter(_ -> found.isPresent()),
             records(scratch, cluster).filter(_ -> found.isPresent()));
     boolean isFinished = begun.filter(it -> it.awaited().isEmpty()).isPresent();
-    List<RestoredGuest> examined = guests.examine(isFinished);
+    boolean hasOtherBackup =
+        known.isUnusedSinceRecovery()
+            && !known.identity().equals(found.flatMap(LockspaceSnapshot::identity));
+    List<RestoredGuest> examined = guests.examine(isFinished, hasOtherBackup);
     List<String> hosts = begun.map(Recovery::awaited).orElseGet(() -> formerHosts(found));
     List<String> done = Stream.concat(ownNames().stream(), confirmedOff(hosts).stream()).toList();
     List<String> awaited = hosts.stream().filter(it -> !done.contains(it)).toList();
@@ -207,7 +227,11 @@ final class RecoveryPart {
     machine.programs().must("systemctl", "--quiet", "stop", "leasehold.service");
     try {
       ClusterSettings settings =
-          ClusterSettings.remembered(machine.settingsCopy(), known.store().path());
+          Stream.of(known.store().path(), files.config().diskLeaseDir(), store.path())
+              .map(path -> ClusterSettings.remembered(machine.settingsCopy(), path))
+              .filter(it -> !it.equals(ClusterSettings.NONE))
+              .findFirst()
+              .orElse(ClusterSettings.NONE);
       Recovery recovery = begun.isPresent() ? begun.get() : begin(cluster, hosts, choices);
       if (!isFinished) {
         restoreSettings(settings, records, begun.isEmpty());
@@ -243,7 +267,10 @@ final class RecoveryPart {
   private void requireNoGuest() throws Failure {
     HolderNames running = new HolderNames();
     RunningGuest.allWriters(ConfigFiles.RUNNING_GUESTS).stream()
-        .filter(it -> !it.withoutLocalDisks(files.config().localDisks()).disks().isEmpty())
+        .filter(
+            it ->
+                !Stream.concat(it.disks().stream(), it.backing().stream())
+                    .allMatch(files.config().localDisks()::isLocal))
         .forEach(it -> running.addGuest(it.name()));
     if (!running.isEmpty()) {
       throw new Failure(
@@ -274,10 +301,10 @@ final class RecoveryPart {
         .toList();
   }
 
-  private List<String> confirmedOff(List<String> hosts) throws UsageException {
+  private List<String> confirmedOff(List<String> hosts) {
     for (String host : arguments.values("off")) {
       if (!hosts.contains(host)) {
-        throw new UsageException(
+        terminal.say(
             "--off %s: the recovery does not wait for such a host; it waits for: %s"
                 .formatted(Printable.line(host), Printable.line(String.join(", ", hosts))));
       }
@@ -317,6 +344,7 @@ final class RecoveryPart {
       case KEEP -> "belongs to host " + host + start;
       case RESTORE -> "gets the definition and the firmware state of its restored record" + start;
       case GIVE_BACK -> "is undefined here, because its record has it on host " + host + start;
+      case LOCAL -> "is a local guest by now, and stays as it is";
       case HOLD -> "STAYS DOWN until you start it by hand, because " + guest.doubt().orElseThrow();
     };
   }

@@ -35,8 +35,8 @@ public final class DiskLeaseNames {
         || lease.equals(LocalDisks.leaseNameOn(LOCAL_DISKS.host(), path));
   }
 
-  /** Whether a disk is in {@code local_directories}, so that a guest may use it without a lease. */
-  public static boolean isLocal(String path) {
-    return LOCAL_DISKS.isLocal(path);
+  /** Whether a local guest may use a disk without a lease. */
+  public static boolean mayBeOfLocalGuest(String path) {
+    return LOCAL_DISKS.mayBeOfLocalGuest(path);
   }
 }
