@@ -5,7 +5,7 @@
 
 release=(
   {setup,drain,reboot,power-cut,storage-cable,switch-off}{,@squash} {storage-cable,switch-off}@nfs3 late-write{,@nfs3}
-  nas-last local-guest rollback new-nas patch-day short-cable nas-cable nas-reboot reinstall image-owner removed-files uefi fast-failover two-stores lvmlockd compare-and-write
+  nas-last local-guest rollback new-nas patch-day short-cable nas-cable nas-reboot reinstall image-owner removed-files confined uefi fast-failover two-stores lvmlockd compare-and-write
 )
 comparable=(storage-cable short-cable switch-off late-write nas-cable nas-reboot) # These can be played with plain libvirt, too.
 without_site=(lvmlockd compare-and-write) # These begin with machines that have only booted.
@@ -17,6 +17,17 @@ scene_setup() { # After the README's two commands, "check" has nothing to add, a
   on kvm2 virsh dumpxml --inactive db2 | on kvm1 virsh define /dev/stdin
   prints kvm1 'virsh start db2' 'in use by guest db2.* kvm2' || fail 'a second start of db2 was not refused by its lease'
   undisturbed "${guests[@]}"
+}
+
+scene_confined() { # A process under the AppArmor profile of web1 tries what an escaped QEMU would (docs/reference/security.md).
+  local allowed
+  on kvm1 'cat >/root/escape.py' <"$here/stock/escape.py"
+  # shellcheck disable=SC2016 # for the shell of the host
+  on kvm1 'python3 /root/escape.py "libvirt-$(virsh domuuid web1)"' | tee attempts
+  allowed=$(sed -n 's/^allowed //p' attempts | paste -sd ,)
+  note "$(grep -c ^denied attempts) attempts were denied; allowed: $allowed"
+  [ "$allowed" = 'own header,link as own image,link as variables' ] || fail 'the profile is not as the documents say'
+  ! on kvm1 leasehold status | grep 'not confined' || fail 'status does not see the confinement'
 }
 
 scene_drain() { # kvm1 is drained, and its guests migrate.

@@ -30,7 +30,7 @@ stage_plain() {
 stage_protected() {
   install_packages
   on kvm1 leasehold setup --yes /mnt/share/leases
-  on kvm2 leasehold setup --yes /mnt/share/leases
+  on kvm2 leasehold setup --yes /mnt/share/leases --join kvm1
   await_protection
 }
 

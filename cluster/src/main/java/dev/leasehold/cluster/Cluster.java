@@ -4,11 +4,11 @@ package dev.leasehold.cluster;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.config.SealedHaSetting;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.key.SealedSettings;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceView;
@@ -61,7 +61,7 @@ public final class Cluster implements AutoCloseable {
    *
    * @param tasks the same task runner that the engine uses
    * @param facts what this host publishes; asked every few seconds
-   * @param sealed tells whether root has set the cluster's {@code restart_guests}
+   * @param key gives the key with which the cluster's settings must be sealed
    */
   public Cluster(
       LeaseManager manager,
@@ -70,10 +70,10 @@ public final class Cluster implements AutoCloseable {
       LeaseholdConfig config,
       Supplier<HostFacts> facts,
       PromiseNetwork network,
-      SealedHaSetting sealed,
+      SealedSettings.KeySource key,
       ClusterLog log) {
     this.services = new ClusterServices(manager, host, tasks, config, network, log);
-    this.settings = new SettingsFollower(services, sealed);
+    this.settings = new SettingsFollower(services, key);
     this.stores =
         new StoreSet(
             services, store -> new HostRegistry(services, store, facts, settings::fireTimeout));

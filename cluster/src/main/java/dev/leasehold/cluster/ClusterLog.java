@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster;
 
+import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.ondisk.Name;
 
@@ -36,5 +37,15 @@ public interface ClusterLog {
   /** Reports that a store was removed from the cluster, and that this host has left it. */
   default void removed(StoreAddress store) {
     info(store.path() + " is not a store of the cluster any more");
+  }
+
+  /** Reports that this host has taken a new value of one of the cluster's settings. */
+  default void settingChanged(Key key, String words) {
+    info(words);
+  }
+
+  /** Reports that the record of the cluster's settings is missing, unsealed or outdated. */
+  default void settingsRefused(String words) {
+    warn(words);
   }
 }

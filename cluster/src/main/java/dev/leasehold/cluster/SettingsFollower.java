@@ -3,9 +3,9 @@ package dev.leasehold.cluster;
 
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
-import dev.leasehold.cluster.config.SealedHaSetting;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.BoundedCalls;
+import dev.leasehold.cluster.key.SealedSettings;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.ondisk.Geometry;
@@ -27,7 +27,7 @@ import java.util.Set;
  */
 final class SettingsFollower {
   private final ClusterServices services;
-  private final SealedHaSetting sealed;
+  private final SealedSettings.KeySource clusterKey;
   private final BoundedCalls calls;
   private volatile Following following;
   private volatile Set<Key> changed = Set.of();
@@ -43,15 +43,15 @@ final class SettingsFollower {
   private final Set<Key> taken;
 
   /**
-   * @param wanted the cluster's settings as they were read last
+   * @param wanted the cluster's settings as they were accepted last
    * @param copy the settings from which the next daemon starts
    * @param fault why the last round has failed, or has refused a value
    */
   private record Following(ClusterSettings wanted, ClusterSettings copy, Optional<String> fault) {}
 
-  SettingsFollower(ClusterServices services, SealedHaSetting sealed) {
+  SettingsFollower(ClusterServices services, SealedSettings.KeySource clusterKey) {
     this.services = services;
-    this.sealed = sealed;
+    this.clusterKey = clusterKey;
     this.calls = services.host().calls(ClusterServices.CALL, 1);
     ClusterSettings copy =
         ClusterSettings.remembered(
@@ -101,22 +101,27 @@ final class SettingsFollower {
     ClusterSettings copy = following.copy();
     ClusterSettings wanted = following.wanted();
     try {
-      // A value that this host has refused must not be taken from the hosts that have accepted it.
-      restoreIfLost(stores, copy.withRestartGuestsOf(wanted));
-      ClusterSettings read = ClusterSettings.read(primary.records());
-      if (!read.equals(wanted)) {
-        // An empty mount point would seem to have no settings.
-        Geometry _ = stores.primary().requireMounted();
-        wanted = read;
-      }
-      ClusterSettings.Accepted accepted = wanted.acceptedOver(copy, sealed);
+      SealedSettings sealed = new SealedSettings(primary.records(), clusterKey.read());
+      restoreIfLost(stores, sealed, wanted);
+      sealed.sealIfEqual(wanted);
+      SealedSettings.Accepted accepted = sealed.acceptedOver(wanted);
       ClusterSettings next = accepted.settings();
-      Optional<String> refusal = accepted.refusal().filter(_ -> !optsOut());
+      if (!next.equals(wanted)) {
+        Geometry _ = stores.primary().requireMounted(); // Another store may have taken its place.
+        wanted = next;
+      }
+      Optional<String> refusal =
+          accepted.refusal().filter(_ -> sealed.key().isPresent() || !optsOut());
+      refusal
+          .filter(_ -> sealed.key().isPresent() && following.fault().isEmpty())
+          .ifPresent(services.log()::settingsRefused);
       following = new Following(wanted, copy, refusal);
       int fireTimeout = wanted.fireTimeout().orElse(0);
       if (!next.equals(copy) && stores.all().allMatch(it -> hasPublished(it, fireTimeout))) {
         next.remember(services.host().memory(ClusterSettings.MEMORY), primary.path());
         following = new Following(wanted, next, refusal);
+        next.changesFrom(copy)
+            .forEach((key, words) -> services.log().settingChanged(key, "the cluster's " + words));
       }
       changed = changedIn(following.copy());
     } catch (IOException e) {
@@ -128,19 +133,22 @@ final class SettingsFollower {
   }
 
   /**
-   * Restores the settings of a store that was recreated, or restored from an old backup. Without
-   * this the hosts would silently go back to the values in their own files, and so switch failover
-   * off.
+   * Restores the settings of a store that was recreated, or restored from an old backup. A host
+   * that lacks the key leaves that to the others, if there is any sign of them.
    */
-  private void restoreIfLost(StoreSet stores, ClusterSettings copy)
+  private void restoreIfLost(StoreSet stores, SealedSettings sealed, ClusterSettings copy)
       throws IOException, LeaseFailure {
     Records records = stores.primary().store().records();
-    if (!copy.equals(ClusterSettings.NONE) && records.read(ClusterSettings.RECORD).isEmpty()) {
+    boolean lacksKey =
+        sealed.key().isEmpty() && (copy.serial() > 0 || following.fault().isPresent());
+    if (!copy.equals(ClusterSettings.NONE)
+        && !lacksKey
+        && records.read(ClusterSettings.RECORD).isEmpty()) {
       Geometry _ = stores.primary().requireMounted();
-      copy.write(records);
+      sealed.restore(copy);
       services
           .log()
-          .warn(
+          .settingsRefused(
               records.describe(ClusterSettings.RECORD)
                   + " was missing, and has been restored from this host's copy");
     }

@@ -49,9 +49,9 @@ class ReadmeRuns {
 
   private static void play(DebianHost kvm1, DebianHost kvm2, Path share) throws Exception {
     kvm1.connectTo(kvm2);
-    followReadme(kvm1);
+    followReadme(kvm1, "y y");
     kvm2.standInForSshTo(kvm1);
-    followReadme(kvm2);
+    followReadme(kvm2, "y kvm1 y");
     assertThat(kvm2.ok("leasehold status")).contains("because kvm1 promises to wait");
     PatternGuest web = PatternGuest.runningOn(kvm1, "web");
     PatternGuest db = PatternGuest.runningOn(kvm2, "db");
@@ -80,7 +80,7 @@ class ReadmeRuns {
     }
   }
 
-  private static void followReadme(DebianHost host) throws Exception {
+  private static void followReadme(DebianHost host, String answers) throws Exception {
     List<String> commands =
         DocumentsTest.blocks("README.md").stream()
             .filter(block -> block.mark().equals("not run, it changes the host"))
@@ -91,7 +91,13 @@ class ReadmeRuns {
     host.ok("echo 'APT::Get::Assume-Yes 1; Acquire::Retries 0; quiet 2;' >/etc/apt/apt.conf.d/lab");
     host.ok("mkdir /root/packages && cp /mnt/share/*.deb /root/packages");
     host.ok(commands.getFirst());
-    String said = host.ok("echo y | TERM=dumb script -qec '" + commands.getLast() + "' /dev/null");
+    String said =
+        host.ok(
+            "printf '%s\\n' "
+                + answers
+                + " | TERM=dumb script -qec '"
+                + commands.getLast()
+                + "' /dev/null");
     System.out.println(said);
     assertThat(said.strip().lines().toList().getLast())
         .as(said)

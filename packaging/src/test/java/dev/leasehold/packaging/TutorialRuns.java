@@ -80,10 +80,10 @@ class TutorialRuns {
       verifyStorage(kvm1, kvm2);
       String setup = commands("not run, it changes the host");
       kvm1.connectTo(kvm2);
-      setUp(kvm1, setup);
+      setUp(kvm1, setup + " --local /var/lib/libvirt/images");
       commands("none"); // The plan, which differs on hosts that are containers.
       kvm2.standInForSshTo(kvm1);
-      setUp(kvm2, setup);
+      setUp(kvm2, setup + " --local /var/lib/libvirt/images --join kvm1");
       assertThat(kvm1.ok("leasehold ha")).contains("all guests have HA");
       kvm1.until("leasehold key | grep '^kvm2 '");
       String check = commands("not run, it looks at the host");

@@ -5,7 +5,6 @@ import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.HostFacts;
 import dev.leasehold.cluster.HostSetup;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.config.SealedHaSetting;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.key.ClusterKey;
@@ -13,7 +12,6 @@ import dev.leasehold.daemon.witness.WitnessSocket;
 import dev.leasehold.guests.host.ThisMachine;
 import dev.leasehold.guests.leases.DiskLeases;
 import dev.leasehold.guests.leases.Log;
-import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.linux.Threads;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -70,10 +68,17 @@ public final class ClusterService implements Service {
                 unprotected.leasesNetworkDisks(),
                 Optional.of(HostSetup.of(config, context.kept().service().exists())),
                 witnesses.keyIds());
-    SealedHaSetting sealed = GuestStore.of(host, state, config.diskLeaseDir()).haSetting();
+
     this.cluster =
         new Cluster(
-            context.manager(), host, context.tasks(), config, facts, witnesses, sealed, log());
+            context.manager(),
+            host,
+            context.tasks(),
+            config,
+            facts,
+            witnesses,
+            () -> ClusterKey.find(ClusterKey.FILE),
+            log());
     this.watchdogClients = OtherWatchdogClients.of(context);
     this.outages = new OutageReporter(context, config, cluster, witnesses, watchdogClients);
   }

@@ -152,6 +152,16 @@ public final class LibvirtService implements Service {
     }
 
     @Override
+    public void settingChanged(Key key, String words) {
+      context.events().ofSettings(EventName.SETTING_CHANGED, Map.of("setting", key.text()), words);
+    }
+
+    @Override
+    public void settingsRefused(String words) {
+      context.events().ofSettings(EventName.SETTINGS_REFUSED, Map.of(), words);
+    }
+
+    @Override
     public void diskShared(Guest guest, String words) {
       context.events().guestLeases(EventName.DISK_SHARED, guest.name(), words);
     }

@@ -91,7 +91,7 @@ final class DaemonHolder {
     WireResource resource =
         WireResource.of(LOCKSPACE, Name.of(disk.leaseName()), List.of(WireDisk.of(path, 0)));
     // For "sanlock client status".
-    String name = SafeText.start(options.commandLine(), Name.SIZE);
+    String name = SafeText.start(options.program(), Name.SIZE);
     for (int tries = 1; ; tries++) {
       try {
         holder.acquire(

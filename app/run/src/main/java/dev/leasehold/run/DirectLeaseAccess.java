@@ -217,7 +217,7 @@ final class DirectLeaseAccess {
             since,
             command.pid(),
             command.startTicks(),
-            options.commandLine(),
+            options.program(),
             Optional.empty(),
             HostName.current(),
             disk.isNamed() ? "" : disk.path());

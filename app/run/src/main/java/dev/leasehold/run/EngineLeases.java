@@ -61,7 +61,7 @@ final class EngineLeases implements RunLeases {
     HolderId holder;
     try {
       // Lifetime.CONNECTION, so that processes that outlive the command keep the leases held too.
-      HolderLabel label = HolderLabel.command(run.options().commandLine());
+      HolderLabel label = HolderLabel.command(run.options().program());
       holder = manager.leases().register(command.pid(), Lifetime.CONNECTION, label);
     } catch (LeaseException e) {
       run.interruption().check();

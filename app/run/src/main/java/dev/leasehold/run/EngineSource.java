@@ -39,8 +39,7 @@ record EngineSource(OwnEngine engine) implements LeaseSource {
     int unpublishedFire = WatchdogFire.outsideTheCluster();
     String path = LocalRuns.realPath(options.directory());
     RunEntry entry =
-        LocalRuns.HERE.enter(
-            RunRecord.of(path, options.ioTimeout(), options.commandLine(), List.of()));
+        LocalRuns.HERE.enter(RunRecord.of(path, options.ioTimeout(), options.program(), List.of()));
     int grace = ProcessLease.graceSeconds(options);
     OwnEngine engine =
         OwnEngine.start(
@@ -78,7 +77,7 @@ record EngineSource(OwnEngine engine) implements LeaseSource {
           e);
     }
     try {
-      return acquire(engine.manager().session(HolderLabel.command(options.commandLine())), lease);
+      return acquire(engine.manager().session(HolderLabel.command(options.program())), lease);
     } catch (LeaseRefusedException e) {
       return new Denial(e.code(), e::refusal);
     } catch (LeaseException e) {

@@ -218,8 +218,10 @@ record RunOptions(
     return Math.min(grace, watchdogFire / (byDaemon ? 4 : 2));
   }
 
-  /** The words of the command, joined by spaces and without quoting. */
-  String commandLine() {
-    return String.join(" ", command);
+  /**
+   * The program of the command. Its arguments may contain secrets, so no record or label has them.
+   */
+  String program() {
+    return command.isEmpty() ? "" : command.getFirst();
   }
 }

@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.config;
 
-import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
-import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.TreeMap;
@@ -21,14 +20,16 @@ import java.util.regex.Pattern;
 /**
  * The settings that must be the same on all hosts. They are kept once, as a record in the primary
  * store, and override a host's own files (docs/reference/configuration.md). Each host keeps a copy,
- * from which its daemon starts: a daemon must be able to start while the storage hangs. The record
- * has no seal, so only what {@link #acceptedOver} returns may get into that copy.
+ * from which its daemon starts: a daemon must be able to start while the storage hangs. Only what
+ * {@code SealedSettings} has accepted may get into that copy.
  *
  * @param values the values by their keys, as a person writes them, without quotes
  * @param fireTimeoutBeforeFast the {@code watchdog_fire_timeout} in seconds that {@link
  *     #withFastFailover} has replaced; empty if that key was unset
+ * @param serial rises with each sealed change; 0 for settings that were never sealed
  */
-public record ClusterSettings(Map<Key, String> values, OptionalInt fireTimeoutBeforeFast) {
+public record ClusterSettings(
+    Map<Key, String> values, OptionalInt fireTimeoutBeforeFast, long serial) {
   /** The keys that a cluster can set. */
   public static final List<Key> KEYS =
       List.of(
@@ -55,19 +56,15 @@ public record ClusterSettings(Map<Key, String> values, OptionalInt fireTimeoutBe
   /** Where a value comes from, in messages that would otherwise name a file and a line. */
   static final String SOURCE = "the cluster's settings";
 
-  private static final RecordKind KIND = new RecordKind("settings", 1);
+  /** The format of the record. */
+  public static final RecordKind KIND = new RecordKind("settings", 1);
+
+  private static final String SERIAL = "serial";
   private static final String PRIMARY = "primary_store";
   private static final String BEFORE_FAST = "fire_timeout_before_fast_failover";
 
   /** The form of {@code restart_first}, which must fit into a record of a lease device. */
   private static final Pattern GUEST_NAMES = Pattern.compile("[^\\p{Cc}]{0,800}");
-
-  /**
-   * What a host takes of the cluster's settings.
-   *
-   * @param refusal why the host keeps its former {@code restart_guests}, and what to do
-   */
-  public record Accepted(ClusterSettings settings, Optional<String> refusal) {}
 
   /** Copies the map. */
   public ClusterSettings {
@@ -79,8 +76,12 @@ public record ClusterSettings(Map<Key, String> values, OptionalInt fireTimeoutBe
     this(values, OptionalInt.empty());
   }
 
+  private ClusterSettings(Map<Key, String> values, OptionalInt fireTimeoutBeforeFast) {
+    this(values, fireTimeoutBeforeFast, 0);
+  }
+
   /**
-   * Reads the settings from the records of the primary store.
+   * Reads the settings from the records of the primary store, without a check of their seal.
    *
    * @throws DamagedRecordException also if a value is not one that its key takes
    */
@@ -103,29 +104,32 @@ public record ClusterSettings(Map<Key, String> values, OptionalInt fireTimeoutBe
             Key.RESTART_FIRST, String.join(" ", config.restarts().first())));
   }
 
-  private static ClusterSettings of(Fields fields) throws DamagedRecordException {
+  /** Parses the fields of a record. */
+  public static ClusterSettings of(Fields fields) throws DamagedRecordException {
     ClusterSettings settings = NONE;
     try {
       for (Key key : KEYS) {
         settings = settings.with(key, fields.find(key.text()));
       }
       ClusterSettings former = NONE.with(Key.WATCHDOG_FIRE_TIMEOUT, fields.find(BEFORE_FAST));
-      return new ClusterSettings(settings.values, former.fireTimeout());
+      return new ClusterSettings(
+          settings.values, former.fireTimeout(), fields.find(SERIAL, Long::parseLong).orElse(0L));
     } catch (ConfException e) {
       throw new DamagedRecordException(e.words());
     }
   }
 
-  /** Replaces the settings in the records of the primary store. */
+  /** Replaces the settings in the records of the primary store, without a seal. */
   public void write(Records primary) throws IOException {
     primary.replace(RECORD, KIND.encode(fields()));
   }
 
-  private Fields fields() {
+  /** Returns the fields of the record. */
+  public Fields fields() {
     Fields fields = new Fields();
     values.forEach((key, value) -> fields.put(key.text(), value));
     fireTimeoutBeforeFast.ifPresent(seconds -> fields.put(BEFORE_FAST, seconds));
-    return fields;
+    return serial == 0 ? fields : fields.put(SERIAL, serial);
   }
 
   /**
@@ -149,44 +153,29 @@ public record ClusterSettings(Map<Key, String> values, OptionalInt fireTimeoutBe
     }
   }
 
-  /**
-   * Decides what a host takes of these settings, which it has read from the shared storage. Only
-   * root may switch HA on, so a new value of {@code restart_guests} must be the sealed one, unless
-   * it is "none" or unset. The value that the host has already needs no seal, because version 0.2.0
-   * sealed none.
-   *
-   * @param copy this host's copy of the settings
-   */
-  public Accepted acceptedOver(ClusterSettings copy, SealedHaSetting sealed) {
-    if (restartGuests().equals(copy.restartGuests())) {
-      return new Accepted(this, Optional.empty());
-    }
-    if (!switchesHaOn()) {
-      // Otherwise the record that once switched HA on could be put back to do so again.
-      sealed.expire();
-      return new Accepted(this, Optional.empty());
-    }
-    Optional<String> refusal = refusalOf(restartGuests().orElseThrow(), sealed);
-    return new Accepted(refusal.isEmpty() ? this : withRestartGuestsOf(copy), refusal);
+  /** Returns these settings with another serial number. */
+  public ClusterSettings withSerial(long number) {
+    return new ClusterSettings(values, fireTimeoutBeforeFast, number);
   }
 
-  private static Optional<String> refusalOf(String value, SealedHaSetting sealed) {
-    String lead = "this host ignores the cluster's restart_guests = \"%s\"".formatted(value);
-    String cause = "that value is not sealed with the cluster key";
-    try {
-      if (sealed.read().equals(Optional.of(value))) {
-        return Optional.empty();
+  /**
+   * Describes each value that differs from earlier settings, as in "reboot_wait is 60 instead of
+   * 300".
+   */
+  public Map<Key, String> changesFrom(ClusterSettings earlier) {
+    Map<Key, String> changes = new TreeMap<>();
+    for (Key key : KEYS) {
+      if (!Objects.equals(values.get(key), earlier.values.get(key))) {
+        changes.put(
+            key,
+            "%s is %s instead of %s"
+                .formatted(
+                    key.text(),
+                    values.getOrDefault(key, "unset"),
+                    earlier.values.getOrDefault(key, "unset")));
       }
-    } catch (ClusterKeyException e) {
-      return Optional.of(lead + ", because " + Reason.of(e));
-    } catch (IOException e) {
-      cause = Reason.of(e);
     }
-    return Optional.of(
-        ("%s, because %s. If you want that value, check that \"leasehold key\" shows the right key,"
-                + " and run on this host: leasehold settings restart_guests %s. If no administrator"
-                + " has set it, find out who can write to the lease store")
-            .formatted(lead, cause, value));
+    return changes;
   }
 
   /** The cluster's {@code restart_guests}, if it sets one. */

@@ -278,4 +278,9 @@ public final class ClusterKey {
     RANDOM.nextBytes(bytes);
     return bytes;
   }
+
+  /** Like {@link #read}, but empty if this host has no key. */
+  public static Optional<ClusterKey> find(Path file) throws ClusterKeyException {
+    return exists(file) ? Optional.of(read(file)) : Optional.empty();
+  }
 }

@@ -89,12 +89,6 @@ public interface GuestProcess {
   Object details();
 
   /**
-   * Whether the process is the QEMU of this guest, for a caller to whom libvirt has not said so.
-   * QEMU's user could otherwise invent a run of a guest that is shut off, and have it "restarted".
-   */
-  boolean isGenuine(GuestArchive recorded) throws IOException;
-
-  /**
    * What the traits of the guest's next record depend on, beside the process.
    *
    * @param before the guest's last record
@@ -150,10 +144,11 @@ public interface GuestProcess {
   /**
    * Returns the symbolic links in the paths of a new process.
    *
-   * @param lost the record from which the guest is being restarted, if it is
-   * @throws LeaseFailure if a restart would follow a link that the lost run did not have
+   * @param isUnattended whether no person has typed this start
+   * @param last the record of the guest's last run
+   * @throws LeaseFailure if an unattended start would follow a link that may have been planted
    */
-  List<PathLinks> links(Optional<GuestRecord> lost) throws LeaseFailure;
+  List<PathLinks> links(boolean isUnattended, Optional<GuestRecord> last) throws LeaseFailure;
 
   /** Says why a start that no person has asked for must not open the guest's backing files. */
   Optional<String> unknownBackingFile(GuestArchive recorded) throws IOException;

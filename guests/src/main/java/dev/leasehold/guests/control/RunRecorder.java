@@ -309,17 +309,6 @@ final class RunRecorder {
       if (mayRunElsewhere || (before.isEmpty() && process.isHelper())) {
         return stored;
       }
-      boolean isKnownRun =
-          hasNewLease
-              || wasBornHere(guest.pid())
-              || own.filter(it -> it.run().end() == End.NONE).isPresent();
-      if (!isKnownRun && !process.isGenuine(ledger.archive())) {
-        fail(
-            guest,
-            "its process has none of the disks of its persistent definition open; if the guest is"
-                + " transient, give it such a definition with \"virsh define\"");
-        return stored;
-      }
       if (!process.isStarting() || process.migrates() || ledger.note().restart().isPresent()) {
         rescue = Optional.empty();
       } else if (own.isEmpty() && stored.filter(this::isSurelyLost).isPresent()) {

@@ -76,7 +76,9 @@ public final class StartGate {
 
   /** Whether no person has asked for this start. */
   private boolean isUnattended() {
-    return ledger.note().restart().isPresent() || ledger.note().autostart().isPresent();
+    return ledger.note().restart().isPresent()
+        || ledger.note().autostart().isPresent()
+        || controller.underWay() == Action.START_AFTER_OUTAGE;
   }
 
   /** Notes that a process is the destination of a migration. Does not block. */
@@ -101,9 +103,6 @@ public final class StartGate {
 
   /** Refuses a boot or a restore by a definition that is older than the guest's record. */
   public void starts(Guest guest, GuestProcess process) throws LeaseFailure {
-    // A failover has checked the links before. They are checked again at this last moment before
-    // libvirt changes the owners of the files.
-    runs.isBorn(guest.pid(), process.links(ledger.note().restart()));
     Optional<GuestRecord> last;
     boolean isCopy;
     try {
@@ -117,7 +116,9 @@ public final class StartGate {
           "the last definition of guest %s cannot be read in %s: %s; check the storage"
               .formatted(guest.name(), ports.settings().store(), Reason.of(e)));
     }
-    if (isUnattended()) {
+    runs.isBorn(guest.pid(), process.links(isUnattended(), ledger.note().restart().or(() -> last)));
+    // The start after an outage prescribes the backing files, so libvirt has read no header.
+    if (isUnattended() && controller.underWay() != Action.START_AFTER_OUTAGE) {
       requireKnownBackingFiles(guest, process, last.isPresent());
     }
     Optional<String> older =

@@ -34,8 +34,8 @@ public final class DomainXml {
   private static final Pattern AUTOMATIC_SOCKET =
       Pattern.compile(".*/libvirt/qemu/channel/(target/domain-)?[0-9]+-[^/]*/[^/]+");
 
-  /** The element of {@link #withWrittenFiles}. */
-  private static final String WRITTEN = "written";
+  /** The formats of images whose header cannot name a backing file. */
+  private static final Set<String> FLAT = Set.of("raw", "iso", "fat");
 
   private final XmlElement root;
 
@@ -141,6 +141,15 @@ public final class DomainXml {
     return switch (device.name()) {
       case "interface" -> networkInterface(device);
       case "graphics" -> display(device);
+      case "disk" ->
+          device
+              .without(it -> it.name().equals("mirror"))
+              .changing(
+                  "source",
+                  source ->
+                      source.changing(
+                          "reservations",
+                          it -> it.without(_ -> it.attribute("managed").equals("yes"))));
       case "serial", "parallel", "console", "channel" ->
           device
               .withoutAttributes("tty")
@@ -401,18 +410,21 @@ public final class DomainXml {
   }
 
   /**
-   * Adds a note of the files that QEMU had open for writing to the result of {@link #disksOnly}.
-   * libvirt never gets such a definition.
+   * Names an image from whose header libvirt would read a further backing file. A status file ends
+   * each chain with an empty {@code <backingStore/>}, which forbids that
+   * (docs/spec/libvirt-lockd.md 7.4).
    */
-  public DomainXml withWrittenFiles(List<String> paths) {
-    Stream<XmlElement> notes =
-        paths.stream().map(path -> new XmlElement(WRITTEN, Map.of(), path, List.of()));
-    return new DomainXml(root.withChildren(Stream.concat(root.children().stream(), notes)));
-  }
-
-  /** The paths that were given to {@link #withWrittenFiles}. */
-  public List<String> writtenFiles() {
-    return root.all(WRITTEN).map(XmlElement::text).toList();
+  public Optional<String> openChain(Path guests) {
+    return images(
+            guests,
+            image ->
+                !image.has("backingStore")
+                    && Stream.concat(image.all("driver"), image.all("format"))
+                        .noneMatch(it -> FLAT.contains(it.attribute("type"))))
+        .stream()
+        .sorted()
+        .findFirst()
+        .map("the backing files of its image %s are not known"::formatted);
   }
 
   /** Whether the definition has this drive, with no medium in it. */

@@ -10,8 +10,7 @@ import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainDisk;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.DomainXml;
-import dev.leasehold.guests.domain.ImageRights;
-import dev.leasehold.guests.domain.TrustedDefinitions;
+import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.guests.domain.TrustedDefinitions.Vetted;
 import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.linux.Target;
@@ -29,8 +28,9 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.Set;
-import java.util.stream.Collectors;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -65,49 +65,12 @@ public final class BackingFiles {
   /** How much of an image is searched for that extension, which QEMU writes near the start. */
   private static final int HEADER_BYTES = 8192;
 
-  /** The most open files of a guest that {@link #lastRun} notes. */
-  private static final int MOST_WRITTEN_FILES = 256;
-
   private BackingFiles() {}
 
-  /**
-   * Notes what {@link #asInLastRun} needs to know of a running guest, as XML. Does not touch the
-   * storage of the images. libvirt gives a data file back to root when the guest ends, so only the
-   * open files of QEMU can show later that the guest has had that file.
-   *
-   * @param earlier the last result for this guest, whose open files count if QEMU has ended by now;
-   *     the empty string if there is none
-   */
-  public static Optional<String> lastRun(DomainStatus status, String earlier) {
-    Optional<QemuUser> user;
-    try {
-      user = QemuUser.ofThisHost();
-    } catch (IOException e) {
-      user = Optional.empty();
-    }
-    return lastRun(status, earlier, user);
-  }
-
-  static Optional<String> lastRun(DomainStatus status, String earlier, Optional<QemuUser> user) {
-    boolean hasDataFile =
-        status.domain().disks().stream().anyMatch(it -> !it.dataFiles().isEmpty());
-    List<String> open =
-        user.filter(_ -> hasDataFile)
-            .map(it -> it.of(status.pid()).writtenFiles())
-            .orElse(List.of());
-    List<String> written =
-        hasDataFile && open.isEmpty()
-            ? parse(earlier).map(DomainXml::writtenFiles).orElse(List.of())
-            : open.stream()
-                .filter(path -> path.chars().noneMatch(Character::isISOControl))
-                .limit(MOST_WRITTEN_FILES)
-                .toList();
-    return parse(status.domainXml())
-        .map(it -> it.disksOnly().withWrittenFiles(written).text().strip());
-  }
-
-  private static Optional<DomainXml> parse(String xml) {
-    return DomainXml.parse(xml.getBytes(StandardCharsets.UTF_8));
+  /** Notes what {@link #asInLastRun} needs to know of a running guest, as XML. Does no I/O. */
+  public static Optional<String> lastRun(DomainStatus status) {
+    return DomainXml.parse(status.domainXml().getBytes(StandardCharsets.UTF_8))
+        .map(it -> it.disksOnly().text().strip());
   }
 
   /**
@@ -116,39 +79,10 @@ public final class BackingFiles {
    *
    * @param ran the result of {@link #lastRun}; empty if the guest's last run is not known
    */
-  public static Vetted asInLastRun(DomainXml persistent, Optional<DomainXml> ran)
-      throws IOException {
-    return asInLastRun(persistent, ran, QemuUser.ofThisHost());
-  }
-
-  static Vetted asInLastRun(
-      DomainXml persistent, Optional<DomainXml> ran, Optional<QemuUser> user) {
+  public static Vetted asInLastRun(DomainXml persistent, Optional<DomainXml> ran) {
     Path guests = ConfigFiles.RUNNING_GUESTS;
     DomainXml wanted = ran.map(it -> persistent.withChainsOf(it, guests)).orElse(persistent);
-    List<String> written = ran.map(DomainXml::writtenFiles).orElse(List.of());
-    Set<String> dataFiles =
-        disksOf(wanted)
-            .flatMap(disk -> disk.dataFiles().stream().filter(it -> wasWritten(it, disk, written)))
-            .collect(Collectors.toSet());
-    ImageRights rights =
-        path ->
-            user.isEmpty() || dataFiles.contains(path)
-                ? ImageRights.Right.OWNERSHIP
-                : user.get().rights().to(path);
-    Vetted vetted =
-        new TrustedDefinitions(Optional.of(persistent), Optional.empty(), guests)
-            .vet(wanted, rights);
-    return new Vetted(
-        vetted.xml(), vetted.leftOut(), vetted.unfit().or(() -> hiddenDataFile(vetted.xml())));
-  }
-
-  /** Whether QEMU was writing to a data file, so that libvirt may give it to QEMU's user again. */
-  private static boolean wasWritten(String dataFile, DomainDisk disk, List<String> written) {
-    Path real = QemuUser.withoutLinks(dataFile);
-    return written.contains(real.toString())
-        && (isBlockDevice(real)
-            ? !QemuUser.leadsThroughProc(dataFile)
-            : isPlainNeighbour(dataFile, disk.path()));
+    return new Vetted(wanted, wanted.openChain(guests).or(() -> hiddenDataFile(wanted, _ -> true)));
   }
 
   /**
@@ -156,11 +90,12 @@ public final class BackingFiles {
    * no link.
    */
   private static boolean isPlainNeighbour(String file, String image) {
-    Path path = QemuUser.pathOf(file);
+    Path path = SymbolicLinks.pathOf(file);
     return path.isAbsolute()
         && isWithinReach(file, image)
         && isWithinReach(
-            QemuUser.withoutLinks(file).toString(), QemuUser.withoutLinks(image).toString())
+            SymbolicLinks.withoutLinks(file).toString(),
+            SymbolicLinks.withoutLinks(image).toString())
         && Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS);
   }
 
@@ -173,8 +108,17 @@ public final class BackingFiles {
    * @param starting the definition that libvirt is starting, with the chains that it has found
    * @param trusted the persistent definition and the definition in the guest's record, if there are
    *     any
+   * @param isDoubted says of an image whether its header may be forged
    */
-  public static Optional<String> refusal(DomainXml starting, List<DomainXml> trusted) {
+  public static Optional<String> refusal(
+      DomainXml starting, List<DomainXml> trusted, Predicate<String> isDoubted) {
+    List<DomainDisk> doubted =
+        disksOf(starting)
+            .filter(it -> isDoubted.test(it.path()) || it.below().stream().anyMatch(isDoubted))
+            .toList();
+    if (doubted.isEmpty()) {
+      return Optional.empty();
+    }
     Set<String> known = new HashSet<>(starting.imagesWithoutRelabel(ConfigFiles.RUNNING_GUESTS));
     for (DomainXml definition : trusted) {
       Set<String> neverGiven = definition.imagesWithoutRelabel(ConfigFiles.RUNNING_GUESTS);
@@ -186,7 +130,7 @@ public final class BackingFiles {
     Set<String> indirect = starting.indirectBackingImages(ConfigFiles.RUNNING_GUESTS);
     trusted.forEach(it -> indirect.removeAll(it.indirectBackingImages(ConfigFiles.RUNNING_GUESTS)));
     Stream<String> ofHost =
-        disksOf(starting)
+        doubted.stream()
             .flatMap(
                 disk ->
                     disk.below().stream()
@@ -197,7 +141,7 @@ public final class BackingFiles {
         .map(
             "an image of the guest now depends on %s, which the guest has not had before"
                 ::formatted)
-        .or(() -> hiddenDataFile(starting))
+        .or(() -> hiddenDataFile(starting, isDoubted))
         .map(
             why ->
                 why
@@ -211,8 +155,10 @@ public final class BackingFiles {
    * the UEFI variables of another guest. The writer of the header gains nothing by a file on shared
    * storage, or by one beside the image.
    */
-  private static Optional<String> hiddenDataFile(DomainXml definition) {
+  private static Optional<String> hiddenDataFile(
+      DomainXml definition, Predicate<String> isDoubted) {
     return definition.qcow2WithoutDataFile(ConfigFiles.RUNNING_GUESTS).stream()
+        .filter(isDoubted)
         .filter(image -> dataFileOf(image).filter(it -> !isPlainNeighbour(it, image)).isPresent())
         .findFirst()
         .map(
@@ -226,7 +172,7 @@ public final class BackingFiles {
    * name is the empty string unless the header has exactly one, in printable ASCII.
    */
   private static Optional<String> dataFileOf(String image) {
-    try (FileChannel file = open(QemuUser.withoutLinks(image))) {
+    try (FileChannel file = open(SymbolicLinks.withoutLinks(image))) {
       ByteBuffer header = ByteBuffer.wrap(Channels.newInputStream(file).readNBytes(HEADER_BYTES));
       boolean hasDataFile =
           header.limit() >= FEATURES + Long.BYTES
@@ -279,7 +225,7 @@ public final class BackingFiles {
   }
 
   private static Optional<String> backingOf(String image) {
-    try (FileChannel file = open(QemuUser.withoutLinks(image))) {
+    try (FileChannel file = open(SymbolicLinks.withoutLinks(image))) {
       ByteBuffer header = ByteBuffer.wrap(Channels.newInputStream(file).readNBytes(HEADER_BYTES));
       if (header.getInt(0) != MAGIC || header.getLong(BACKING_NAME) == 0) {
         return Optional.empty();
@@ -312,8 +258,8 @@ public final class BackingFiles {
     try (OpenDirectory directory = OpenDirectory.open(image.resolveSibling("."))) {
       String name = String.valueOf(image.getFileName());
       // A file server that squashes root lets only QEMU's user read the image.
-      Optional<QemuUser> user = QemuUser.ofThisHost();
-      return user.isPresent() ? directory.readAlsoAs(name, user.get().uid()) : directory.read(name);
+      OptionalInt user = LibvirtFiles.qemuUser();
+      return user.isPresent() ? directory.readAlsoAs(name, user.getAsInt()) : directory.read(name);
     }
   }
 
@@ -328,16 +274,16 @@ public final class BackingFiles {
    * the path that Leasehold sees may lead elsewhere than libvirt's.
    */
   private static boolean isWithinReach(String image, String disk) {
-    Path path = QemuUser.pathOf(image);
+    Path path = SymbolicLinks.pathOf(image);
     boolean isBesideDisk =
-        Objects.equals(path.getParent(), QemuUser.pathOf(disk).getParent())
+        Objects.equals(path.getParent(), SymbolicLinks.pathOf(disk).getParent())
             && !path.startsWith("/dev");
     return isBesideDisk || isShared(image);
   }
 
   /** Whether a path leads to a file on shared storage, without a link and without "..". */
-  static boolean isShared(String file) {
-    Path path = QemuUser.pathOf(file);
-    return Sharing.ofFile(file) == Sharing.SHARED && QemuUser.withoutLinks(file).equals(path);
+  private static boolean isShared(String file) {
+    Path path = SymbolicLinks.pathOf(file);
+    return Sharing.ofFile(file) == Sharing.SHARED && SymbolicLinks.withoutLinks(file).equals(path);
   }
 }

@@ -10,7 +10,6 @@ import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.control.GuestProcess;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.Domain.Feature;
-import dev.leasehold.guests.domain.DomainDisk;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.DomainXml;
 import dev.leasehold.guests.domain.LibvirtFiles;
@@ -65,9 +64,8 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
    * The most messages in a guest's archive that name a device or setting which the vetting has
    * removed.
    */
-  private static final int MOST_LEFT_OUT = 10;
-
   private static final String XML = ".xml";
+
   private static final DiskFacts FACTS = new DiskFacts();
   private static final Path VARIABLES = Path.of("/var/lib/libvirt/qemu/nvram");
 
@@ -283,41 +281,27 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
   }
 
   /**
-   * Puts this guest's definitions, its snapshots and its {@link FirmwareState} into an archive.
-   * Whatever QEMU's user can have written is vetted first. Blocks for as long as the storage of an
-   * image does that is new to the guest.
+   * Puts this guest's definitions, its snapshots and its {@link FirmwareState} into an archive. The
+   * definitions are vetted by {@link TrustedDefinitions} first.
    *
    * @param recorded the archive in the guest's sealed record; empty if it has none
    * @param withFirmware see {@link GuestProcess#pack}
    */
   public GuestProcess.Packed pack(GuestArchive recorded, boolean withFirmware) throws IOException {
     Optional<Persistent> persistent = persistent();
+    TrustedDefinitions trusted =
+        new TrustedDefinitions(
+            persistent.flatMap(it -> it.xml),
+            recorded.xml(GuestArchive.RUNNING).flatMap(DomainXml::parse));
     // libvirt 9.0 keeps the directory of status files for root, but not that of the snapshots.
-    Optional<QemuUser> ofStatus = QemuUser.owning(ConfigFiles.RUNNING_GUESTS);
-    Optional<QemuUser> ofSnapshots = QemuUser.ofThisHost();
-    Optional<byte[]> recordedXml = recorded.xml(GuestArchive.RUNNING);
-    Optional<TrustedDefinitions> trusted =
-        ofStatus.isPresent() ? Optional.of(trusting(persistent, recordedXml)) : Optional.empty();
-    DomainXml claimed = runningXml();
     Vetted running =
-        trusted
-            .map(it -> it.vet(claimed, ofStatus.orElseThrow().of(pid())))
-            .orElse(new Vetted(claimed, List.of(), Optional.empty()));
-    Optional<byte[]> earlier = recorded.xml(GuestArchive.SNAPSHOTS);
+        LibvirtFiles.qemuUser(ConfigFiles.RUNNING_GUESTS).isPresent()
+            ? trusted.vet(runningXml())
+            : new Vetted(runningXml(), Optional.empty());
     RecordedSnapshots snapshots =
         RecordedSnapshots.of(
             SnapshotList.directoryOf(name),
-            listed ->
-                ofSnapshots.isEmpty()
-                    ? listed
-                    : trusted
-                        .orElseGet(() -> trusting(persistent, recordedXml))
-                        .vet(
-                            listed,
-                            running.xml(),
-                            SnapshotList.parse(earlier.orElse(new byte[0])),
-                            ofSnapshots.get().rights(),
-                            BackingFiles::isShared));
+            listed -> LibvirtFiles.qemuUser().isEmpty() ? listed : trusted.vet(listed));
     String xml = running.xml().indentedText();
     Map<String, byte[]> parts = new HashMap<>();
     parts.put(GuestArchive.RUNNING, xml.getBytes(StandardCharsets.UTF_8));
@@ -325,12 +309,7 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
     if (!snapshots.kept().snapshots().isEmpty()) {
       parts.put(GuestArchive.SNAPSHOTS, snapshots.kept().toBytes());
     }
-    List<String> leftOut =
-        Stream.concat(
-                running.leftOut().stream().distinct().limit(MOST_LEFT_OUT),
-                snapshots.leftOut().stream())
-            .map(GuestFiles::oneLine)
-            .toList();
+    List<String> leftOut = snapshots.leftOut().stream().map(GuestFiles::oneLine).toList();
     if (!leftOut.isEmpty()) {
       parts.put(GuestArchive.LEFT_OUT, String.join("\n", leftOut).getBytes(StandardCharsets.UTF_8));
     }
@@ -357,14 +336,6 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
     return parts;
   }
 
-  private static TrustedDefinitions trusting(
-      Optional<Persistent> persistent, Optional<byte[]> recorded) {
-    return new TrustedDefinitions(
-        persistent.flatMap(it -> it.xml),
-        recorded.flatMap(DomainXml::parse),
-        ConfigFiles.RUNNING_GUESTS);
-  }
-
   /**
    * Shortens a message and replaces its control characters, because it may quote a forged status
    * file.
@@ -374,12 +345,20 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
   }
 
   /**
-   * See {@link BackingFiles#refusal}.
+   * See {@link BackingFiles#refusal}. Without a record nobody knows which backing files a guest has
+   * had, so the headers on this host's own disks are believed, as libvirt's autostart believes
+   * them.
    *
    * @param recorded the archive in the guest's sealed record; empty if it has none
    */
-  public Optional<String> unknownBackingFile(GuestArchive recorded) throws IOException {
-    return BackingFiles.refusal(runningXml(), trusted(recorded));
+  public Optional<String> unknownBackingFile(GuestArchive recorded, Path leases)
+      throws IOException {
+    return BackingFiles.refusal(
+        runningXml(),
+        trusted(recorded),
+        recorded.xml(GuestArchive.RUNNING).isPresent()
+            ? _ -> true
+            : image -> !SymbolicLinks.isOnOwnDisk(image, leases));
   }
 
   /** Fails for a status file whose examination would hold up the records of the other guests. */
@@ -449,32 +428,5 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
             persistent().flatMap(it -> it.xml).stream(),
             recorded.xml(GuestArchive.RUNNING).flatMap(DomainXml::parse).stream())
         .toList();
-  }
-
-  /**
-   * Whether the process is the QEMU of this guest, for a caller to whom libvirt has not said so.
-   * QEMU's user could otherwise invent a run of a guest that is shut off, and have it "restarted".
-   * Blocks for as long as the storage of the disks does.
-   *
-   * @param recorded the archive in the guest's sealed record; empty if it has none
-   */
-  public boolean isGenuine(GuestArchive recorded) throws IOException {
-    requireOrdinarySize();
-    Optional<QemuUser> user = QemuUser.owning(ConfigFiles.RUNNING_GUESTS);
-    if (user.isEmpty()) {
-      return true;
-    }
-    List<Domain> trusted =
-        trusted(recorded).stream()
-            .flatMap(it -> it.interpret(ConfigFiles.RUNNING_GUESTS).stream())
-            .toList();
-    List<String> images =
-        trusted.stream()
-            .flatMap(it -> it.disks().stream())
-            .filter(disk -> !disk.shared() && !disk.isOnNetwork())
-            .map(DomainDisk::path)
-            .toList();
-    return !trusted.isEmpty()
-        && (images.isEmpty() || images.stream().anyMatch(user.get().of(pid())::hasWritable));
   }
 }

@@ -85,7 +85,6 @@ public record GuestStarter(
   @Override
   public void autostart(UUID guest, String name) throws IOException {
     new HeldGuests(state).requireFree(guest);
-    requireNoPlantedLink(name);
     libvirt.start(guest, false, patience());
   }
 
@@ -99,7 +98,6 @@ public record GuestStarter(
     if (vetted.unfit().isPresent()) {
       throw new IOException(vetted.unfit().get() + "; start it by hand");
     }
-    requireNoPlantedLink(name);
     libvirt.create(vetted.xml().text(), patience());
   }
 
@@ -112,16 +110,6 @@ public record GuestStarter(
     return () -> isCalledOff.getAsBoolean() || engine.clock().bootNanos() - end >= 0;
   }
 
-  private void requireNoPlantedLink(String guest) throws IOException {
-    try {
-      QemuUser.requireNoPlantedLink(guest);
-    } catch (IOException e) {
-      // No event names this cause if another host takes the guest, but it is a sign of a break-in.
-      log.warn("guest %s is not restarted here: %s".formatted(guest, e.getMessage()));
-      throw e;
-    }
-  }
-
   // ---- lost guests ----
 
   @Override
@@ -130,7 +118,6 @@ public record GuestStarter(
     boolean isHome = origin != Origin.OTHER_HOST;
     // A failover never uses "virsh start", which would restore stale memory saved on this host.
     RebootStart how = origin == Origin.REBOOT ? RebootStart.of(record) : RebootStart.CREATE;
-    requireNoPlantedLink(record.guest().name());
     Optional<DomainXml> edited = newerDefinition(record, isHome, lostAt);
     StartPlan plan = StartPlan.of(kept, isHome, Path.of(config.diskLeaseDir()), edited);
     HostInventory inventory = new HostInventory();

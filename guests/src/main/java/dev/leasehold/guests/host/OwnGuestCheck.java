@@ -47,7 +47,7 @@ public final class OwnGuestCheck {
   private static Optional<FailoverObstacle> lastingLocks(GuestRecord record, Mounts mounts) {
     return record.guest().disks().stream()
         .filter(disk -> disk.startsWith("/"))
-        .flatMap(disk -> mounts.above(QemuUser.withoutLinks(disk).toString()).stream())
+        .flatMap(disk -> mounts.above(SymbolicLinks.withoutLinks(disk).toString()).stream())
         .filter(mount -> mount.type().equals("nfs") && mount.locksAtServer())
         .findFirst()
         .map(

@@ -10,6 +10,7 @@ import dev.leasehold.guests.control.GuestProcess;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.DomainXml;
 import dev.leasehold.guests.domain.Hardware;
+import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.guests.leases.Guest;
 import dev.leasehold.guests.record.Definition;
 import dev.leasehold.guests.record.DiskIdentity;
@@ -139,11 +140,6 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
   }
 
   @Override
-  public boolean isGenuine(GuestArchive recorded) throws IOException {
-    return files.isGenuine(recorded);
-  }
-
-  @Override
   public Traits describe(History history) throws IOException {
     files.requireOrdinarySize();
     Optional<GuestRecord> before = history.before();
@@ -225,7 +221,7 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
                 recorded.stream().filter(_ -> history.isSameProcess()))
             .toList();
     return SymbolicLinks.ofRunning(
-        files.domain(), known, leaseDirectory(), QemuUser.owning(ConfigFiles.RUNNING_GUESTS));
+        files.domain(), known, leaseDirectory(), LibvirtFiles.qemuUser());
   }
 
   @Override
@@ -235,25 +231,31 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
 
   @Override
   public String images(String earlier) {
-    return BackingFiles.lastRun(status(), earlier).orElse(earlier);
+    return BackingFiles.lastRun(status()).orElse(earlier);
   }
 
   @Override
-  public List<PathLinks> links(Optional<GuestRecord> lost) throws LeaseFailure {
-    if (lost.isEmpty()) {
-      return SymbolicLinks.of(files.domain(), List.of(), leaseDirectory());
-    }
-    List<PathLinks> recorded = lost.get().guest().paths();
-    Optional<String> refusal = SymbolicLinks.refusal(files.domain(), recorded, leaseDirectory());
+  public List<PathLinks> links(boolean isUnattended, Optional<GuestRecord> last)
+      throws LeaseFailure {
+    List<PathLinks> found = SymbolicLinks.of(files.domain(), List.of(), leaseDirectory());
+    List<PathLinks> recorded = last.map(it -> it.guest().paths()).orElse(List.of());
+    Optional<String> refusal =
+        isUnattended
+            ? SymbolicLinks.refusal(found, recorded, leaseDirectory(), LibvirtFiles.qemuUser())
+            : Optional.empty();
     if (refusal.isPresent()) {
       throw LeaseFailure.unavailable(refusal.get());
     }
-    return SymbolicLinks.onlyKnown(files.domain(), recorded);
+    // A recorded link may be missing on this host, and still be right on the guest's former one.
+    return isUnattended
+        ? SymbolicLinks.onlyKnown(
+            files.domain(), Stream.concat(recorded.stream(), found.stream()).toList())
+        : found;
   }
 
   @Override
   public Optional<String> unknownBackingFile(GuestArchive recorded) throws IOException {
-    return files.unknownBackingFile(recorded);
+    return files.unknownBackingFile(recorded, leaseDirectory());
   }
 
   @Override

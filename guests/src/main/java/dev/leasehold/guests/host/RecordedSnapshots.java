@@ -3,17 +3,13 @@ package dev.leasehold.guests.host;
 
 import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.guests.domain.SnapshotList;
-import dev.leasehold.guests.domain.SnapshotList.Snapshot;
-import dev.leasehold.guests.placement.Placement;
 import dev.leasehold.guests.record.GuestArchive;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
 import java.util.function.UnaryOperator;
-import java.util.stream.Collectors;
 
 /**
  * The snapshots of a guest that get into its record.
@@ -50,19 +46,8 @@ record RecordedSnapshots(SnapshotList kept, List<String> leftOut) {
     }
     SnapshotList listed = SnapshotList.read(directory, GuestArchive.MOST_XML_BYTES);
     SnapshotList vetted = listed.snapshots().isEmpty() ? listed : vetting.apply(listed);
-    Set<String> passed =
-        vetted.snapshots().stream().map(Snapshot::name).collect(Collectors.toSet());
-    List<String> refused =
-        listed.snapshots().stream().map(Snapshot::name).filter(it -> !passed.contains(it)).toList();
-    if (!refused.isEmpty()) {
-      leftOut.add(
-          ("%d of its snapshots were left out, because they name an image or a device that the"
-               + " guest is not known to have had (delete them, or copy them by hand with \"virsh"
-               + " snapshot-dumpxml\"): %s")
-              .formatted(refused.size(), Placement.listed(refused)));
-    }
     SnapshotList kept = vetted.newest(MOST_BYTES, listed);
-    int surplus = admitted - refused.size() - kept.snapshots().size();
+    int surplus = admitted - kept.snapshots().size();
     if (surplus > 0) {
       leftOut.add(
           ("%d of its snapshots were left out, because its record has room only for the newest %d"

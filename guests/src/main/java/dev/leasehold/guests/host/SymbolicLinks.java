@@ -3,6 +3,7 @@ package dev.leasehold.guests.host;
 
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.guests.domain.Domain;
+import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.guests.record.PathLinks;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -12,7 +13,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.IntPredicate;
+import java.util.OptionalInt;
+import java.util.function.BiPredicate;
 import java.util.stream.Stream;
 
 /**
@@ -40,12 +42,12 @@ public final class SymbolicLinks {
   }
 
   /**
-   * Like {@link #of}, for a guest that runs. QEMU's user can add any path to its status file, so a
-   * link that he has made is not recorded.
+   * Like {@link #of}, for a guest that runs. A link that QEMU's user has put in the place of a new
+   * disk is not recorded.
    */
   public static List<PathLinks> ofRunning(
-      Domain domain, List<PathLinks> known, Path leases, Optional<QemuUser> user) {
-    IntPredicate isRecorded = owner -> user.filter(it -> it.uid() == owner).isEmpty();
+      Domain domain, List<PathLinks> known, Path leases, OptionalInt user) {
+    BiPredicate<Path, Integer> isRecorded = (_, owner) -> !user.equals(OptionalInt.of(owner));
     return domain.paths().stream()
         .map(path -> find(path, known).orElseGet(() -> trace(path, leases, isRecorded)))
         .toList();
@@ -62,25 +64,86 @@ public final class SymbolicLinks {
   }
 
   /**
-   * Why a failover must not start a definition; empty if each of its paths has no links, or exactly
-   * the recorded ones.
+   * Says why a start that no person has typed must not open the paths of a definition. A recorded
+   * path must have no links, or exactly the recorded ones. Any other path may have links that give
+   * their maker nothing of this host.
    */
   public static Optional<String> refusal(Domain domain, List<PathLinks> recorded, Path leases) {
-    return domain.paths().stream()
-        .map(path -> trace(path, leases))
+    return refusal(of(domain, List.of(), leases), recorded, leases, LibvirtFiles.qemuUser());
+  }
+
+  static Optional<String> refusal(
+      List<PathLinks> found, List<PathLinks> recorded, Path leases, OptionalInt qemu) {
+    return found.stream()
         .filter(now -> !now.links().isEmpty() && !recorded.contains(now))
+        .filter(
+            now ->
+                find(now.path(), recorded).isPresent()
+                    || !trace(
+                            now.path(),
+                            leases,
+                            (link, owner) -> isHarmless(link, owner, now.path(), leases, qemu))
+                        .equals(now))
         .findFirst()
         .map(
             now ->
-                ("%s leads through a link that the guest is not known to have been started with"
-                        + " (%s); if that link is right, start the guest by hand, else find out who"
-                        + " has made it")
+                "%s leads through a link that the guest is not known to have been started with (%s); if that link is right, start the guest by hand, else find out who has made it"
                     .formatted(now.path(), String.join(", ", now.links())));
   }
 
-  /** The links in a path that do not belong to root, in the form of {@link PathLinks#links}. */
-  static List<String> notRootsIn(String path) {
-    return trace(path, ROOT, owner -> owner != 0).links();
+  /**
+   * A confined QEMU can replace only files by links. Whoever writes to a share has all files of
+   * that share anyway.
+   */
+  private static boolean isHarmless(
+      Path link, int owner, String path, Path leases, OptionalInt qemu) {
+    Path directory = link.resolveSibling(".").normalize();
+    try {
+      if (qemu.equals(OptionalInt.of(owner))
+          && (!Files.isDirectory(link) || Files.isDirectory(Path.of(path)))) {
+        return false;
+      }
+      return isHostsOwn(directory, leases)
+          || (Sharing.ofFile(directory.toString()) == Sharing.SHARED
+              && isSameFileSystem(directory, Path.of(path)));
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private static boolean isSameFileSystem(Path one, Path other) throws IOException {
+    return Files.getAttribute(one, "unix:dev").equals(Files.getAttribute(other, "unix:dev"));
+  }
+
+  /** Whether a file lies where no writer of shared storage reaches it. A device may be on a SAN. */
+  static boolean isOnOwnDisk(String file, Path leases) {
+    Path real = withoutLinks(file);
+    try {
+      return real.isAbsolute()
+          && !real.startsWith("/dev")
+          && isHostsOwn(real.resolveSibling(".").normalize(), leases);
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  /** Resolves the links in a path, as far as the daemon can. */
+  static Path withoutLinks(String path) {
+    try {
+      return pathOf(path).toRealPath();
+    } catch (IOException e) {
+      // The file server denies root the access, or the daemon does not see the file.
+      return pathOf(path).normalize();
+    }
+  }
+
+  /** A text that this locale cannot encode stands for a path that leads to no image. */
+  static Path pathOf(String text) {
+    try {
+      return Path.of(text);
+    } catch (InvalidPathException e) {
+      return Path.of("/proc/self");
+    }
   }
 
   private static Optional<PathLinks> find(String path, List<PathLinks> known) {
@@ -88,15 +151,15 @@ public final class SymbolicLinks {
   }
 
   private static PathLinks trace(String path, Path leases) {
-    return trace(path, leases, _ -> true);
+    return trace(path, leases, (_, _) -> true);
   }
 
   /**
    * Follows the links in a path.
    *
-   * @param isListed says by the user id of its owner whether a link is listed
+   * @param isListed says by its path and the user id of its owner whether a link is listed
    */
-  private static PathLinks trace(String path, Path leases, IntPredicate isListed) {
+  private static PathLinks trace(String path, Path leases, BiPredicate<Path, Integer> isListed) {
     List<String> links = new ArrayList<>();
     try {
       List<Path> rest = namesOf(Path.of(path));
@@ -106,7 +169,7 @@ public final class SymbolicLinks {
         if (Files.isSymbolicLink(next)) {
           Path target = Files.readSymbolicLink(next);
           int owner = (int) Files.getAttribute(next, "unix:uid", LinkOption.NOFOLLOW_LINKS);
-          if (isListed.test(owner) && (owner != 0 || !isHostsOwn(reached, leases))) {
+          if (isListed.test(next, owner) && (owner != 0 || !isHostsOwn(reached, leases))) {
             links.add(next + " -> " + target);
           }
           rest.addAll(0, namesOf(target));
@@ -139,9 +202,7 @@ public final class SymbolicLinks {
   private static boolean isHostsOwn(Path directory, Path leases) throws IOException {
     return Stream.of("/dev", "/proc", "/sys").anyMatch(directory::startsWith)
         || (Sharing.ofFile(directory.toString()) == Sharing.LOCAL
-            && (isOfTheSystem(directory)
-                || !Files.getAttribute(directory, "unix:dev")
-                    .equals(Files.getAttribute(leases, "unix:dev"))));
+            && (isOfTheSystem(directory) || !isSameFileSystem(directory, leases)));
   }
 
   /**

@@ -219,11 +219,6 @@ public final class GuestStore implements GuestRecords {
     return new GuestStore(primary.guestRecords(claims), ClusterKey.FILE, state, known::clusterId);
   }
 
-  /** The value of {@code restart_guests} that root has sealed. */
-  public SealedHaRecord haSetting() {
-    return new SealedHaRecord(this::files, serials);
-  }
-
   /**
    * Makes this host accept older records of guests than it has seen, because a person has restored
    * them.
@@ -760,16 +755,13 @@ public final class GuestStore implements GuestRecords {
   }
 
   /**
-   * The ids of the keys that the cluster seems to use: the ids in its sealed default for HA, or
-   * else the ids in the hosts' offers. No seal is verified, so whoever can write to the store can
-   * forge the ids.
+   * The ids of the keys in the hosts' offers. No seal is verified, so whoever can write to the
+   * store can forge the ids.
    */
   public List<String> claimedKeyIds() throws IOException {
-    Set<String> ids = new TreeSet<>(SealedFiles.keyIds(directory, SealedHaRecord.NAME));
-    if (ids.isEmpty()) {
-      for (String offer : directory.names(HOST)) {
-        ids.addAll(SealedFiles.keyIds(directory, offer));
-      }
+    Set<String> ids = new TreeSet<>();
+    for (String offer : directory.names(HOST)) {
+      ids.addAll(SealedFiles.keyIds(directory, offer));
     }
     return List.copyOf(ids);
   }

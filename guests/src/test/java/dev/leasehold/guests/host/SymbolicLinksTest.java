@@ -13,6 +13,7 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.UUID;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -68,15 +69,10 @@ class SymbolicLinksTest {
     int owner =
         (int) Files.getAttribute(link("log", "/etc"), "unix:uid", LinkOption.NOFOLLOW_LINKS);
 
-    assertThat(
-            refusal(
-                SymbolicLinks.ofRunning(
-                    domain, List.of(), share, Optional.of(new QemuUser(owner)))))
+    assertThat(refusal(SymbolicLinks.ofRunning(domain, List.of(), share, OptionalInt.of(owner))))
         .isPresent();
     assertThat(
-            refusal(
-                SymbolicLinks.ofRunning(
-                    domain, List.of(), share, Optional.of(new QemuUser(owner + 1)))))
+            refusal(SymbolicLinks.ofRunning(domain, List.of(), share, OptionalInt.of(owner + 1))))
         .isEmpty();
   }
 
@@ -123,5 +119,32 @@ class SymbolicLinksTest {
     link("iso", "iso");
 
     assertThat(start()).contains(new PathLinks(device + "", List.of(device + " -> /dev/fd")));
+  }
+
+  @Test
+  void withoutARecordALinkOnTheShareMustNotLeadToTheHost() throws IOException {
+    link("base", "/etc/passwd");
+    assertThat(refusal(List.of()).orElseThrow()).contains("base -> /etc/passwd");
+  }
+
+  /** Every guest's AppArmor profile allows a link in the place of any guest's UEFI variables. */
+  @Test
+  void withoutARecordALocalLinkIsRefusedOnlyIfAQemuMayHaveMadeIt() throws IOException {
+    Path elsewhere = Path.of("/proc");
+    Path variables = link("g_VARS.fd", "/etc/passwd");
+    if (Files.getAttribute(share, "unix:uid").equals(0)) {
+      Files.setAttribute(variables, "unix:uid", 4711, LinkOption.NOFOLLOW_LINKS);
+    }
+    int owner = (int) Files.getAttribute(variables, "unix:uid", LinkOption.NOFOLLOW_LINKS);
+    String xml =
+        "<domain><uuid>%s</uuid><os><nvram>%s</nvram></os></domain>"
+            .formatted(new UUID(1, 1), variables);
+    List<PathLinks> found =
+        SymbolicLinks.of(
+            Domain.parse(xml, Path.of("/no/libvirt")).orElseThrow(), List.of(), elsewhere);
+    assertThat(SymbolicLinks.refusal(found, List.of(), elsewhere, OptionalInt.of(owner)))
+        .isPresent();
+    assertThat(SymbolicLinks.refusal(found, List.of(), elsewhere, OptionalInt.of(owner + 1)))
+        .isEmpty();
   }
 }

@@ -7,7 +7,6 @@ import dev.leasehold.cluster.PromiseNetwork;
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.config.SealedHaSetting;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.disk.StateDirectory;
@@ -123,7 +122,7 @@ public final class OtherHosts {
               config,
               () -> new HostFacts("bench", true, ROOM_MIB),
               PromiseNetwork.NONE,
-              SealedHaSetting.NONE,
+              Optional::empty,
               (_, line) -> System.out.println(line));
       cluster.start();
       clusters.add(cluster);

@@ -7,9 +7,11 @@ import dev.leasehold.cli.view.Table;
 import dev.leasehold.cli.view.VisibleEffect;
 import dev.leasehold.cli.view.WatchedRead;
 import dev.leasehold.cluster.HostRecord;
+import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.cluster.key.SealedSettings;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.cluster.store.LockspaceSnapshot;
 import dev.leasehold.console.ClockTime;
@@ -106,9 +108,9 @@ public final class KeyCommand implements Command {
         }
         case "new" -> {
           if (arguments.flag("stolen")) {
-            replaceStolen(store(arguments), terminal);
+            replaceStolen(store(arguments), primary(arguments), terminal);
           } else {
-            create(store(arguments), terminal);
+            create(store(arguments), primary(arguments), terminal);
           }
         }
         case "retire" -> retire(arguments, terminal);
@@ -328,13 +330,14 @@ public final class KeyCommand implements Command {
    * Replaces a stolen key. The guest records are removed instead of resealed, because the thief may
    * have forged some.
    */
-  private static void replaceStolen(GuestStore store, Terminal terminal)
+  private static void replaceStolen(GuestStore store, LeaseStore primary, Terminal terminal)
       throws Failure, IOException {
     StolenKey before = StolenKey.read(store, HostPorts.clock().wallTime());
     ClusterKey key = ClusterKey.generate();
     write(key);
     try {
       store.removeAllBut(before.kept());
+      sealSettings(primary, SettingsCommand.accepted(primary).settings(), key);
     } catch (IOException e) {
       // Without the old key, a second run cannot read the settings that were to be kept.
       throw new Failure(
@@ -349,6 +352,17 @@ public final class KeyCommand implements Command {
     terminal.print(
         "This host has %s.\nBring it to each other host now, because they still accept the old key: %s\n"
             .formatted(inWords(key.ids()), PUSH));
+  }
+
+  private static LeaseStore primary(Arguments arguments) throws Failure {
+    return LeaseStore.at(HostPorts.system(), Configuration.read(arguments).config().primary());
+  }
+
+  private static void sealSettings(LeaseStore primary, ClusterSettings settings, ClusterKey key)
+      throws IOException {
+    if (primary.records().read(ClusterSettings.RECORD).isPresent()) {
+      new SealedSettings(primary.records(), Optional.of(key)).restore(settings);
+    }
   }
 
   private static void write(ClusterKey key) throws Failure {
@@ -368,9 +382,10 @@ public final class KeyCommand implements Command {
     }
   }
 
-  private static void create(GuestStore store, Terminal terminal) throws Failure, IOException {
+  private static void create(GuestStore store, LeaseStore primary, Terminal terminal)
+      throws Failure, IOException {
     if (!ClusterKey.exists(ClusterKey.FILE)) {
-      if (store.hasRecords()) {
+      if (store.hasRecords() || SettingsCommand.isSealed(primary)) {
         throw new Failure(
             ExitCode.BAD_CONFIGURATION,
             ("%1$s has records, so another host has a cluster key already\nBring it here: %2$s\nIf"
@@ -378,7 +393,9 @@ public final class KeyCommand implements Command {
                 .formatted(store.directory(), ClusterKey.FETCH));
       }
       ClusterKey first = ClusterKey.generate();
+      ClusterSettings settings = SettingsCommand.accepted(primary).settings();
       write(first);
+      sealSettings(primary, settings, first);
       terminal.print(
           "This host has %s.\nBring it to each other host: %s\n"
               .formatted(inWords(first.ids()), PUSH));
@@ -394,6 +411,7 @@ public final class KeyCommand implements Command {
     ClusterKey both = old.withNewKey();
     write(both);
     store.sealAllWith(both);
+    sealSettings(primary, SettingsCommand.accepted(primary).settings(), both);
     terminal.print(
         """
         This host has %s.
@@ -421,6 +439,8 @@ public final class KeyCommand implements Command {
     }
     requireOnAllHosts(newest.ids().getFirst(), hosts, now, arguments.flag("force"));
     store.sealAllWith(newest);
+    LeaseStore primary = primary(arguments);
+    sealSettings(primary, SettingsCommand.accepted(primary).settings(), newest);
     write(newest);
     terminal.print("This host has only " + inWords(newest.ids()) + " now.\n");
   }

@@ -13,7 +13,9 @@ import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.RestartPolicy.Which;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.cluster.key.SealedSettings;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.Records;
@@ -37,7 +39,6 @@ import dev.leasehold.console.report.OutageText;
 import dev.leasehold.daemon.status.ClusterRecords;
 import dev.leasehold.daemon.status.Detail;
 import dev.leasehold.daemon.status.FullReport;
-import dev.leasehold.guests.record.SealedHaRecord;
 import dev.leasehold.lease.Member;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.HostNames;
@@ -45,6 +46,7 @@ import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -72,7 +74,7 @@ public final class SettingsCommand implements Command {
                 + " while its guests keep running. The command waits up to 45 s for that, and names"
                 + " the hosts that have not done so yet. A host takes a new io_timeout only when"
                 + " its daemon is stopped and started while it has no guests.",
-            "Every value of restart_guests but \"none\" and \"unset\" needs the cluster key. A"
+            "If the cluster has a key, a change needs that key, and so does HA. A"
                 + " host whose own file says \"none\" takes no part in failover, whatever the"
                 + " cluster sets.")
         .with(Configuration.CONFIG, Option.flag("json", "Print the settings as JSON."))
@@ -144,8 +146,8 @@ public final class SettingsCommand implements Command {
     boolean _ =
         inCluster(
             config,
-            (primary, lockspace) -> {
-              change(config, primary, lockspace, key, value, terminal);
+            (primary, _) -> {
+              change(config, primary, key, value, terminal);
               return true;
             });
   }
@@ -155,7 +157,10 @@ public final class SettingsCommand implements Command {
     return inCluster(
         config,
         (primary, _) ->
-            restartGuestsIn(ClusterSettings.read(primary.records()))
+            restartGuestsIn(
+                    Files.isReadable(ClusterKey.FILE)
+                        ? accepted(primary).settings()
+                        : ClusterSettings.read(primary.records()))
                 .orElse(config.restarts().guests()));
   }
 
@@ -234,7 +239,7 @@ public final class SettingsCommand implements Command {
     } catch (ClusterKeyException e) {
       throw new Failure(
           ExitCode.BAD_CONFIGURATION,
-          "restart_guests must be sealed with the cluster key, so nothing was changed: "
+          "the cluster's settings must be sealed with the cluster key, so nothing was changed: "
               + Reason.of(e),
           e);
     } catch (DamagedRecordException e) {
@@ -288,22 +293,13 @@ public final class SettingsCommand implements Command {
   }
 
   private static void change(
-      LeaseholdConfig config,
-      LeaseStore primary,
-      LockspaceSnapshot lockspace,
-      Key key,
-      String value,
-      Terminal terminal)
+      LeaseholdConfig config, LeaseStore primary, Key key, String value, Terminal terminal)
       throws Failure, IOException {
-    ClusterSettings before;
-    try {
-      before = ClusterSettings.read(primary.records());
-    } catch (DamagedRecordException e) {
-      terminal.say("the cluster's settings are damaged, so this host's copy replaces them");
-      before =
-          ClusterSettings.remembered(
-              HostPorts.system().memory(ClusterSettings.MEMORY), primary.path());
+    if (!ClusterKey.exists(ClusterKey.FILE) && (setsUpHa(key, value) || isSealed(primary))) {
+      ClusterKey _ = ClusterKey.read(ClusterKey.FILE); // This fails, and says how to get the key.
     }
+    SealedSettings.Accepted accepted = accepted(primary);
+    ClusterSettings before = accepted.settings();
     ClusterSettings after;
     try {
       Optional<String> wanted = Optional.of(value).filter(text -> !text.equals(UNSET));
@@ -311,11 +307,14 @@ public final class SettingsCommand implements Command {
       if (key == Key.FAST_FAILOVER && after.failsOverFast()) {
         requireFitForFastFailover(primary);
       }
-      if (key == Key.RESTART_GUESTS) {
-        // The seal comes first, so that no host finds the new value without it.
-        seal(WritableGuests.haSetting(config, primary, Optional.of(lockspace)), before, value);
+      ClusterSettings _ =
+          SealedSettings.of(primary.records(), ClusterKey.FILE)
+              .change(before, after, HostPorts.clock().wallTime());
+      if (accepted.refusal().isPresent()) {
+        terminal.say(
+            "the cluster's settings are damaged, unsealed or outdated, so this host's copy replaces"
+                + " them");
       }
-      after.write(primary.records());
     } catch (ConfException e) {
       throw new UsageException(Printable.line(e.words()));
     }
@@ -361,18 +360,24 @@ public final class SettingsCommand implements Command {
     }
   }
 
-  /** Seals a new value of {@code restart_guests}. HA can be switched off without the key. */
-  private static void seal(SealedHaRecord sealed, ClusterSettings before, String value)
-      throws IOException {
-    if (setsUpHa(Key.RESTART_GUESTS, value)) {
-      sealed.write(value);
-    } else if (before.switchesHaOn()) {
-      try {
-        sealed.write(value);
-      } catch (IOException e) {
-        // HA can be switched off without a new sealed record. Each host that sees HA switched off
-        // refuses the old sealed record from then on.
-      }
+  /** Returns the settings that this host obeys, or is about to obey. */
+  static SealedSettings.Accepted accepted(LeaseStore primary) throws IOException {
+    ClusterSettings copy =
+        ClusterSettings.remembered(
+            HostPorts.system().memory(ClusterSettings.MEMORY), primary.path());
+    try {
+      return SealedSettings.of(primary.records(), ClusterKey.FILE).acceptedOver(copy);
+    } catch (DamagedRecordException e) {
+      return new SealedSettings.Accepted(copy, Optional.of(Reason.of(e)));
+    }
+  }
+
+  /** Whether the settings show that some host has a cluster key. */
+  static boolean isSealed(LeaseStore primary) throws IOException {
+    try {
+      return !SealedSettings.claimedKeyIds(primary.records()).isEmpty();
+    } catch (DamagedRecordException e) {
+      return false;
     }
   }
 

@@ -3,16 +3,12 @@ package dev.leasehold.cli.cluster;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
-import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.store.Claim;
-import dev.leasehold.cluster.store.LeaseStore;
-import dev.leasehold.cluster.store.LockspaceSnapshot;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.console.hostdaemon.DaemonSocket;
 import dev.leasehold.guests.record.GuestStore;
-import dev.leasehold.guests.record.SealedHaRecord;
 import dev.leasehold.sanlock.client.SanlockClient;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -39,20 +35,6 @@ public final class WritableGuests {
   /** Like {@link #at(String)}, with the configuration that a command line has named. */
   static GuestStore at(String path, LeaseholdConfig config) {
     return GuestStore.of(HostPorts.system(), StateDirectory.path(), path, () -> claim(config));
-  }
-
-  /**
-   * Returns the sealed {@code restart_guests} of a primary store. The identity of the cluster comes
-   * from the lockspace, because this host may not have joined yet.
-   */
-  public static SealedHaRecord haSetting(
-      LeaseholdConfig config, LeaseStore primary, Optional<LockspaceSnapshot> lockspace) {
-    return new GuestStore(
-            primary.guestRecords(() -> claim(config)),
-            ClusterKey.FILE,
-            StateDirectory.path(),
-            () -> lockspace.flatMap(LockspaceSnapshot::identity).map(it -> it.id()))
-        .haSetting();
   }
 
   /** Asks this host's daemon for the claim with which records are added to a lease device. */

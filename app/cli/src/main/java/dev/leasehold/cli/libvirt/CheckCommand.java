@@ -34,15 +34,13 @@ import dev.leasehold.console.report.Problem.Severity;
 import dev.leasehold.console.report.ProblemKind;
 import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.console.report.Report;
+import dev.leasehold.guests.check.ConfinementCheck;
 import dev.leasehold.guests.check.Doctor;
 import dev.leasehold.guests.check.OutageCheck;
+import dev.leasehold.guests.check.SecretsCheck;
 import dev.leasehold.guests.check.Surroundings;
 import dev.leasehold.guests.check.SymbolicLinkCheck;
-import dev.leasehold.guests.host.QemuUser;
 import dev.leasehold.linux.HostName;
-import dev.leasehold.storage.Reason;
-import java.io.IOException;
-import java.nio.file.AccessDeniedException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -93,7 +91,8 @@ public final class CheckCommand implements Command {
             place -> LocalHost.ask(leases.at(place)).storage() == DaemonInquiry.Answering.SOON);
     List<Finding> findings = endangered(leases, found);
     findings.addAll(found);
-    plantedLink().ifPresent(findings::add);
+    ConfinementCheck.of(host.root()).ifPresent(findings::add);
+    findings.addAll(SecretsCheck.of(files));
     if (files.config().restarts().isOn() || survivesOutages(leases)) {
       findings.addAll(SymbolicLinkCheck.of(host.root(), directory));
     }
@@ -107,23 +106,6 @@ public final class CheckCommand implements Command {
       tell(findings, arguments.flag("quiet"), terminal);
     }
     return (count(findings, Level.UNSAFE) == 0 ? ExitCode.OK : ExitCode.BAD_CONFIGURATION).number();
-  }
-
-  /** Reports a link that QEMU's user has planted in libvirt's directories (SECURITY.md). */
-  private static Optional<Finding> plantedLink() {
-    try {
-      QemuUser.requireNoPlantedLink();
-      return Optional.empty();
-    } catch (AccessDeniedException e) {
-      return Optional.empty(); // Only root can search these directories.
-    } catch (IOException e) {
-      return Optional.of(
-          Finding.unsafe(
-              Topic.PERMISSIONS,
-              Reason.of(e),
-              "until then start no guest on this host; Leasehold refuses the restarts that would"
-                  + " follow the link"));
-    }
   }
 
   private static boolean survivesOutages(LeaseDirectory leases) {

@@ -4,6 +4,7 @@ package dev.leasehold.cli.setup;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
+import dev.leasehold.console.Printable;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
@@ -21,6 +22,7 @@ import java.util.Optional;
  *
  * @param outages OFF if a new lockspace is to have sanlock's format
  * @param key the cluster key from a file
+ * @param join the host from which ssh fetches the key
  * @param isAttended whether a person confirms the plan
  */
 record Choices(
@@ -30,6 +32,7 @@ record Choices(
     Choice port,
     Choice lockRecovery,
     Optional<ClusterKey> key,
+    Optional<String> join,
     boolean isAttended) {
   /** The options that {@link #of} reads, except {@code --yes}. */
   static final List<Option> OPTIONS =
@@ -52,6 +55,8 @@ record Choices(
           Option.flag("lock-recovery", "Let the NFS client take lost file locks again."),
           Option.flag("no-lock-recovery", "Leave the NFS client alone."),
           Option.value(
+              "join", "HOST", "Fetch the cluster key with ssh from this host of the cluster."),
+          Option.value(
               "key-file",
               "FILE",
               "Take the cluster key from this file, which has the output of \"leasehold key"
@@ -73,13 +78,25 @@ record Choices(
   static Choices of(Arguments arguments) throws Failure {
     Optional<String> keyFile = arguments.value("key-file");
     return new Choices(
-        choice(arguments, "ha", "no-ha"),
-        choice(arguments, "survive-outages", "sanlock-format"),
-        choice(arguments, "watchdog", "no-watchdog"),
-        choice(arguments, "open-port", "no-open-port"),
-        choice(arguments, "lock-recovery", "no-lock-recovery"),
-        keyFile.isEmpty() ? Optional.empty() : Optional.of(keyIn(keyFile.get())),
-        !arguments.flag("yes"));
+            choice(arguments, "ha", "no-ha"),
+            choice(arguments, "survive-outages", "sanlock-format"),
+            choice(arguments, "watchdog", "no-watchdog"),
+            choice(arguments, "open-port", "no-open-port"),
+            choice(arguments, "lock-recovery", "no-lock-recovery"),
+            keyFile.isEmpty() ? Optional.empty() : Optional.of(keyIn(keyFile.get())),
+            Optional.empty(),
+            !arguments.flag("yes"))
+        .joining(arguments.value("join"));
+  }
+
+  /** Returns these choices with the host that a person has named. */
+  Choices joining(Optional<String> host) throws UsageException {
+    if (host.filter(it -> !it.matches("\\w[\\w.:@-]*")).isPresent()) {
+      throw new UsageException(
+          "\"%s\" is neither the name nor the address of a host"
+              .formatted(Printable.line(host.get())));
+    }
+    return new Choices(ha, outages, watchdog, port, lockRecovery, key, host, isAttended);
   }
 
   private static Choice choice(Arguments arguments, String on, String off) throws UsageException {

@@ -5,7 +5,6 @@ import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.SettingsCommand;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.Key;
-import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.guests.check.SymbolicLinkCheck;
@@ -107,20 +106,8 @@ final class HaPart {
         && !site.settingsCopy().restartGuests().orElse(ALL).equals(ALL)) {
       return;
     }
-    // On a device, only a daemon that has joined can add the sealed record.
-    boolean sealsAtOnce = site.store().supports(LeaseStore.Use.WITHOUT_DAEMON);
-    plan.step(
-        switchedOn(site),
-        _ -> {
-          if (sealsAtOnce) {
-            site.sealedHa().write(ALL);
-          }
-          site.set(Key.RESTART_GUESTS, ALL);
-        });
+    plan.step(switchedOn(site), _ -> site.set(Key.RESTART_GUESTS, ALL));
     plan.restartDaemon();
-    if (!sealsAtOnce) {
-      plan.stepAfterJoin("", _ -> site.sealedHa().write(ALL));
-    }
   }
 
   private static void keepOut(Plan plan, Site site, boolean evenWithoutHa) {

@@ -2,7 +2,6 @@
 package dev.leasehold.cli.setup;
 
 import dev.leasehold.cli.cluster.KeyCommand;
-import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.console.ExitCode;
@@ -14,44 +13,27 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.Locale;
 import java.util.Optional;
-import java.util.regex.Pattern;
-import java.util.stream.Stream;
+import java.util.function.Consumer;
 
 /**
  * Plans how this host gets the cluster key: it creates it, reads it from a file, or fetches it from
  * another host with ssh.
  *
- * <p>Whoever gives this host its key can make it run any guest as root, and the names of the other
- * hosts come from the store, which is not trusted. So ssh connects only to hosts of this host's
- * domain that a person has seen in the plan. Without a person, it connects only to hosts that are
- * named like this host, and whose host keys it knows already. The key ids in the store guard
+ * <p>Whoever gives this host its key can make it run any guest as root. So only a person names the
+ * host that is asked, and no message proposes one from the store. The key ids in the store guard
  * against mistakes only.
  */
 final class KeyPart {
-  /**
-   * A host name. It cannot be an option of ssh, and has no user name. Nor is it a bare decimal or
-   * hexadecimal number, which ssh would take for an IPv4 address.
-   */
-  private static final Pattern NAME =
-      Pattern.compile("(?i)(?!([0-9]+|0x[0-9a-f]+)$)[a-z0-9][a-z0-9._-]{0,252}");
-
-  private static final String OCTET = "(25[0-5]|(2[0-4]|1[0-9]|[1-9])?[0-9])";
-
-  /**
-   * An IP address in the form in which a daemon publishes it. Other forms, such as octal numbers,
-   * could mean another address to ssh than to the person who reads the plan.
-   */
-  private static final Pattern ADDRESS =
-      Pattern.compile("(" + OCTET + "\\.){3}" + OCTET + "|[0-9a-f]{1,4}(:[0-9a-f]{1,4}){7}");
-
-  /** The most hosts that are asked. */
-  private static final int MOST_HOSTS = 3;
-
   private KeyPart() {}
 
   static void addTo(Plan plan, Site site, Choices choices) throws Failure {
+    if (choices.join().isPresent() && site.isFounder()) {
+      throw new Failure(
+          ExitCode.BAD_CONFIGURATION,
+          "%s has no cluster that this host could join\nCheck the path and its mount, and set %s up first, without --join."
+              .formatted(site.store().path(), choices.join().get()));
+    }
     Path file = site.machine().keyFile();
     if (ClusterKey.exists(file)) {
       if (choices.key().isPresent()) {
@@ -73,16 +55,17 @@ final class KeyPart {
       plan.step(
           "the cluster key is taken from --key-file (" + file + ")",
           _ -> KeyCommand.write(key, file));
+    } else if (fetches(site, choices)) {
+      addFetch(plan, site, choices);
     } else if (site.isFounder() || isAlone(site, choices)) {
       plan.step(
           "a cluster key is created (" + file + ")",
           _ -> KeyCommand.write(ClusterKey.generate(), file));
-    } else if (site.hasDefaults() || choices.ha() == Choices.Choice.ON) {
-      addFetch(plan, site, choices);
+
     } else {
       plan.note(
           "for high availability, and to survive outages, this host needs the cluster key: "
-              + fetchLine(site));
+              + ClusterKey.FETCH);
     }
   }
 
@@ -133,7 +116,7 @@ final class KeyPart {
               words ->
                   plan.leaveToDo(
                       "this host %s. If that is the key of the other hosts, run here: %s"
-                          .formatted(words, fetchLine(site))));
+                          .formatted(words, ClusterKey.FETCH)));
     } catch (ClusterKeyException e) {
       plan.leaveToDo(Reason.of(e));
     }
@@ -164,53 +147,43 @@ final class KeyPart {
   }
 
   private static void addFetch(Plan plan, Site site, Choices choices) {
-    boolean isAttended = choices.isAttended();
-    boolean isNeeded = needsKey(site, choices);
-    List<String> hosts = isAttended ? namesAndAddresses(site) : namesLikeOurs(site);
-    String missing =
-        "this host lacks the cluster key, which HA and surviving outages need. Run here: "
-            + fetchLine(site);
-    if (hosts.isEmpty() && !isNeeded) {
-      plan.note(missing);
+    Consumer<String> tell =
+        needsKey(site, choices) || choices.join().isPresent() ? plan::leaveToDo : plan::note;
+    String missing = "this host lacks the cluster key, which HA and surviving outages need. ";
+    if (choices.join().isEmpty()) {
+      tell.accept(
+          missing
+              + "Run this again with --join HOST, which names a host of the cluster, or with"
+              + " --key-file"
+              + (site.others().isEmpty() && site.keyIds().isEmpty()
+                  ? " (if no host has a key: leasehold key new)"
+                  : ""));
       return;
     }
-    if (hosts.isEmpty()) {
-      plan.leaveToDo(
-          site.others().isEmpty() && site.keyIds().isEmpty()
-              ? missing + " (if no host has a key: leasehold key new)"
-              : missing);
-      return;
-    }
-    if (isAttended) {
-      plan.note(
-          ("whoever can write to the lease store can forge the hosts that are asked for the cluster"
-               + " key. Any machine that is asked can become root here, and learns a password that"
-               + " you type for ssh. Answer no unless you know that each of these is a host of this"
-               + " cluster: %s. With --key-file, no host is asked.")
-              .formatted(String.join(", ", hosts)));
-    }
+    String host = choices.join().get();
     plan.step(
-        "the cluster key is fetched with ssh from " + String.join(" or ", hosts),
+        "the cluster key is fetched with ssh from " + host,
         terminal -> {
           terminal.endProgress(); // ssh may ask for a password.
-          for (String host : hosts) {
-            Optional<ClusterKey> key = fetch(site, host, isAttended, terminal);
-            if (key.isEmpty()) {
-              continue;
-            }
-            Optional<String> mismatch = mismatch(key.get(), site);
-            if (mismatch.isEmpty()) {
-              KeyCommand.write(key.get(), site.machine().keyFile());
-              return;
-            }
-            // No further host is asked, or forged key ids would lead past the real host.
-            terminal.say(host + " " + mismatch.get() + ", so its key was not taken");
-            break;
-          }
-          if (isNeeded) {
-            plan.leaveToDo(missing);
+          Optional<ClusterKey> key = fetch(site, host, choices.isAttended(), terminal);
+          Optional<String> mismatch = key.flatMap(it -> mismatch(it, site));
+          mismatch.ifPresent(it -> terminal.say(host + " " + it + ", so its key was not taken"));
+          if (key.isPresent() && mismatch.isEmpty()) {
+            KeyCommand.write(key.get(), site.machine().keyFile());
+          } else {
+            tell.accept(missing + "Run here: " + ClusterKey.FETCH.replace("HOST", host));
           }
         });
+  }
+
+  /** Whether this host is to get the key from another host. */
+  static boolean fetches(Site site, Choices choices) {
+    return !ClusterKey.exists(site.machine().keyFile())
+        && choices.key().isEmpty()
+        && !site.isFounder()
+        && (choices.join().isPresent()
+            || (!isAlone(site, choices)
+                && (site.hasDefaults() || choices.ha() == Choices.Choice.ON)));
   }
 
   private static Optional<ClusterKey> fetch(
@@ -241,66 +214,5 @@ final class KeyPart {
       terminal.say("the cluster key was not fetched from " + host + ": " + Printable.line(cause));
     }
     return key;
-  }
-
-  /** The hosts that a person can judge in the plan. */
-  private static List<String> namesAndAddresses(Site site) {
-    return site.others().stream()
-        .filter(host -> NAME.matcher(host.name()).matches())
-        .filter(host -> isInDomainOf(site.machine().name(), host.name()))
-        .limit(MOST_HOSTS)
-        .flatMap(host -> Stream.concat(Stream.of(host.name()), addressIfUnresolved(site, host)))
-        .distinct()
-        .toList();
-  }
-
-  /** A name in another domain may belong to a stranger, however familiar it looks. */
-  private static boolean isInDomainOf(String own, String name) {
-    return domainOf(name).isEmpty() || domainOf(name).equalsIgnoreCase(domainOf(own));
-  }
-
-  /** The domain of a host name, with its leading dot; empty if the name has none. */
-  private static String domainOf(String name) {
-    return name.replaceFirst("^[^.]*", "");
-  }
-
-  /**
-   * The first address of a host whose name does not resolve. People overlook a forged address
-   * beside a true name, and ssh would get to that address whenever the true host refuses root.
-   */
-  private static Stream<String> addressIfUnresolved(Site site, HostRecord host) {
-    return site.machine().programs().succeeds("getent", "ahosts", host.name())
-        ? Stream.empty()
-        : host.facts().addresses().stream()
-            .limit(1)
-            .map(address -> address.replaceAll("^\\[|]?:[0-9]+$", ""))
-            .filter(ADDRESS.asMatchPredicate());
-  }
-
-  /** The hosts whose names differ from this host's only in their numbers, as kvm1 and kvm2 do. */
-  private static List<String> namesLikeOurs(Site site) {
-    String own = withoutNumbers(site.machine().name());
-    return site.others().stream()
-        .map(HostRecord::name)
-        .filter(NAME.asMatchPredicate())
-        .filter(name -> withoutNumbers(name).equals(own))
-        .distinct()
-        .limit(MOST_HOSTS)
-        .toList();
-  }
-
-  /** Replaces the numbers in a host name, but not in its domain, which must match exactly. */
-  private static String withoutNumbers(String name) {
-    String first = name.replaceFirst("\\..*", "");
-    return (first.replaceAll("[0-9]+", "#") + domainOf(name)).toLowerCase(Locale.ROOT);
-  }
-
-  /**
-   * Returns the ssh command that fetches the key. People paste that command, so it names only a
-   * host whose name differs from this host's in its numbers.
-   */
-  private static String fetchLine(Site site) {
-    return ClusterKey.FETCH.replace(
-        "HOST", namesLikeOurs(site).stream().findFirst().orElse("HOST"));
   }
 }

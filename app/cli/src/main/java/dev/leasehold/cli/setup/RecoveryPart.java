@@ -8,6 +8,7 @@ import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.key.SealedSettings;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.cluster.store.LockspaceSnapshot;
@@ -420,14 +421,12 @@ final class RecoveryPart {
     if (!settings.equals(ClusterSettings.NONE)) {
       settings.remember(machine.settingsCopy(), store.path());
       if (isFirst) {
-        settings.write(store.records());
+        SealedSettings.of(store.records(), machine.keyFile()).restore(settings);
       }
     }
     try {
       if (records.isPresent() && isFirst) {
-        if (settings.switchesHaOn()) {
-          records.get().haSetting().write(settings.restartGuests().orElseThrow());
-        }
+
         for (String subject : records.get().policies().keySet()) {
           records.get().change(subject, it -> it);
         }

@@ -61,7 +61,7 @@ final class Settling {
 
   /**
    * Waits until the host that creates the cluster has joined and has sealed its records. Only then
-   * does the store name a host that can be asked for the key.
+   * can it be asked for the key.
    */
   Site awaitFounder(Site before) throws Failure {
     terminal.progress("waiting until the host that creates the cluster has joined");

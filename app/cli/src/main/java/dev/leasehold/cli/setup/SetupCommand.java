@@ -25,6 +25,7 @@ import dev.leasehold.daemon.config.BadOption;
 import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.config.SanlockConf;
+import dev.leasehold.guests.check.ConfinementCheck;
 import dev.leasehold.guests.check.LocalDirectoriesCheck;
 import dev.leasehold.guests.check.OutageCheck;
 import dev.leasehold.guests.check.ReplicationCheck;
@@ -65,7 +66,8 @@ public final class SetupCommand implements Command {
                 + " 0 if nothing is to be changed or missing, else 1.")
         .with(options())
         .taking("[DIRECTORY]")
-        .example("leasehold setup /mnt/share/leases", "Sets this host up.")
+        .example("leasehold setup /mnt/share/leases", "Sets the first host up.")
+        .example("leasehold setup /mnt/share/leases --join kvm1", "Sets a further host up.")
         .example(
             "leasehold setup --ha --watchdog /mnt/share/leases",
             "Adds HA and a watchdog on a site that an older version has set up.")
@@ -136,6 +138,15 @@ public final class SetupCommand implements Command {
       site = settling.awaitFounder(site);
     }
     while (true) {
+      // The question comes before the list of hosts, whose names may be forged.
+      if (asks && choices.join().isEmpty() && KeyPart.fetches(site, choices)) {
+        choices =
+            choices.joining(
+                terminal
+                    .ask("From which of your hosts shall ssh fetch the cluster key? ")
+                    .map(String::strip)
+                    .filter(it -> !it.isEmpty()));
+      }
       printHosts(leases, terminal);
       Plan plan = planOfParts(site, choices, preparation);
       LocalPart.addTo(plan, site, local, proposed);
@@ -172,11 +183,8 @@ public final class SetupCommand implements Command {
     WatchdogPart.addTo(plan, site, choices);
     FirewallPart.addTo(plan, site, choices);
     LockRecoveryPart.addTo(plan, site, choices);
-    if (site.isFounder() && site.store().supports(LeaseStore.Use.WITHOUT_DAEMON)) {
+    if (site.isFounder()) {
       plan.step("", _ -> site.endFounding());
-    } else if (site.isFounder()) {
-      // On a device, the default for HA is sealed only after the join.
-      plan.stepAfterJoin("", _ -> site.endFounding());
     }
     return plan;
   }
@@ -190,6 +198,7 @@ public final class SetupCommand implements Command {
           .filter(it -> it.level() != Finding.Level.OK && !OutageCheck.isOfLostLocks(it))
           .forEach(found::add);
     }
+    ConfinementCheck.of(host.root()).ifPresent(found::add);
     found.forEach(it -> plan.note(it.words() + "; " + it.remedy() + "."));
   }
 

@@ -11,14 +11,15 @@ import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.key.SealedSettings;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.cluster.store.LockspaceSnapshot;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
 import dev.leasehold.guests.record.GuestStore;
-import dev.leasehold.guests.record.SealedHaRecord;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.LockspaceIdentity;
@@ -102,7 +103,7 @@ record Site(
               : isMarked(store) || isBeingCreated(lockspace.get()),
           ClusterSettings.read(store.records()),
           others(machine, store, lockspace.get()),
-          isFounder ? List.of() : guests(machine, files.config(), store).claimedKeyIds());
+          isFounder ? List.of() : claimedKeyIds(machine, files.config(), store));
     } catch (LeaseFailure e) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, e.words(), e);
     } catch (IOException | LeaseException e) {
@@ -163,9 +164,10 @@ record Site(
     return config().diskLeaseDir().equals(store.path());
   }
 
-  /** The sealed default for HA, with the key and the lockspace that exist at the time of use. */
-  SealedHaRecord sealedHa() {
-    return guests(machine, config(), store).haSetting();
+  private static List<String> claimedKeyIds(
+      SetupHost machine, LeaseholdConfig config, LeaseStore store) throws IOException {
+    List<String> ids = SealedSettings.claimedKeyIds(store.records());
+    return ids.isEmpty() ? guests(machine, config, store).claimedKeyIds() : ids;
   }
 
   /**
@@ -219,13 +221,17 @@ record Site(
   }
 
   /**
-   * Sets a key for the cluster before this host's daemon starts. This host's copy gets only that
-   * key, because the other values in the store are not checked yet.
+   * Sets a key for the cluster before this host's daemon starts. Values that no seal vouches for
+   * are dropped.
    */
   void set(Key key, String value) throws IOException, Failure {
+    SealedSettings sealed = SealedSettings.of(store.records(), machine.keyFile());
+    ClusterSettings before =
+        sealed.key().isPresent() ? sealed.acceptedOver(settingsCopy()).settings() : settingsCopy();
     try {
-      settingsCopy().with(key, Optional.of(value)).remember(machine.settingsCopy(), store.path());
-      ClusterSettings.read(store.records()).with(key, Optional.of(value)).write(store.records());
+      sealed
+          .change(before, before.with(key, Optional.of(value)), HostPorts.clock().wallTime())
+          .remember(machine.settingsCopy(), store.path());
     } catch (ConfException e) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, e.words(), e);
     }
@@ -233,15 +239,12 @@ record Site(
 
   /**
    * Copies the cluster's settings, so that a new host has them at the first start of its daemon.
+   * That daemon reports what is refused.
    */
   void takeSettings() throws IOException {
-    // If the store has no settings, this host keeps its copy, from which the daemon restores them.
-    if (store.records().read(ClusterSettings.RECORD).isPresent()) {
-      // A setting that this host refuses is not reported here, because the daemon reports it.
-      ClusterSettings.read(store.records())
-          .acceptedOver(settingsCopy(), sealedHa())
-          .settings()
-          .remember(machine.settingsCopy(), store.path());
-    }
+    SealedSettings.of(store.records(), machine.keyFile())
+        .acceptedOver(settingsCopy())
+        .settings()
+        .remember(machine.settingsCopy(), store.path());
   }
 }

@@ -2,9 +2,12 @@
 package dev.leasehold.cli.view;
 
 import dev.leasehold.cluster.Liveness;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
+import dev.leasehold.console.Printable;
 import dev.leasehold.console.Program;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Arguments;
@@ -19,9 +22,14 @@ import dev.leasehold.daemon.status.Detail;
 import dev.leasehold.daemon.status.FullReport;
 import dev.leasehold.daemon.status.StoreReport;
 import dev.leasehold.daemon.verdict.StatusVerdict;
+import dev.leasehold.guests.check.ConfinementCheck;
+import dev.leasehold.guests.check.SymbolicLinkCheck;
 import dev.leasehold.storage.Reason;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** {@code leasehold status}: shows whether guests are protected, and who holds which lease. */
 public final class StatusCommand implements Command {
@@ -167,6 +175,12 @@ public final class StatusCommand implements Command {
                     ? StatusText.ofDaemon(view)
                     : StatusText.text(view, all)));
         stores.forEach(store -> terminal.tell(store.text(all)));
+        risks(view.host())
+            .forEach(
+                it ->
+                    terminal.tell(
+                        "\nSecurity: %s; %s.\n"
+                            .formatted(Printable.line(it.words()), it.remedy())));
       }
       return (verdict.isSuccess() ? ExitCode.OK : ExitCode.NO).number();
     }
@@ -218,5 +232,21 @@ public final class StatusCommand implements Command {
   private static int notKnown(Terminal terminal, String why) {
     return told(
         terminal, StatusVerdict.unknown("NOT KNOWN: " + why.strip().replace("\n", "; "), ""));
+  }
+
+  /**
+   * Returns the precautions of SECURITY.md that a host of guests lacks. They do not change the
+   * verdict, which is about accidents.
+   */
+  private static List<Finding> risks(LocalHost host) {
+    Path root = Path.of("/");
+    if (host.daemon().joined().isEmpty()
+        || !Files.exists(ConfigFiles.LIBVIRT.resolve("qemu.conf"))) {
+      return List.of();
+    }
+    return Stream.concat(
+            SymbolicLinkCheck.of(root, host.directory().path()).stream(),
+            ConfinementCheck.of(root).stream())
+        .toList();
   }
 }

@@ -78,7 +78,7 @@ class SetupPlanTest {
 
     assertThat(kvm1.hasLeaseholdFormat()).isTrue();
     assertThat(kvm1.hasHa()).isTrue();
-    assertThat(kvm1.site().sealedHa().read()).contains("all");
+    assertThat(kvm1.site().keyIds()).hasSize(1);
     assertThat(kvm1.commands)
         .contains(
             "systemctl --quiet enable " + UNIT, "systemctl restart " + UNIT, "ufw allow 7655/udp");
@@ -115,10 +115,9 @@ class SetupPlanTest {
   @Test
   void aFurtherHostFetchesTheKeyAndStartsWithHa() throws Exception {
     foundCluster();
-    Plan plan = kvm2.setUp();
+    Plan plan = kvm2.setUp("join=kvm1");
     assertThat(plan.text())
-        .contains(
-            "fetched with ssh from kvm1 or 10.0.0.1", "takes part in the cluster's HA", "softdog");
+        .contains("fetched with ssh from kvm1", "takes part in the cluster's HA", "softdog");
     assertThat(plan.toDo()).isEmpty();
     assertThat(kvm2.key()).isEqualTo(kvm1.key());
     assertThat(kvm2.hasHa()).isTrue();
@@ -129,12 +128,12 @@ class SetupPlanTest {
   void withoutSshOneLineIsMissing() throws Exception {
     kvm1.setUp();
     kvm1.publish(1, "kvm1", "[fd00:0:0:0:0:0:0:1]:7655");
-    Plan plan = kvm2.setUp();
+    Plan plan = kvm2.setUp("join=kvm1");
     assertThat(plan.toDo())
         .singleElement()
         .asString()
         .endsWith("Run here: ssh kvm1 leasehold key export | leasehold key import");
-    assertThat(sshOf(kvm2).getLast()).endsWith("-- fd00:0:0:0:0:0:0:1 leasehold key export");
+
     assertThat(kvm2.machine.keyFile()).doesNotExist();
     assertThat(kvm2.hasHa()).isFalse();
   }
@@ -145,11 +144,11 @@ class SetupPlanTest {
     kvm1.publish(1, "alpha");
     assertThat(kvm2.plan("yes").exitCode(0)).as("no host may be asked").isEqualTo(1);
     kvm1.publish(1, "kvm1");
-    Plan refused = kvm2.setUp("yes");
+    Plan refused = kvm2.setUp("yes", "join=kvm1");
     assertThat(refused.exitCode(0)).isEqualTo(1);
     assertThat(refused.exitCode(78)).isEqualTo(78);
     kvm2.answer("-- kvm1 leasehold key export", kvm1.key());
-    assertThat(kvm2.setUp("yes").exitCode(0)).isZero();
+    assertThat(kvm2.setUp("yes", "join=kvm1").exitCode(0)).isZero();
   }
 
   @Test
@@ -158,7 +157,7 @@ class SetupPlanTest {
     assertThat(kvm2.plan("yes").exitCode(0)).isZero();
     kvm1.publish(1, "kvm1");
     assertThat(kvm2.setUp("yes").exitCode(0)).isZero();
-    assertThat(kvm2.printed()).contains("the cluster key was not fetched");
+
     kvm1.site().set(Key.RESTART_GUESTS, "all");
     assertThat(kvm2.setUp("yes").exitCode(0)).isEqualTo(1);
     assertThat(kvm2.setUp("yes", "no-ha").exitCode(0)).isZero();
@@ -173,41 +172,6 @@ class SetupPlanTest {
     assertThat(KeyPart.hasNobodyToAskYet(kvm2.site(), choices)).isTrue();
     kvm1.publish(1, "kvm1");
     assertThat(KeyPart.hasNobodyToAskYet(kvm2.site(), choices)).isFalse();
-  }
-
-  /** The true kvm1 refuses the login of root, as most distributions do. */
-  @Test
-  void aForgedAddressBesideANameThatResolvesIsNotAsked() throws Exception {
-    kvm1.setUp();
-    kvm1.publish(1, "kvm1", "10.0.0.66:7655");
-    kvm2.answer("getent ahosts kvm1", "10.0.0.1 STREAM kvm1\n");
-    assertThat(kvm2.setUp().text()).doesNotContain("10.0.0.66");
-    assertThat(sshOf(kvm2)).singleElement().asString().contains("-- kvm1 ");
-  }
-
-  @Test
-  void aHostInAnotherDomainIsNotOfferedToAPerson() throws Exception {
-    kvm1.setUp();
-    kvm1.publish(1, "kvm1.examp1e.org", "10.0.0.66:7655");
-    kvm1.publish(2, "10.0.0.66");
-    kvm1.publish(3, "alpha.Example.org");
-    kvm1.publish(4, "beta");
-    assertThat(new FakeHost(directory, "kvm2.example.org").plan().text())
-        .contains("fetched with ssh from alpha.Example.org or beta\n");
-  }
-
-  /** ssh takes a bare number for an IPv4 address, and reads a leading zero as octal. */
-  @Test
-  void neitherANameNorAnAddressPassesForTheOther() throws Exception {
-    kvm1.setUp();
-    kvm1.publish(1, "3405803842");
-    kvm1.publish(2, "0xCB007142");
-    kvm1.publish(3, "2001:db8::66");
-    kvm1.publish(4, "kvm1", "kvm1.examp1e.org:7655");
-    kvm1.publish(5, "kvm3", "010.0.0.1:7655");
-    kvm1.publish(6, "4kvm", "192.168.255.4:7655");
-    assertThat(kvm2.plan().text())
-        .contains("fetched with ssh from kvm1 or kvm3 or 4kvm or 192.168.255.4\n");
   }
 
   @Test
@@ -257,7 +221,8 @@ class SetupPlanTest {
     String other = ClusterKey.generate().text();
     kvm2.answer("-- kvm1 leasehold key export", "Welcome\n" + kvm1.key());
     kvm2.answer("-- 10.0.0.1 leasehold key export", other);
-    assertThat(kvm2.setUp().toDo()).hasSize(1);
+    assertThat(kvm2.setUp("join=kvm1").toDo()).hasSize(1);
+    assertThat(kvm2.setUp("join=10.0.0.1").toDo()).hasSize(1);
     assertThat(kvm2.machine.keyFile()).doesNotExist();
     assertThat(kvm2.printed())
         .contains("are sealed with the key", "its answer is not a cluster key")
@@ -266,30 +231,6 @@ class SetupPlanTest {
     kvm2.write("/key", other);
     assertThatThrownBy(() -> kvm2.plan("key-file=" + kvm2.machine.file("/key")))
         .hasMessageContaining("are sealed with the key");
-  }
-
-  @Test
-  void forgedKeyIdsDoNotLeadPastTheRealHostToAForgedAddress() throws Exception {
-    foundCluster();
-    ClusterKey forged = ClusterKey.generate();
-    forged.write(kvm1.machine.keyFile());
-    kvm1.site().sealedHa().write("all");
-    kvm1.publish(1, "kvm1", "10.0.0.66:7655");
-    kvm2.answer("-- 10.0.0.66 leasehold key export", forged.text());
-    Plan plan = kvm2.setUp();
-    assertThat(kvm2.machine.keyFile()).doesNotExist();
-    assertThat(sshOf(kvm2)).hasSize(1);
-    assertThat(plan.text())
-        .contains(
-            "Answer no unless you know that each of these is a host of this cluster: kvm1,"
-                + " 10.0.0.66.");
-  }
-
-  @Test
-  void aHostThatSetupWouldNotAskIsNotRecommendedEither() throws Exception {
-    kvm1.setUp();
-    kvm1.publish(1, "evil.example.org");
-    assertThat(kvm2.setUp("yes").toDo()).singleElement().asString().contains("ssh HOST leasehold");
   }
 
   /** A mistyped directory leaves a host with the key of a cluster of its own. */
@@ -301,7 +242,7 @@ class SetupPlanTest {
     assertThat(kvm2.setUp().toDo())
         .singleElement()
         .asString()
-        .contains("this host has the key " + own.ids().getFirst(), "ssh kvm1 leasehold key export");
+        .contains("this host has the key " + own.ids().getFirst(), "ssh HOST leasehold key export");
     assertThat(kvm2.key()).isEqualTo(own.text());
     assertThat(kvm1.plan().toDo()).isEmpty();
   }
@@ -317,27 +258,26 @@ class SetupPlanTest {
   }
 
   @Test
-  void forgedNamesDoNotReachSsh() throws Exception {
+  void noNameInTheStoreIsAskedOrRecommended() throws Exception {
     kvm1.setUp();
-    kvm1.publish(1, "-oProxyCommand=evil", "-oProxyCommand=evil:7655");
-    kvm1.publish(2, "evil@kvm1", "$(evil):7655");
-    kvm1.publish(3, "kvm1; evil");
-    Plan plan = kvm2.setUp();
+    kvm1.publish(1, "kvm66", "10.0.0.66:7655");
+    for (Plan plan : List.of(kvm2.setUp(), kvm2.setUp("yes"))) {
+      assertThat(plan.text() + plan.toDo())
+          .doesNotContain("kvm66", "10.0.0.66")
+          .contains("--join HOST");
+    }
     assertThat(sshOf(kvm2)).isEmpty();
-    assertThat(plan.text() + plan.toDo()).doesNotContain("evil").contains("ssh HOST");
-  }
-
-  @Test
-  void withoutAPersonOnlyKnownHostsThatAreNamedLikeThisOneAreAsked() throws Exception {
-    kvm1.setUp();
-    kvm1.publish(1, "nas", "10.0.0.9:7655");
-    kvm1.publish(2, "kvm1.example.org");
-    kvm1.publish(3, "kvm13", "10.0.0.9:7655");
-    kvm2.setUp("yes");
+    kvm2.setUp("yes", "join=alpha");
     assertThat(sshOf(kvm2))
         .singleElement()
         .asString()
-        .endsWith("-oBatchMode=yes -oStrictHostKeyChecking=yes -- kvm13 leasehold key export");
+        .endsWith("-oBatchMode=yes -oStrictHostKeyChecking=yes -- alpha leasehold key export");
+    assertThatThrownBy(() -> kvm2.plan("join=-oProxyCommand=x")).hasMessageContaining("neither");
+  }
+
+  @Test
+  void aHostThatIsToJoinCreatesNoCluster() {
+    assertThatThrownBy(() -> kvm2.plan("join=kvm1")).hasMessageContaining("has no cluster");
   }
 
   @Test
@@ -352,12 +292,12 @@ class SetupPlanTest {
             "add --watchdog",
             "add --open-port",
             "add --survive-outages",
-            "ssh kvm1 leasehold key export");
+            "ssh HOST leasehold key export");
     assertThat(kvm2.plan("survive-outages").text().lines().filter(line -> line.startsWith("  * ")))
         .singleElement()
         .asString()
         .contains("is converted");
-    assertThat(kvm2.plan("ha", "watchdog", "open-port").text())
+    assertThat(kvm2.plan("join=kvm1", "ha", "watchdog", "open-port").text())
         .contains(
             "* the cluster key is fetched",
             "* all guests have HA",
@@ -382,7 +322,7 @@ class SetupPlanTest {
     ClusterSettings.NONE.with(Key.RESTART_GUESTS, Optional.of("all")).write(kvm1.store.records());
     kvm2.setUp("yes");
     assertThat(kvm2.hasHa()).isFalse();
-    assertThat(kvm2.site().sealedHa().read()).isEmpty();
+    assertThat(kvm2.site().keyIds()).isEmpty();
   }
 
   @Test

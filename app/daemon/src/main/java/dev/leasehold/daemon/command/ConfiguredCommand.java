@@ -42,8 +42,8 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
    * in a unit of its own, since the daemon's unit has few rights. The command is stopped when its
    * time is up, or when the daemon exits.
    *
-   * <p>The command is passed in the environment, never in an argument: systemd would replace
-   * variables in it by their values, which a shell would then execute.
+   * <p>The command may contain a secret, so it reaches its shell in a private file. Every user can
+   * read the arguments of a process, and the environment of a unit.
    */
   private static final String SCRIPT =
       """
@@ -54,12 +54,13 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
       said=$(mktemp) || exit 0
       end() { systemctl stop "$unit" 2>/dev/null; kill "$child" "$watch"; rm -f "$said"; exit 0; }
       trap end TERM
-      shell='/bin/sh -c "$LEASEHOLD_COMMAND"; code=$?; echo; echo "leasehold-code $code"'
+      text=$(mktemp) && printf %s "$LEASEHOLD_COMMAND" >"$text" && exec 4<"$text" && rm -f "$text" || end
+      shell='(eval "$(cat)"); code=$?; echo; echo "leasehold-code $code"'
       if [ -d /run/systemd/system ] && command -v systemd-run >/dev/null; then
         systemd-run --quiet --collect --pipe --wait --unit="$unit" --property=RuntimeMaxSec="$most" \
-          "$@" /bin/sh -c "$shell" >"$said" 2>&1 </dev/null 3<&- &
+          "$@" /bin/sh -c "$shell" >"$said" 2>&1 <&4 3<&- 4<&- &
       else
-        timeout -k 5 "$most" /bin/sh -c "$shell" >"$said" 2>&1 </dev/null 3<&- &
+        timeout -k 5 "$most" /bin/sh -c "$shell" >"$said" 2>&1 <&4 3<&- 4<&- &
       fi
       child=$!
       { while read -r line <&3; do :; done; kill $$; } >/dev/null 2>&1 &
@@ -108,13 +109,13 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
 
   static Process start(String unit, String command, Map<String, String> variables)
       throws IOException {
-    Map<String, String> all = new TreeMap<>(variables);
-    all.put("LEASEHOLD_COMMAND", command);
+
     List<String> line = new ArrayList<>(List.of("/bin/sh", "-c", SCRIPT, "leasehold", unit));
-    all.forEach((name, value) -> line.add("--setenv=" + name + "=" + value));
+    new TreeMap<>(variables).forEach((name, value) -> line.add("--setenv=" + name + "=" + value));
     ProcessBuilder builder =
         new ProcessBuilder(line).redirectError(ProcessBuilder.Redirect.DISCARD);
-    builder.environment().putAll(all);
+    builder.environment().putAll(variables);
+    builder.environment().put("LEASEHOLD_COMMAND", command);
     return builder.start();
   }
 

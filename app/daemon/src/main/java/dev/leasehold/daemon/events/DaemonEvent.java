@@ -62,6 +62,8 @@ public record DaemonEvent(
           GUEST_SETTLED ->
           "guest " + facts.get("uuid");
       case GUEST_UNPROTECTED, SPLIT_BRAIN, GUEST_PROTECTED -> "leases of " + facts.get("guest");
+      case SETTING_CHANGED -> "setting " + facts.get("setting");
+      case SETTINGS_REFUSED -> "settings";
       case DISK_SHARED -> "disks of " + facts.get("guest");
       case LEASE_RESTORED -> "lease file " + facts.get("file");
       case IMAGE_DENIED, IMAGE_REMOVED, IMAGE_ACCESSIBLE -> "image " + facts.get("file");

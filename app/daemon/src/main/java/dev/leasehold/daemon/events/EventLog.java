@@ -736,4 +736,9 @@ public final class EventLog implements LeaseListener {
   public void fenceFailed(Name lockspace, HostView host, String words) {
     add(EventName.FENCE_FAILED, lockspace, Facts.host(host), words);
   }
+
+  /** Records an event about the cluster's settings. */
+  public void ofSettings(EventName name, Map<String, Object> facts, String words) {
+    add(name, Name.of(LeaseholdConfig.LOCKSPACE), facts, words);
+  }
 }

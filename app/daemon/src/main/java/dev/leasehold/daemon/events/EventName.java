@@ -109,6 +109,10 @@ public enum EventName {
   LEASE_RESTORED(System.Logger.Level.ERROR, false),
   /** A local disk of a running guest has become reachable by other hosts. */
   DISK_SHARED(System.Logger.Level.WARNING, false),
+  /** This host has taken a new value of one of the cluster's settings. */
+  SETTING_CHANGED(System.Logger.Level.INFO, false),
+  /** The record of the cluster's settings was missing, unsealed or outdated. */
+  SETTINGS_REFUSED(System.Logger.Level.WARNING, false),
   /** The image of a running guest was removed or replaced. */
   IMAGE_REMOVED(System.Logger.Level.ERROR, false),
   /**

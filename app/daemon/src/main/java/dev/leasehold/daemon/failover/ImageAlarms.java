@@ -11,7 +11,6 @@ import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.guests.RunningGuest;
 import dev.leasehold.guests.domain.DirectoryScan;
 import dev.leasehold.guests.domain.StatusFile;
-import dev.leasehold.guests.host.QemuUser;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.FileRights;
 import dev.leasehold.linux.ImageProbe;
@@ -125,8 +124,6 @@ final class ImageAlarms {
         .filter(disk -> ImageProbe.isDenied(disk, user))
         // A local file stays writable through an open descriptor.
         .filter(disk -> Sharing.ofFile(disk) != Sharing.LOCAL)
-        // QEMU's user can forge the status file, and must not get any other file by our advice.
-        .filter(disk -> new QemuUser(user.uid()).of(image.pid()).hasWritable(disk))
         .map(disk -> "chown -h " + Account.name(user.uid()) + " " + ShellWord.of(disk))
         .map(remedy -> ProblemKind.IMAGE_DENIED.problem().with(Field.REMEDY, remedy));
   }

@@ -9,7 +9,6 @@ import dev.leasehold.cluster.config.LostLeaseAction;
 import dev.leasehold.cluster.config.MaintenanceSettings;
 import dev.leasehold.cluster.config.OutageSettings;
 import dev.leasehold.cluster.config.RestartPolicy;
-import dev.leasehold.cluster.config.SealedHaSetting;
 import dev.leasehold.cluster.config.WatchdogChoice;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.LinuxHost;
@@ -152,7 +151,7 @@ final class TestHost implements AutoCloseable {
         config,
         () -> new HostFacts("test", false, 0),
         PromiseNetwork.NONE,
-        SealedHaSetting.NONE,
+        Optional::empty,
         (level, line) -> log.add(level + " " + line));
   }
 

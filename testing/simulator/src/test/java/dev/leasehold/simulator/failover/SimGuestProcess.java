@@ -122,11 +122,6 @@ record SimGuestProcess(
   }
 
   @Override
-  public boolean isGenuine(GuestArchive recorded) {
-    return true;
-  }
-
-  @Override
   public Traits describe(History history) {
     Vm guest = qemu.guest();
     while (guest.has(Vm.Trait.HANGING_DISK)) {
@@ -184,7 +179,7 @@ record SimGuestProcess(
   }
 
   @Override
-  public List<PathLinks> links(Optional<GuestRecord> lost) {
+  public List<PathLinks> links(boolean isUnattended, Optional<GuestRecord> last) {
     return List.of();
   }
 

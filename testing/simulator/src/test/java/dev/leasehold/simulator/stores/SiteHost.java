@@ -9,7 +9,6 @@ import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.config.SealedHaSetting;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.naming.LeaseName;
@@ -186,7 +185,7 @@ final class SiteHost {
             () ->
                 new HostFacts("simulated", true, 0, List.of(Integer.toString(number)), false, true),
             site.networkOf(this),
-            SealedHaSetting.NONE,
+            Optional::empty,
             (_, line) -> site.say(number, line));
     if (site.hasNetwork()) {
       StoreSplitNotes.install(manager, system);

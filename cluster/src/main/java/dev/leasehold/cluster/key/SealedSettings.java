@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.cluster.key;
+
+import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.Records;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The {@link ClusterSettings} in the primary store, as one host believes and writes them. A host
+ * that has the cluster key obeys only a record that is sealed with it, and that is newer than its
+ * own copy. The seal is a further field, so version 0.3.0 and hosts without the key can read the
+ * record.
+ *
+ * <p>The methods block on storage.
+ *
+ * @param key empty if this host has no cluster key
+ */
+public record SealedSettings(Records primary, Optional<ClusterKey> key) {
+  private static final String KEY_ID = "key";
+  private static final String SEAL = "seal";
+
+  /** Reads this host's cluster key, if it has one. */
+  @FunctionalInterface
+  public interface KeySource {
+    /** Returns the key as it is now. */
+    Optional<ClusterKey> read() throws ClusterKeyException;
+  }
+
+  /**
+   * What a host takes of the record.
+   *
+   * @param refusal what the host ignores, why, and what to do
+   */
+  public record Accepted(ClusterSettings settings, Optional<String> refusal) {}
+
+  /** Opens the settings with the key in a file, which need not exist. */
+  public static SealedSettings of(Records primary, Path keyFile) throws ClusterKeyException {
+    return new SealedSettings(primary, ClusterKey.find(keyFile));
+  }
+
+  /** Returns the ids of the keys with which the record claims to be sealed. They may be forged. */
+  public static List<String> claimedKeyIds(Records primary) throws IOException {
+    return read(primary).map(it -> it.all(KEY_ID)).orElse(List.of()).stream()
+        .filter(it -> it.matches("[0-9a-f]{16}"))
+        .toList();
+  }
+
+  private static Optional<Fields> read(Records primary) throws IOException {
+    return primary.read(ClusterSettings.RECORD, ClusterSettings.KIND);
+  }
+
+  /** Decides which settings a host has from now on, if it has had {@code copy} so far. */
+  public Accepted acceptedOver(ClusterSettings copy) throws IOException {
+    Optional<Fields> record = read(primary);
+    if (record.isEmpty()) {
+      return new Accepted(copy, Optional.empty());
+    }
+    ClusterSettings found = ClusterSettings.of(record.get());
+    if (key.isEmpty()) {
+      return withoutKey(found.withSerial(0), copy);
+    }
+    boolean isSealed = isAuthentic(record.get(), key.get());
+    if (isSealed && found.serial() > copy.serial()) {
+      return new Accepted(found, Optional.empty());
+    }
+    if (found.values().equals(copy.values()) && (isSealed || record.get().all(SEAL).isEmpty())) {
+      return new Accepted(copy, Optional.empty());
+    }
+    String changes = String.join(", ", found.changesFrom(copy).values());
+    return new Accepted(
+        copy,
+        Optional.of(
+            "this host ignores the cluster's settings in %s%s, because they are %s. Check \"leasehold key\", and find out who has written them. To replace them, set any value on an upgraded host whose settings are right: leasehold settings KEY VALUE"
+                .formatted(
+                    primary.describe(ClusterSettings.RECORD),
+                    changes.isEmpty() ? "" : " (" + changes + ")",
+                    isSealed
+                        ? "older than those that it has seen"
+                        : "not sealed with its cluster key")));
+  }
+
+  /**
+   * Only root may switch HA on, and a host without the key cannot tell who has written the record.
+   */
+  private static Accepted withoutKey(ClusterSettings found, ClusterSettings copy) {
+    if (found.switchesHaOn() && !found.restartGuests().equals(copy.restartGuests())) {
+      return new Accepted(
+          found.withRestartGuestsOf(copy),
+          Optional.of(
+              "this host ignores the cluster's restart_guests = \"%s\", because this host has no cluster key. Bring it from a host that has it: %s"
+                  .formatted(found.restartGuests().orElseThrow(), ClusterKey.FETCH)));
+    }
+    return new Accepted(found.equals(copy.withSerial(0)) ? copy : found, Optional.empty());
+  }
+
+  /**
+   * Seals a record that has no seal, if it says what this host obeys anyway. That ends the upgrade
+   * from 0.3.0.
+   */
+  public void sealIfEqual(ClusterSettings copy) throws IOException {
+    Optional<Fields> record =
+        key.isEmpty() || copy.equals(ClusterSettings.NONE) ? Optional.empty() : read(primary);
+    if (record.isPresent()
+        && record.get().all(SEAL).isEmpty()
+        && ClusterSettings.of(record.get()).values().equals(copy.values())) {
+      restore(copy);
+    }
+  }
+
+  /**
+   * Writes the settings that root has chosen, as the successor of those that they were derived
+   * from, and returns them.
+   */
+  public ClusterSettings change(ClusterSettings before, ClusterSettings after, Instant now)
+      throws IOException {
+    // The clock orders the changes of two hosts that have not seen each other's.
+    ClusterSettings next =
+        after.withSerial(key.isEmpty() ? 0 : Math.max(before.serial() + 1, now.toEpochMilli()));
+    restore(next);
+    return next;
+  }
+
+  /**
+   * Writes settings that this host has accepted earlier. A host that knows newer ones refuses them.
+   */
+  public void restore(ClusterSettings settings) throws IOException {
+    Fields fields =
+        settings.withSerial(key.isEmpty() ? 0 : Math.max(1, settings.serial())).fields();
+    if (key.isPresent()) {
+      fields.putAll(KEY_ID, key.get().ids());
+      fields.put(SEAL, HexFormat.of().formatHex(key.get().messageTags().of(sealedPart(fields))));
+    }
+    primary.replace(ClusterSettings.RECORD, ClusterSettings.KIND.encode(fields));
+  }
+
+  private static boolean isAuthentic(Fields record, ClusterKey key) {
+    String seal = String.join("", record.all(SEAL));
+    return seal.matches("[0-9a-f]{%d}".formatted(2 * MessageTags.BYTES))
+        && key.messageTags().areAuthentic(sealedPart(record), HexFormat.of().parseHex(seal));
+  }
+
+  /** The seal also covers fields that only a later version knows. */
+  private static byte[] sealedPart(Fields record) {
+    Fields rest = new Fields();
+    record.keys().stream()
+        .filter(it -> !it.equals(SEAL))
+        .forEach(it -> rest.putAll(it, record.all(it)));
+    return ClusterSettings.KIND.encode(rest);
+  }
+}
