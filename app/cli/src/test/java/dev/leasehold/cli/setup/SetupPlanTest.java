@@ -370,7 +370,7 @@ class SetupPlanTest {
     kvm2.carryOut(late);
     assertThat(late.isAbandoned()).isTrue();
     assertThat(kvm2.machine.keyFile()).doesNotExist();
-    kvm2.setUp();
+    kvm2.setUp("join=kvm1");
     assertThat(kvm2.key()).isEqualTo(kvm1.key());
   }
 

@@ -4,29 +4,37 @@ package dev.leasehold.packaging;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.NeedsRoot;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * The file server writes a file of root's as the backing file into the header of an image. No start
- * that Leasehold makes may let libvirt give that file to QEMU's user.
+ * In a cluster without HA, the file server forges the settings, and points links and the headers of
+ * images at a file of root's. No start that Leasehold makes may let libvirt give that file to
+ * QEMU's user.
  */
 @NeedsRoot
-class ForgedHeaderRuns {
+@Execution(ExecutionMode.CONCURRENT)
+class ShareWriterTest {
   private static final String LOCKSPACE = "/mnt/share/leases/__LIBVIRT__DISKS__";
   private static final String IMAGES = "/mnt/share/images/";
 
   @Test
-  void neitherTheStartAfterAnOutageNorTheOneAtBootFollowsTheHeader() throws Exception {
-    try (DebianHost host =
-        DebianHost.boot(DebianHost.directory("forged-header", ""), "kvm1", "trixie")) {
+  void neitherTheStartAfterAnOutageNorTheOneAtBootOpensThatFile() throws Exception {
+    Path directory = DebianHost.directory("share-writer", "");
+    try (DebianHost host = DebianHost.boot(directory, "kvm1", "trixie")) {
       host.ok(
           """
           set -e; dpkg -i /mnt/share/leasehold*.deb; install -d -m 777 /mnt/share/images
           printf '%s\\n' 'io_timeout = 3' 'watchdog_fire_timeout = 10' 'outage_tolerance = 1' \\
-            'host_id = 1' 'restart_guests = "chosen"' >>/etc/leasehold/leasehold.conf
+            'host_id = 1' >>/etc/leasehold/leasehold.conf
           (umask 077; truncate -s 1M /etc/secret)
           qemu-img create -q -f qcow2 -b /etc/secret -F raw /root/forged.qcow2
-          cd /mnt/share/images; qemu-img create -q -f qcow2 base.qcow2 1M
+          cd /mnt/share/images; qemu-img create -q -f qcow2 base.qcow2 1M; cp base.qcow2 linked.qcow2; install -m 600 base.qcow2 /etc/secret.qcow2
           qemu-img create -q -f qcow2 -b base.qcow2 -F qcow2 stopped.qcow2
           qemu-img create -q -f qcow2 -o data_file=$PWD/split.raw split.qcow2 1M
           cp /root/forged.qcow2 booted.qcow2
@@ -34,18 +42,23 @@ class ForgedHeaderRuns {
           spoiler=$(printf '\\357\\277\\277'); mkdir $spoiler
           qemu-img create -q -f qcow2 -b $PWD/$spoiler/../../../../etc/secret -F raw spoilt.qcow2
           """);
-      host.until("leasehold setup --yes --accept shared --accept watchdog /mnt/share/leases");
+      host.until(
+          "leasehold setup --yes --no-ha --accept shared --accept watchdog /mnt/share/leases");
       new PatternGuest("stopped", IMAGES + "stopped.qcow2").define(host, "");
       new PatternGuest("booted", IMAGES + "booted.qcow2").define(host, "");
       new PatternGuest("spoilt", IMAGES + "spoilt.qcow2").define(host, "");
       new PatternGuest("split", IMAGES + "split.qcow2").define(host, "");
       host.until("virsh start stopped");
-      host.ok("virsh start split");
+      new PatternGuest("linked", IMAGES + "linked.qcow2").define(host, "");
+      host.ok("virsh start split && virsh start linked");
+      forgeSettings(host, directory);
 
       host.ok("dd if=/root/forged.qcow2 of=" + IMAGES + "stopped.qcow2 conv=notrunc");
       host.ok("cp %1$s /root/lockspace && truncate -s 0 %1$s".formatted(LOCKSPACE));
       host.until("virsh domstate stopped | grep 'shut off'");
       host.until("virsh domstate split | grep 'shut off'");
+      host.until("virsh domstate linked | grep 'shut off'");
+      host.ok("ln -sf /etc/secret.qcow2 " + IMAGES + "linked.qcow2");
       host.ok("dd if=/root/lockspace of=" + LOCKSPACE + " conv=notrunc");
       host.until("virsh domstate stopped | grep running");
       host.until("virsh domstate split | grep running"); // An honest data file is no obstacle.
@@ -53,13 +66,31 @@ class ForgedHeaderRuns {
       assertThat(host.ok("stat -c %U /etc/secret").strip()).isEqualTo("root");
       assertThat(host.ok("virsh dumpxml stopped")).contains("base.qcow2").doesNotContain("secret");
 
+      host.until("journalctl -u leasehold | grep 'linked.qcow2 leads through a link'");
+
       host.ok("virsh destroy stopped && virsh destroy split");
-      host.ok("virsh autostart booted && virsh autostart spoilt");
+      host.ok("virsh autostart booted && virsh autostart spoilt && virsh autostart linked");
       host.reboot();
 
       assertThat(host.until("leasehold events --json | grep -z 'autostart_skipped.*spoilt'"))
           .contains("/etc/secret", "cannot be read");
+      host.until("leasehold events --json | grep -z 'autostart_skipped.*through a link'");
+      assertThat(host.ok("stat -c %U /etc/secret.qcow2").strip()).isEqualTo("root");
       assertThat(host.ok("stat -c %U /etc/secret").strip()).isEqualTo("root");
     }
+  }
+
+  private static void forgeSettings(DebianHost host, Path directory) throws Exception {
+    host.ok("leasehold settings reboot_wait 77");
+    host.until("leasehold events | grep 'reboot_wait is 77'");
+    String forged = "leasehold settings 1\nreboot_wait=1\n";
+    CRC32C sum = new CRC32C();
+    sum.update(forged.getBytes(StandardCharsets.UTF_8));
+    Files.writeString(
+        directory.resolve("share/leases/.leasehold/settings"),
+        forged + "crc32c=%08x\n".formatted(sum.getValue()));
+    host.until("leasehold events --json | grep settings_refused");
+    host.until("leasehold status | grep 'not sealed'");
+    host.ok("grep reboot_wait=77 /var/lib/leasehold/cluster/settings");
   }
 }
