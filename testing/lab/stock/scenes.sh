@@ -26,7 +26,7 @@ scene_confined() { # A process under the AppArmor profile of web1 tries what an 
   on kvm1 'python3 /root/escape.py "libvirt-$(virsh domuuid web1)"' | tee attempts
   allowed=$(sed -n 's/^allowed //p' attempts | paste -sd ,)
   note "$(grep -c ^denied attempts) attempts were denied; allowed: $allowed"
-  [ "$allowed" = 'own header,link as own image,link as variables' ] || fail 'the profile is not as the documents say'
+  [ "$allowed" = 'own header,link as own image,link in own directory,link as variables' ] || fail 'the profile is not as the documents say'
   ! on kvm1 leasehold status | grep 'not confined' || fail 'status does not see the confinement'
 }
 

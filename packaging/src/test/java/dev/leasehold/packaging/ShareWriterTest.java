@@ -70,6 +70,10 @@ class ShareWriterTest {
 
       host.ok("virsh destroy stopped && virsh destroy split");
       host.ok("virsh autostart booted && virsh autostart spoilt && virsh autostart linked");
+      // A confined QEMU can leave this link behind, and libvirt would write through it.
+      host.ok(
+          "cd /var/lib/libvirt/qemu; for id in 1 2 3; do mkdir domain-$id-booted; ln -s /etc/secret"
+              + " domain-$id-booted/master-key.aes; done");
       host.reboot();
 
       assertThat(host.until("leasehold events --json | grep -z 'autostart_skipped.*spoilt'"))

@@ -10,6 +10,7 @@ import dev.leasehold.guests.record.GuestArchive;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.RecordedLease;
 import dev.leasehold.guests.record.GuestStore.Kept;
+import dev.leasehold.guests.record.PathLinks;
 import dev.leasehold.ondisk.LastWriter;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
@@ -101,8 +102,17 @@ public final class StartGate {
 
   // ---- before it has leases ----
 
-  /** Refuses a boot or a restore by a definition that is older than the guest's record. */
+  /**
+   * Refuses a boot or a restore by a definition that is older than the guest's record, and an
+   * unattended one whose images may be forged.
+   */
   public void starts(Guest guest, GuestProcess process) throws LeaseFailure {
+    if (!ports.settings().restarts().isOn()) {
+      if (isUnattended()) {
+        List<PathLinks> _ = checkImages(guest, process, Optional.empty());
+      }
+      return;
+    }
     Optional<GuestRecord> last;
     boolean isCopy;
     try {
@@ -116,11 +126,7 @@ public final class StartGate {
           "the last definition of guest %s cannot be read in %s: %s; check the storage"
               .formatted(guest.name(), ports.settings().store(), Reason.of(e)));
     }
-    runs.isBorn(guest.pid(), process.links(isUnattended(), ledger.note().restart().or(() -> last)));
-    // The start after an outage prescribes the backing files, so libvirt has read no header.
-    if (isUnattended() && controller.underWay() != Action.START_AFTER_OUTAGE) {
-      requireKnownBackingFiles(guest, process, last.isPresent());
-    }
+    runs.isBorn(guest.pid(), checkImages(guest, process, last));
     Optional<String> older =
         last.filter(_ -> !isCopy)
             .flatMap(
@@ -167,6 +173,19 @@ public final class StartGate {
   private boolean isWithoutPrimary() {
     return ports.cluster().isPrimaryAway()
         && ledger.record().filter(it -> RecordedLeases.areAllAdditional(it.leases())).isPresent();
+  }
+
+  /**
+   * Refuses an unattended start through a planted link or a forged header, and returns the links of
+   * any other start.
+   */
+  private List<PathLinks> checkImages(Guest guest, GuestProcess process, Optional<GuestRecord> last)
+      throws LeaseFailure {
+    // The start after an outage prescribes the backing files, so libvirt has read no header.
+    if (isUnattended() && controller.underWay() != Action.START_AFTER_OUTAGE) {
+      requireKnownBackingFiles(guest, process, last.isPresent());
+    }
+    return process.links(isUnattended(), ledger.note().restart().or(() -> last));
   }
 
   private void requireKnownBackingFiles(Guest guest, GuestProcess process, boolean hasRecord)

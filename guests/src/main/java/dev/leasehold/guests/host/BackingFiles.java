@@ -31,6 +31,7 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -102,16 +103,19 @@ public final class BackingFiles {
   /**
    * Says why a start at boot must not continue, if a header names a file of this host that the
    * guest has never had. Such a start is checked, and gets no chain prescribed, because an
-   * administrator may have rebased an image while the guest was shut off. The writer of a header
-   * gains nothing by a file on shared storage, or by one beside the image.
+   * administrator may have rebased an image while the guest was shut off. A disk that no record
+   * knows may depend on any file that the writer of a share has anyway.
    *
    * @param starting the definition that libvirt is starting, with the chains that it has found
-   * @param trusted the persistent definition and the definition in the guest's record, if there are
-   *     any
+   * @param recorded the definition in the guest's record
    * @param isDoubted says of an image whether its header may be forged
    */
   public static Optional<String> refusal(
-      DomainXml starting, List<DomainXml> trusted, Predicate<String> isDoubted) {
+      DomainXml starting,
+      Optional<DomainXml> persistent,
+      Optional<DomainXml> recorded,
+      Predicate<String> isDoubted) {
+    List<DomainXml> trusted = Stream.concat(persistent.stream(), recorded.stream()).toList();
     List<DomainDisk> doubted =
         disksOf(starting)
             .filter(it -> isDoubted.test(it.path()) || it.below().stream().anyMatch(isDoubted))
@@ -129,13 +133,23 @@ public final class BackingFiles {
     }
     Set<String> indirect = starting.indirectBackingImages(ConfigFiles.RUNNING_GUESTS);
     trusted.forEach(it -> indirect.removeAll(it.indirectBackingImages(ConfigFiles.RUNNING_GUESTS)));
+    Set<String> recordedDisks =
+        recorded.stream()
+            .flatMap(BackingFiles::disksOf)
+            .map(DomainDisk::path)
+            .collect(Collectors.toSet());
     Stream<String> ofHost =
         doubted.stream()
             .flatMap(
                 disk ->
                     disk.below().stream()
-                        .filter(it -> !NetworkDisks.is(it))
-                        .filter(it -> !known.contains(it) && !isWithinReach(it, disk.path())));
+                        .filter(it -> !NetworkDisks.is(it) && !known.contains(it))
+                        .filter(
+                            it ->
+                                recordedDisks.contains(disk.path())
+                                    || !imagesAbove(it, disk)
+                                        .filter(isDoubted)
+                                        .allMatch(above -> isWithinReach(it, above))));
     return Stream.concat(ofHost, indirect.stream())
         .findFirst()
         .map(
@@ -145,8 +159,8 @@ public final class BackingFiles {
         .map(
             why ->
                 why
-                    + "; if that is right, start the guest by hand, else find out who has changed"
-                    + " the image");
+                    + "; if that is right, start the guest by hand or name that file in its"
+                    + " definition, else find out who has changed the image");
   }
 
   /**
@@ -263,6 +277,11 @@ public final class BackingFiles {
     }
   }
 
+  private static Stream<String> imagesAbove(String image, DomainDisk disk) {
+    return Stream.concat(
+        Stream.of(disk.path()), disk.below().subList(0, disk.below().lastIndexOf(image)).stream());
+  }
+
   private static Stream<DomainDisk> disksOf(DomainXml definition) {
     return definition.interpret(ConfigFiles.RUNNING_GUESTS).stream()
         .flatMap(it -> it.disks().stream());
@@ -277,13 +296,25 @@ public final class BackingFiles {
     Path path = SymbolicLinks.pathOf(image);
     boolean isBesideDisk =
         Objects.equals(path.getParent(), SymbolicLinks.pathOf(disk).getParent())
-            && !path.startsWith("/dev");
+            && !path.startsWith("/dev")
+            && !path.endsWith("..");
     return isBesideDisk || isShared(image);
   }
 
-  /** Whether a path leads to a file on shared storage, without a link and without "..". */
+  /**
+   * Whether a path leads to a file on shared storage. No ".." may leave that storage, and a path
+   * through /proc leads elsewhere for each process.
+   */
   private static boolean isShared(String file) {
     Path path = SymbolicLinks.pathOf(file);
-    return Sharing.ofFile(file) == Sharing.SHARED && SymbolicLinks.withoutLinks(file).equals(path);
+    for (Path part = path; part != null; part = part.getParent()) {
+      Path real = SymbolicLinks.withoutLinks(part.toString());
+      boolean mustBeShared = part.equals(path) || part.endsWith("..");
+      if (real.startsWith("/proc")
+          || (mustBeShared && Sharing.ofFile(real.toString()) != Sharing.SHARED)) {
+        return false;
+      }
+    }
+    return true;
   }
 }

@@ -355,7 +355,8 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
       throws IOException {
     return BackingFiles.refusal(
         runningXml(),
-        trusted(recorded),
+        persistent().flatMap(it -> it.xml),
+        recorded.xml(GuestArchive.RUNNING).flatMap(DomainXml::parse),
         recorded.xml(GuestArchive.RUNNING).isPresent()
             ? _ -> true
             : image -> !SymbolicLinks.isOnOwnDisk(image, leases));
@@ -420,13 +421,5 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
       throw unreadable();
     }
     return Optional.of(file);
-  }
-
-  /** The definitions of this guest that only root can have written, the persistent one first. */
-  private List<DomainXml> trusted(GuestArchive recorded) throws IOException {
-    return Stream.concat(
-            persistent().flatMap(it -> it.xml).stream(),
-            recorded.xml(GuestArchive.RUNNING).flatMap(DomainXml::parse).stream())
-        .toList();
   }
 }

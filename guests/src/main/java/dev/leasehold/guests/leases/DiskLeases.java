@@ -268,13 +268,12 @@ public final class DiskLeases implements AutoCloseable {
       if (status.get().is(Operation.MIGRATION_IN)) {
         witness.arrives(guest);
       }
-      boolean isWitnessed =
-          keepsRecords() && !isLocal && !status.get().migrates() && inherited.isEmpty();
+      boolean isWitnessed = !isLocal && !status.get().migrates() && inherited.isEmpty();
       if (isWitnessed && status.get().is(Operation.START)) {
         files.run("the record of " + guest, () -> witness.starts(guest, status.get()));
       }
       holder.start(status.get(), inherited);
-      if (isWitnessed) {
+      if (isWitnessed && keepsRecords()) {
         files.run("the record of " + guest, () -> witness.beforeExec(guest, status.get()));
       }
     } finally {

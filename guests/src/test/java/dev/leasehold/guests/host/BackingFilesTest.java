@@ -40,7 +40,8 @@ class BackingFilesTest {
   private static Optional<String> atBoot(String found, String defined) {
     return BackingFiles.refusal(
         DomainXml.parse(withChain(found)).orElseThrow(),
-        List.of(DomainXml.parse(withChain(defined)).orElseThrow()),
+        DomainXml.parse(withChain(defined)),
+        Optional.empty(),
         _ -> true);
   }
 
@@ -141,6 +142,22 @@ class BackingFilesTest {
   @Test
   void aHeaderThatNobodyElseCanWriteIsBelieved() {
     DomainXml found = DomainXml.parse(withChain(on("/var/lib/base"))).orElseThrow();
-    assertThat(BackingFiles.refusal(found, List.of(), _ -> false)).isEmpty();
+    assertThat(BackingFiles.refusal(found, Optional.empty(), Optional.empty(), _ -> false))
+        .isEmpty();
+  }
+
+  @Test
+  void aTemplateMustNotNameAFileBesideItsOverlay() {
+    String chain = on("/templates/base").replace("<backingStore/>", on("/share/other"));
+    assertThat(atBoot(chain, on("/templates/base")).orElseThrow()).contains("/share/other");
+  }
+
+  @Test
+  void aRecordedDiskGetsNotEvenTheImageOfItsNeighbour() {
+    DomainXml found = DomainXml.parse(withChain(on("/share/other"))).orElseThrow();
+    assertThat(
+            BackingFiles.refusal(
+                found, Optional.empty(), DomainXml.parse(withChain("")), _ -> true))
+        .isPresent();
   }
 }
