@@ -21,7 +21,11 @@ public record LeaseVersion(Member owner, long lver, boolean free) {
       return Optional.empty();
     }
     Member owner = new Member(record.ownerId(), record.ownerGeneration());
-    return Optional.of(new LeaseVersion(owner, record.lver(), record.isFree()));
+    // A failed acquisition frees the record that an earlier generation of its host has left behind.
+    // That is no release by the owner.
+    boolean isTidiedAway =
+        record.writeId() == record.ownerId() && record.writeGeneration() > record.ownerGeneration();
+    return Optional.of(new LeaseVersion(owner, record.lver(), record.isFree() && !isTidiedAway));
   }
 
   /**

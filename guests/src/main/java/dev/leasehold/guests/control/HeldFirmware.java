@@ -38,6 +38,18 @@ final class HeldFirmware {
   }
 
   /**
+   * Like {@link #hold}, but closes the given files instead if those of an earlier process are still
+   * held.
+   */
+  synchronized void holdUnlessBusy(RunId run, LocalDefinitions.OpenFirmware files) {
+    if (held.filter(it -> !it.run().equals(run)).isPresent()) {
+      files.close();
+    } else {
+      hold(run, files);
+    }
+  }
+
+  /**
    * Returns the guest's archive with the last state that the recorded process has written to these
    * files. The archive is unchanged if it has that state already, or if the files are not held.
    */
@@ -61,13 +73,17 @@ final class HeldFirmware {
   }
 
   /**
-   * Whether the record's firmware state was copied from the held files while their process ran, so
-   * that it may lack their last change.
+   * Whether the record may lack the last state of the held files: it has a copy from while their
+   * process ran, or still the state from before that process arrived.
    */
   private boolean isAwaitedBy(GuestRecord record) {
-    Optional<FirmwareVersion> version = record.firmware().filter(it -> !it.isFinal());
-    return held.isPresent()
-        && version.isPresent()
-        && version.get().isOf(ports.settings().machine(), held.get().run());
+    if (held.isEmpty() || record.firmware().isEmpty()) {
+      return false;
+    }
+    String machine = ports.settings().machine();
+    FirmwareVersion version = record.firmware().get();
+    return version.isOf(machine, held.get().run())
+        ? !version.isFinal()
+        : record.isOf(machine, held.get().run()) && !version.since().isAfter(record.run().noted());
   }
 }

@@ -478,6 +478,8 @@ final class RunRecorder {
         }
         // The files may already be the empty ones that libvirt has made for the guest's next start.
         if (process.hasFirmware() && ports.processes().find(guest).isEmpty()) {
+          opened.ifPresent(LocalDefinitions.OpenFirmware::close);
+          opened = Optional.empty();
           return Optional.empty();
         }
         if (!next.leftOut().isEmpty()
@@ -507,7 +509,7 @@ final class RunRecorder {
         packing = Optional.of(next);
         return packing;
       } finally {
-        opened.ifPresent(LocalDefinitions.OpenFirmware::close);
+        opened.ifPresent(it -> heldFirmware.holdUnlessBusy(process.id(), it));
         pause.packed(begunAt, ports.nanos());
       }
     }

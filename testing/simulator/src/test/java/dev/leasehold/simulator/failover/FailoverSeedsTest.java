@@ -75,6 +75,16 @@ class FailoverSeedsTest {
   }
 
   @Test
+  void aFailedStartDoesNotReleaseTheLeaseOfAnEarlierBoot() {
+    assertThat(FailoverRun.play(2813, false).violation()).isEmpty();
+  }
+
+  @Test
+  void theFirmwareStateOfAGuestThatHasJustArrivedOutlivesAFailedWriteOfItsRecord() {
+    assertThat(FailoverRun.play(5521, false).violation()).isEmpty();
+  }
+
+  @Test
   void aSeedAlwaysPlaysTheSame() {
     assertThat(FailoverRun.play(FIRST, true)).isEqualTo(FailoverRun.play(FIRST, true));
   }

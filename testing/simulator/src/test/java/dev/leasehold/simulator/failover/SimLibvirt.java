@@ -544,10 +544,11 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
       daemon.tasks().sleep(START_DEADLINE);
       throw LibvirtException.unanswered("libvirt has not answered");
     }
+    int interventions = definition.guest().interventions();
     try {
       startForDaemon(definition, Vm.Start.RESTART);
     } catch (LibvirtException e) {
-      definition.guest().restartHasFailed();
+      definition.guest().restartHasFailed(interventions);
       throw e;
     }
   }

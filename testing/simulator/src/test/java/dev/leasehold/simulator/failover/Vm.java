@@ -10,6 +10,7 @@ import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestStore.Kept;
 import dev.leasehold.lease.HoldMode;
+import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.simulator.kernel.Scheduler;
 import java.lang.foreign.MemorySegment;
@@ -474,6 +475,9 @@ final class Vm {
     if (mayHaveLostEvidence || world.records().wasSetBack(uuid)) {
       doubts.addAll(Set.of(GuestReason.DISKS_USED, GuestReason.DISKS_CHANGING));
     }
+    if (stored().filter(it -> isSetBack(it.run().member())).isPresent()) {
+      doubts.add(GuestReason.OVERDUE);
+    }
     return world.hosts().stream()
         .flatMap(it -> it.daemon().stream())
         .flatMap(it -> it.controllers().scheduler().status().stream())
@@ -484,13 +488,27 @@ final class Vm {
                     && doubts.contains(it.decision().reason()));
   }
 
+  /**
+   * Whether a late write of {@code leasehold fenced} has replaced the last heartbeat of a host, so
+   * that nothing proves its death.
+   */
+  private boolean isSetBack(Member host) {
+    return world.hosts().stream()
+        .flatMap(it -> it.daemon().stream())
+        .flatMap(it -> it.controllers().scheduler().decidedBy().stream())
+        .flatMap(it -> it.hosts().all().keySet().stream())
+        .anyMatch(it -> it.hostId() == host.hostId() && it.generation() < host.generation());
+  }
+
   /** A migration or a start by hand has come so far that its failure counts as a stop. */
   void isTakenInHand() {
     intent = Intent.OPEN;
   }
 
   /** A failed start may have replaced the record, which its host must then put back. */
-  void restartHasFailed() {
+  void restartHasFailed(int interventionsBefore) {
+    // A restart that a person has overtaken takes versions of the leases that no record explains.
+    mayHaveLostEvidence |= interventions != interventionsBefore;
     hasFailedRestart = true;
   }
 
@@ -611,5 +629,10 @@ final class Vm {
   @Override
   public String toString() {
     return name;
+  }
+
+  /** Counts what people have done to the guest. */
+  int interventions() {
+    return interventions;
   }
 }
