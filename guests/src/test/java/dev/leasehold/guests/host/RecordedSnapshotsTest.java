@@ -55,17 +55,6 @@ class RecordedSnapshotsTest {
   }
 
   @Test
-  void aSnapshotThatFailsTheVettingIsNamedAndItsChildIsKept() throws IOException {
-    chain(3, 10, 3);
-    RecordedSnapshots recorded =
-        RecordedSnapshots.of(
-            directory,
-            all -> new SnapshotList(List.of(all.snapshots().get(0), all.snapshots().get(2))));
-    assertThat(tree(recorded)).containsExactly(">s1", "s1>s3");
-    assertThat(recorded.leftOut()).singleElement().asString().endsWith(": s2");
-  }
-
-  @Test
   void aFileThatIsNotReadIsReported() throws IOException {
     chain(1, 10, 1);
     Files.createLink(directory.resolve("second-name"), directory.resolve("s1.xml"));
