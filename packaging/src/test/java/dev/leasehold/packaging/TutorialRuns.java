@@ -150,13 +150,13 @@ class TutorialRuns {
     Process first = kvm1.begin(commands("in the background"), said);
     kvm1.until("pgrep -x sleep");
     String who = "leasehold who --no-wait --lease-dir /mnt/share/leases /mnt/share/disk";
-    kvm2.until(who + " | grep 'by sleep 600'"); // that is noted down a moment after the grant
+    kvm2.until(who + " | grep 'by sleep'"); // that is noted down a moment after the grant
     Tool.Result refused = kvm2.type(commands("on another host, exit code 75"));
     assertThat(refused.code()).as(refused.out()).isEqualTo(75);
     assertSays(refused.out(), commands("output"));
     String status = commands("not run, it looks at the host");
-    assertThat(kvm1.until(status)).contains("/mnt/share/disk", "sleep 600");
-    assertThat(kvm2.until(status)).contains("/mnt/share/disk", "sleep 600");
+    assertThat(kvm1.until(status)).contains("/mnt/share/disk", "sleep");
+    assertThat(kvm2.until(status)).contains("/mnt/share/disk", "sleep");
     kvm1.ok("pkill -INT -f '[M]ain run '"); // Ctrl-C
     first.waitFor();
     assertThat(kvm2.ok(blocks.get(next - 3).lines().getFirst())).contains("got it");

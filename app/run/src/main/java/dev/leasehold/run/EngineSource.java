@@ -39,7 +39,8 @@ record EngineSource(OwnEngine engine) implements LeaseSource {
     int unpublishedFire = WatchdogFire.outsideTheCluster();
     String path = LocalRuns.realPath(options.directory());
     RunEntry entry =
-        LocalRuns.HERE.enter(RunRecord.of(path, options.ioTimeout(), options.program(), List.of()));
+        LocalRuns.HERE.enter(
+            RunRecord.of(path, options.ioTimeout(), options.commandLine(), List.of()));
     int grace = ProcessLease.graceSeconds(options);
     OwnEngine engine =
         OwnEngine.start(

@@ -219,9 +219,14 @@ record RunOptions(
   }
 
   /**
-   * The program of the command. Its arguments may contain secrets, so no record or label has them.
+   * The program of the command. Its arguments may contain secrets, so they never leave this host.
    */
   String program() {
     return command.isEmpty() ? "" : command.getFirst();
+  }
+
+  /** The words of the command, joined by spaces and without quoting. */
+  String commandLine() {
+    return String.join(" ", command);
   }
 }

@@ -51,7 +51,7 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
     LocalHolders holders = new LocalHolders(options, terminal);
     List<Disk> disks = options.leasedDisks();
     if (directory.isDefault()) {
-      try (RunEntry entry = holders.enter(RunRecord.local(options.program(), disks))) {
+      try (RunEntry entry = holders.enter(RunRecord.local(options.commandLine(), disks))) {
         requireNoGuest(disks.stream().filter(it -> it.mode() == DiskMode.EXCLUSIVE).toList());
         return become(entry.lock());
       }
@@ -65,7 +65,7 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
               + " --lease-dir; that does not keep those guests off the disks.");
     }
     String path = LocalRuns.realPath(directory);
-    RunRecord own = RunRecord.of(path, options.ioTimeout(), options.program(), disks);
+    RunRecord own = RunRecord.of(path, options.ioTimeout(), options.commandLine(), disks);
     try (RunEntry entry = holders.enter(own)) {
       new Reaper(LocalRuns.HERE, directory, options.watchdogFire()).reap().forEach(this::remark);
       return withLeases(entry, isNew());

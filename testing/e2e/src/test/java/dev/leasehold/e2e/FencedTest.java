@@ -65,7 +65,7 @@ class FencedTest {
       String dir = box.leases().toString();
       Path disk = box.disk("a.img");
       Cli run = box.run("--disk", disk.toString(), "--", "sleep", "300");
-      box.pollUntil(text -> text.contains("sleep 300"), "status", "--lease-dir", dir);
+      box.pollUntil(text -> text.contains("sleep"), "status", "--lease-dir", dir);
       Cli refused =
           box.otherMachine("two")
               .start("fenced", HostName.current(), "--yes", "--lease-dir", dir)

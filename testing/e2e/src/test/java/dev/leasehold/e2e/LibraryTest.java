@@ -183,7 +183,7 @@ class LibraryTest {
                   "-c",
                   script)
               .awaitOut("started");
-      assertThat(user.ask("acquire job")).startsWith("busy: lease job is in shared use by sh -c ");
+      assertThat(user.ask("acquire job")).startsWith("busy: lease job is in shared use by sh ");
       user.must("share job");
       user.must("close job");
       run.input("end\n").expect(0);

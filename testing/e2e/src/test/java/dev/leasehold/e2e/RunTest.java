@@ -166,7 +166,7 @@ class RunTest {
       first.awaitOut("started");
       second.awaitOut("started");
       Cli alone = box.otherMachine("three").run(disk(disk, "--", "true")).expect(75);
-      assertThat(alone.err()).contains("disk " + disk + " is in shared use by sh -c echo started");
+      assertThat(alone.err()).contains("disk " + disk + " is in shared use by sh (pid");
       box.otherMachine("four").run("--disk", disk + ":ro", "--", "true").expect(0);
       assertThat(first.isAlive()).isTrue();
       assertThat(second.isAlive()).isTrue();
@@ -183,7 +183,7 @@ class RunTest {
           box.otherMachine("two")
               .run(with(new String[] {"--wait", "1m"}, disk(disk, "--", "echo", "at last")));
       second.awaitErr("waiting until");
-      assertThat(second.err()).contains("disk " + disk + " is in use by sh -c");
+      assertThat(second.err()).contains("disk " + disk + " is in use by sh (pid");
       first.input("go\n").expect(0);
       assertThat(second.expect(0).out()).isEqualTo("at last\n");
     }

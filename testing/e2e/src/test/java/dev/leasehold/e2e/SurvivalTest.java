@@ -171,7 +171,7 @@ class SurvivalTest {
 
       Cli refused = box.run("--disk", disk.toString(), "--", "true").expect(75);
       assertThat(refused.err())
-          .contains("disk " + disk + " is in use by sh -c")
+          .contains("disk " + disk + " is in use by sh ")
           .contains("(pid " + command + ") on this host");
 
       Processes.signal(command, "KILL");

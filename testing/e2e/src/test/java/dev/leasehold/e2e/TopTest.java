@@ -85,7 +85,7 @@ class TopTest {
           lines.stream()
               .flatMap(line -> list(object(JsonReader.read(line)).get("changes")).stream())
               .map(TopTest::object)
-              .filter(each -> String.valueOf(each.get("who")).contains("sleep 300"))
+              .filter(each -> String.valueOf(each.get("who")).contains("sleep"))
               .findFirst()
               .orElseThrow(() -> new AssertionError("nobody has a name: " + lines));
       assertThat(change).containsEntry("change", "taken").containsEntry("disk", disk.toString());

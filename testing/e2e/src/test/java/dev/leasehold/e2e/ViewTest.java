@@ -79,9 +79,9 @@ class ViewTest {
           .containsPattern(
               "1 +alive +[0-9]+ s ago +2 s +" + Pattern.quote(HOST) + " \\(here, pid " + here.pid())
           .containsPattern("2 +alive +[0-9]+ s ago +2 s +" + Pattern.quote(HOST) + "\n")
-          .containsPattern("exclusive +1 +[0-9]+ +" + CLOCK + " +" + a + " +sh -c echo started")
-          .containsPattern("shared +1 +[0-9]+ +" + CLOCK + " +" + b + " +sh -c echo started")
-          .containsPattern("shared +2 +[0-9]+ +" + CLOCK + " +" + b + " +sh -c echo started")
+          .containsPattern("exclusive +1 +[0-9]+ +" + CLOCK + " +" + a + " +sh\\b")
+          .containsPattern("shared +1 +[0-9]+ +" + CLOCK + " +" + b + " +sh\\b")
+          .containsPattern("shared +2 +[0-9]+ +" + CLOCK + " +" + b + " +sh\\b")
           .doesNotContain("c.img")
           .contains("leases: 3, of these free: 1");
       assertThat(box.start("status", "--all", "--lease-dir", dir).expect(0).out())
@@ -141,12 +141,12 @@ class ViewTest {
 
   private static void who(Sandbox box, Path a, Path b, Path c, String dir) throws Exception {
     assertThat(alive(1, box, "who", "--lease-dir", dir, "a.img").out())
-        .startsWith("disk " + a + " is in use by sh -c echo started; exec sleep 300 (pid ")
+        .startsWith("disk " + a + " is in use by sh (pid ")
         .contains(") on host " + HostName.current() + " (host id 1) since ")
         .contains("; the host is alive (last renewal ")
         .hasLineCount(1);
     assertThat(box.start("who", "--lease-dir", dir, b.toString()).expect(0).out())
-        .contains("disk " + b + " is in shared use by sh -c")
+        .contains("disk " + b + " is in shared use by sh ")
         .hasLineCount(2);
     assertThat(box.start("who", "--lease-dir", dir, c.toString()).expect(1).out())
         .isEqualTo("disk " + c + " is free\n");
@@ -156,12 +156,12 @@ class ViewTest {
         .contains("unused is free: nobody ever took a lease on it in " + dir);
     String file = dir + "/" + Disk.leaseName(a.toString());
     assertThat(box.start("who", "--no-wait", file).expect(0).out())
-        .startsWith("lease " + Disk.leaseName(a.toString()) + " is in use by sh -c");
+        .startsWith("lease " + Disk.leaseName(a.toString()) + " is in use by sh ");
     Map<String, Object> answer = json(box.start("who", "--json", "--lease-dir", dir, b.toString()));
     assertThat(answer.get("state")).isEqualTo("shared");
     assertThat(list(answer.get("holders")))
         .allMatch(holder -> holder.get("holds").equals(true))
-        .allMatch(holder -> holder.get("holder").equals("sh -c echo started; exec sleep 300"))
+        .allMatch(holder -> holder.get("holder").equals("sh"))
         .allMatch(holder -> holder.get("host_name").equals(HostName.current()))
         .extracting(holder -> holder.get("host_id"))
         .containsExactly(1L, 2L);

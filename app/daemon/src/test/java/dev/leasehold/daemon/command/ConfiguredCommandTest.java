@@ -35,6 +35,15 @@ class ConfiguredCommandTest {
     assertThat(run("printf %s \"$WORDS\"", 300)).isEqualTo(result(0, WORDS));
   }
 
+  @Test
+  void noProcessHasItsTextAmongItsArguments() throws Exception {
+    // The pattern does not match itself.
+    assertThat(
+            run(": token-4711; cat /proc/[0-9]*/cmdline 2>/dev/null | grep -ac 'token-471[1]'", 300)
+                .said())
+        .isEqualTo("0");
+  }
+
   private static ConfiguredCommand.Result result(int code, String said) {
     return new ConfiguredCommand.Result(Optional.of(code), said, false);
   }
