@@ -6,6 +6,7 @@ import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.BoundedCalls;
 import dev.leasehold.cluster.key.SealedSettings;
+import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.ondisk.Geometry;
@@ -128,6 +129,9 @@ final class SettingsFollower {
       String words =
           "the cluster's settings (%s) cannot be read, or cannot be kept on this host: %s; \"leasehold settings\" says more"
               .formatted(primary.records().describe(ClusterSettings.RECORD), Reason.of(e));
+      if (e instanceof DamagedRecordException && following.fault().isEmpty()) {
+        services.log().settingsRefused(words);
+      }
       following = new Following(wanted, copy, Optional.of(words));
     }
   }

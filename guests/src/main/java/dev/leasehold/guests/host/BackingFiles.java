@@ -4,7 +4,6 @@ package dev.leasehold.guests.host;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.cluster.naming.NetworkDisks;
-import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainDisk;
@@ -298,23 +297,6 @@ public final class BackingFiles {
         Objects.equals(path.getParent(), SymbolicLinks.pathOf(disk).getParent())
             && !path.startsWith("/dev")
             && !path.endsWith("..");
-    return isBesideDisk || isShared(image);
-  }
-
-  /**
-   * Whether a path leads to a file on shared storage. No ".." may leave that storage, and a path
-   * through /proc leads elsewhere for each process.
-   */
-  private static boolean isShared(String file) {
-    Path path = SymbolicLinks.pathOf(file);
-    for (Path part = path; part != null; part = part.getParent()) {
-      Path real = SymbolicLinks.withoutLinks(part.toString());
-      boolean mustBeShared = part.equals(path) || part.endsWith("..");
-      if (real.startsWith("/proc")
-          || (mustBeShared && Sharing.ofFile(real.toString()) != Sharing.SHARED)) {
-        return false;
-      }
-    }
-    return true;
+    return isBesideDisk || SymbolicLinks.isShared(image);
   }
 }

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.function.BiPredicate;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -117,13 +118,54 @@ public final class SymbolicLinks {
 
   /** Whether a file lies where no writer of shared storage reaches it. A device may be on a SAN. */
   static boolean isOnOwnDisk(String file, Path leases) {
-    Path real = withoutLinks(file);
+    Predicate<Path> isForeign =
+        place -> {
+          try {
+            return place.startsWith("/dev") || !isHostsOwn(place, leases);
+          } catch (IOException e) {
+            return true;
+          }
+        };
+    return endOf(file, isForeign).filter(isForeign.negate()).isPresent();
+  }
+
+  /** Whether a path leads onto shared storage, and stays there by its text. */
+  static boolean isShared(String file) {
+    Predicate<Path> isShare = place -> Sharing.ofFile(place.toString()) == Sharing.SHARED;
+    return endOf(file, isShare).filter(isShare).isPresent();
+  }
+
+  /**
+   * Follows a path to its file, or to its first foreign directory. Nothing below that directory is
+   * looked at, because a file server can show Leasehold a link that libvirt does not see.
+   *
+   * @return empty if ".." leaves that directory again, or if the path leads through /proc, which
+   *     differs for each process
+   */
+  private static Optional<Path> endOf(String file, Predicate<Path> isForeign) {
+    List<Path> rest = namesOf(pathOf(file));
+    Path reached = ROOT;
     try {
-      return real.isAbsolute()
-          && !real.startsWith("/dev")
-          && isHostsOwn(real.resolveSibling(".").normalize(), leases);
+      for (int followed = 0; !rest.isEmpty(); ) {
+        Path next = reached.resolve(rest.removeFirst()).normalize();
+        if (!file.startsWith("/") || next.startsWith("/proc") || followed > MOST_LINKS) {
+          return Optional.empty();
+        }
+        if (Files.isSymbolicLink(next)) {
+          Path target = Files.readSymbolicLink(next);
+          rest.addAll(0, namesOf(target));
+          reached = target.isAbsolute() ? ROOT : reached;
+          followed++;
+        } else if (isForeign.test(next)) {
+          Path below = rest.stream().reduce(Path.of(""), Path::resolve).normalize();
+          return Optional.of(next).filter(_ -> !below.startsWith(".."));
+        } else {
+          reached = next;
+        }
+      }
+      return Optional.of(reached);
     } catch (IOException e) {
-      return false;
+      return Optional.empty();
     }
   }
 

@@ -147,4 +147,9 @@ class SymbolicLinksTest {
     assertThat(SymbolicLinks.refusal(found, List.of(), elsewhere, OptionalInt.of(owner + 1)))
         .isEmpty();
   }
+
+  @Test
+  void aLinkOnTheShareDoesNotMakeAnImageTheHostsOwn() throws IOException {
+    assertThat(SymbolicLinks.isOnOwnDisk(link("base", "/etc/passwd").toString(), share)).isFalse();
+  }
 }
