@@ -120,6 +120,14 @@ public record RunningGuest(
     return writers(directory, files, _ -> true);
   }
 
+  /**
+   * Like {@link #allWriters(Path, Map)}, without the guests that are starting, to which libvirt may
+   * not have given their images yet.
+   */
+  public static List<RunningGuest> startedWriters(Path directory, Map<String, StatusFile> files) {
+    return writers(directory, files, it -> !it.isStarting());
+  }
+
   private static List<RunningGuest> writers(
       Path directory, Map<String, StatusFile> files, Predicate<DomainStatus> state) {
     List<RunningGuest> found = new ArrayList<>();

@@ -47,7 +47,8 @@ final class ImageAlarms {
    */
   ImageAlarms(Path directory, EventLog events) {
     Map<String, StatusFile> files = new HashMap<>();
-    this.guests = new DirectoryScan<>(directory, () -> RunningGuest.allWriters(directory, files));
+    this.guests =
+        new DirectoryScan<>(directory, () -> RunningGuest.startedWriters(directory, files));
     this.events = events;
   }
 
