@@ -154,7 +154,7 @@ class SiteRecoveryTest {
     kvm1.ok("cp -a /mnt/share/snapshot/. /srv/nas");
 
     assertThat(kvm1.type(SETUP).out()).contains("was rolled back", "is not confirmed");
-    assertThat(kvm1.type(SETUP + " --recover").out()).contains("This host is recovered");
+    assertThat(kvm1.ok(SETUP + " --recover")).contains("This host is recovered");
     assertThat(kvm1.type("virsh start web").out()).contains("waits for kvm2");
     assertThat(kvm2.type(SETUP + " --recover").out()).contains("This host is recovered");
 

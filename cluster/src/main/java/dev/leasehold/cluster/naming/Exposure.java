@@ -153,7 +153,7 @@ final class Exposure {
         .anyMatch(it -> Files.exists(it.resolve(".glusterfs"), LinkOption.NOFOLLOW_LINKS));
   }
 
-  private Optional<String> exportList(Path real) {
+  Optional<String> exportList(Path real) {
     List<Path> aliases = aliasesOf(real);
     return EXPORT_LISTS.stream()
         .filter(

@@ -155,4 +155,14 @@ public record LocalDisks(String host, List<String> directories, DiskFacts facts)
     return !directories.isEmpty()
         && (path.startsWith("/") ? isOnLocalFileSystem(path) : isLocal(path));
   }
+
+  /** Whether this host's own file server exports a path. */
+  public static boolean isExported(String path) {
+    Exposure exposure = new Exposure(new DiskFacts(Path.of("/")));
+    return exposure
+        .resolve(path)
+        .filter(it -> !it.startsWith("/dev"))
+        .flatMap(exposure::exportList)
+        .isPresent();
+  }
 }

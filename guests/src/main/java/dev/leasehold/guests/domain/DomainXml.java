@@ -321,23 +321,6 @@ public final class DomainXml {
   }
 
   /**
-   * The paths of the images whose owner libvirt must not change.
-   *
-   * @param guests libvirt's directory of guests; volumes are looked up in the pools beside it
-   */
-  public Set<String> imagesWithoutRelabel(Path guests) {
-    return images(
-        guests,
-        image ->
-            image
-                .all("source", "seclabel")
-                .anyMatch(
-                    it ->
-                        it.attribute("model").equals("dac")
-                            && it.attribute("relabel").equals("no")));
-  }
-
-  /**
    * The paths of the external data files that this definition names.
    *
    * @param guests libvirt's directory of guests; volumes are looked up in the pools beside it

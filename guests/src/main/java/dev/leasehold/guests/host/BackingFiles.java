@@ -23,7 +23,6 @@ import java.nio.file.InvalidPathException;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -122,14 +121,11 @@ public final class BackingFiles {
     if (doubted.isEmpty()) {
       return Optional.empty();
     }
-    Set<String> known = new HashSet<>(starting.imagesWithoutRelabel(ConfigFiles.RUNNING_GUESTS));
-    for (DomainXml definition : trusted) {
-      Set<String> neverGiven = definition.imagesWithoutRelabel(ConfigFiles.RUNNING_GUESTS);
-      disksOf(definition)
-          .flatMap(disk -> Stream.concat(Stream.of(disk.path()), disk.below().stream()))
-          .filter(image -> !neverGiven.contains(image))
-          .forEach(known::add);
-    }
+    Set<String> known =
+        trusted.stream()
+            .flatMap(BackingFiles::disksOf)
+            .flatMap(disk -> Stream.concat(Stream.of(disk.path()), disk.below().stream()))
+            .collect(Collectors.toSet());
     Set<String> indirect = starting.indirectBackingImages(ConfigFiles.RUNNING_GUESTS);
     trusted.forEach(it -> indirect.removeAll(it.indirectBackingImages(ConfigFiles.RUNNING_GUESTS)));
     Set<String> recordedDisks =

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.host;
 
+import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.LibvirtFiles;
@@ -131,7 +132,10 @@ public final class SymbolicLinks {
 
   /** Whether a path leads onto shared storage, and stays there by its text. */
   static boolean isShared(String file) {
-    Predicate<Path> isShare = place -> Sharing.ofFile(place.toString()) == Sharing.SHARED;
+    Predicate<Path> isShare =
+        place ->
+            Sharing.ofFile(place.toString()) == Sharing.SHARED
+                || LocalDisks.isExported(place.toString());
     return endOf(file, isShare).filter(isShare).isPresent();
   }
 

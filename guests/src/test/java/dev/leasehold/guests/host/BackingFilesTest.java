@@ -68,11 +68,11 @@ class BackingFilesTest {
   }
 
   @Test
-  void aRecordedFileThatLibvirtHasNeverGivenAwayIsNotGivenAwayAtBoot() {
+  void aFileIsRefusedEvenIfLibvirtLeavesItsOwnerAlone() {
     String untouched =
         on("/etc/passwd")
             .replace("passwd'/>", "passwd'><seclabel model='dac' relabel='no'/></source>");
-    assertThat(atBoot(on("/etc/passwd"), untouched)).isPresent();
+    assertThat(atBoot(untouched, "")).isPresent();
     assertThat(atBoot(untouched, untouched)).isEmpty();
   }
 

@@ -71,6 +71,8 @@ final class RecoveryPart {
   /** What this host remembers of its store, which may have had another path. */
   private final KnownStore known;
 
+  private Optional<List<String>> stillAwaited = Optional.empty();
+
   RecoveryPart(
       SetupHost machine,
       ConfigFiles files,
@@ -105,7 +107,9 @@ final class RecoveryPart {
               ? Optional.empty()
               : Recovery.of(store, identity).filter(this::concernsThisHost);
       Optional<String> cause =
-          begun.isPresent() ? Optional.of("is being recovered") : cause(found, isDaemonWell);
+          begun.isPresent()
+              ? Optional.of("was replaced or restored, and its recovery has begun")
+              : cause(found, isDaemonWell);
       if (cause.isEmpty()) {
         return true;
       }
@@ -132,6 +136,11 @@ final class RecoveryPart {
               .formatted(store.path(), Reason.of(e)),
           e);
     }
+  }
+
+  /** The hosts that have yet to rejoin; empty unless {@link #run} has recovered this host. */
+  Optional<List<String>> stillAwaited() {
+    return stillAwaited;
   }
 
   /** A path that differs from the former one may be mistyped. */
@@ -247,7 +256,7 @@ final class RecoveryPart {
         guests.acceptFiles(examined);
       }
       recovery.rejoin(machine.system(), store);
-      Recovery _ = recovery.without(done, store);
+      stillAwaited = Optional.of(recovery.without(done, store).awaited());
     } finally {
       terminal.endProgress();
       boolean _ = machine.programs().succeeds("systemctl", "restart", "leasehold.service");
@@ -342,7 +351,7 @@ final class RecoveryPart {
     String start =
         guest.record().filter(GuestRecord::wantsFailover).map(_ -> "; HA starts it").orElse("");
     return switch (guest.treatment(id)) {
-      case KEEP -> "belongs to host " + host + start;
+      case KEEP -> "was last on host " + host + ", and needs no change here" + start;
       case RESTORE -> "gets the definition and the firmware state of its restored record" + start;
       case GIVE_BACK -> "is undefined here, because its record has it on host " + host + start;
       case LOCAL -> "is a local guest by now, and stays as it is";

@@ -12,6 +12,7 @@ import dev.leasehold.console.Command;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.area.LockspaceAreaReader;
 import dev.leasehold.console.args.Arguments;
@@ -117,13 +118,13 @@ public final class SetupCommand implements Command {
 
     SetupHost machine = machine(config.hostName().orElseGet(HostName::current), daemonUser());
     Settling settling = new Settling(machine, leases, terminal);
-    if (!new RecoveryPart(machine, files, store, arguments, terminal)
-        .run(choices, settling.isUnhindered())) {
+    RecoveryPart recovery = new RecoveryPart(machine, files, store, arguments, terminal);
+    if (!recovery.run(choices, settling.isUnhindered())) {
       return ExitCode.NO.number();
     }
     LibvirtPart.requireTogether(config, Path.of(leases.path()), terminal);
     List<String> proposed =
-        machine.usesPlugin()
+        machine.usesPlugin() || recovery.stillAwaited().isPresent()
             ? List.of()
             : LocalDirectoriesCheck.proposals(host, config, store.path());
     boolean asks = choices.isAttended() && !arguments.flag("dry-run");
@@ -152,7 +153,7 @@ public final class SetupCommand implements Command {
       LocalPart.addTo(plan, site, local, proposed);
       new LibvirtPart(programs).addTo(plan, site, host, leases);
       noteStorage(plan, site, choices, host);
-      terminal.print(plan.text());
+      terminal.print(plan.isEmpty() && recovery.stillAwaited().isPresent() ? "" : plan.text());
       if (arguments.flag("dry-run")) {
         Settling.printToDo(plan.toDo(), terminal);
         return plan.exitCode((plan.isEmpty() ? ExitCode.OK : ExitCode.NO).number());
@@ -163,7 +164,7 @@ public final class SetupCommand implements Command {
       plan.carryOut(terminal, settling::awaitJoin);
       if (!plan.isAbandoned()) {
         terminal.print(plan.isEmpty() ? "" : "Done.\n");
-        return settling.finish(plan);
+        return finish(plan, settling, recovery.stillAwaited().orElse(List.of()), terminal);
       }
       terminal.print("Another host has just created the cluster, so this host joins it.\n");
       site = settling.awaitFounder(site);
@@ -187,6 +188,19 @@ public final class SetupCommand implements Command {
       plan.step("", _ -> site.endFounding());
     }
     return plan;
+  }
+
+  /** No host can join while a recovery awaits one, so that is no failure of this setup. */
+  private static int finish(Plan plan, Settling settling, List<String> awaited, Terminal terminal)
+      throws Failure {
+    if (awaited.isEmpty()) {
+      return settling.finish(plan);
+    }
+    terminal.print(
+        "The recovery waits for %s. Run this command there next. For a host whose power is off, run it here with: --off HOST\n"
+            .formatted(Printable.line(String.join(", ", awaited))));
+    Settling.printToDo(plan.toDo(), terminal);
+    return plan.exitCode(ExitCode.OK.number());
   }
 
   private static void noteStorage(Plan plan, Site site, Choices choices, Surroundings host) {
