@@ -293,6 +293,8 @@ public final class BackingFiles {
         Objects.equals(path.getParent(), SymbolicLinks.pathOf(disk).getParent())
             && !path.startsWith("/dev")
             && !path.endsWith("..");
-    return isBesideDisk || SymbolicLinks.isShared(image);
+    return isBesideDisk
+        || SymbolicLinks.isShared(image)
+        || SymbolicLinks.areInOneExport(image, disk);
   }
 }

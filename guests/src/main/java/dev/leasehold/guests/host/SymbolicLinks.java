@@ -132,11 +132,18 @@ public final class SymbolicLinks {
 
   /** Whether a path leads onto shared storage, and stays there by its text. */
   static boolean isShared(String file) {
-    Predicate<Path> isShare =
-        place ->
-            Sharing.ofFile(place.toString()) == Sharing.SHARED
-                || LocalDisks.isExported(place.toString());
+    Predicate<Path> isShare = place -> Sharing.ofFile(place.toString()) == Sharing.SHARED;
     return endOf(file, isShare).filter(isShare).isPresent();
+  }
+
+  /**
+   * Whether two files lie in one directory that this host exports. An export of the whole host, as
+   * for a backup, does not count.
+   */
+  static boolean areInOneExport(String file, String other) {
+    Predicate<Path> isExport = place -> LocalDisks.isExported(place.toString());
+    Optional<Path> export = endOf(file, isExport).filter(isExport);
+    return export.isPresent() && export.equals(endOf(other, isExport)) && !isExport.test(ROOT);
   }
 
   /**
