@@ -4,14 +4,12 @@ package dev.leasehold.guests.domain;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.linux.OpenDirectory.DirectoryEntry;
-import dev.leasehold.linux.PathWalk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
-import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -20,7 +18,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.function.LongPredicate;
 import java.util.function.Predicate;
 
@@ -223,23 +220,5 @@ public final class LibvirtFiles {
   /** The directory of storage pools that belongs to a directory of guests. */
   static Path poolsBeside(Path guests) {
     return guests.resolveSibling("storage");
-  }
-
-  /**
-   * Returns QEMU's user if he owns one of libvirt's directories; empty if it is missing, or belongs
-   * to root or to this process's user.
-   */
-  public static OptionalInt qemuUser(Path directory) {
-    try {
-      int owner = (int) Files.getAttribute(directory, "unix:uid");
-      return PathWalk.isRootOrSelf(owner) ? OptionalInt.empty() : OptionalInt.of(owner);
-    } catch (IOException e) {
-      return OptionalInt.empty();
-    }
-  }
-
-  /** Returns the user as whom QEMU runs on this host, unless that is root. */
-  public static OptionalInt qemuUser() {
-    return qemuUser(Path.of("/var/lib/libvirt/qemu"));
   }
 }

@@ -9,7 +9,6 @@ import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.DomainDisk;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.DomainXml;
-import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.guests.domain.TrustedDefinitions.Vetted;
 import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.linux.Target;
@@ -267,7 +266,7 @@ public final class BackingFiles {
     try (OpenDirectory directory = OpenDirectory.open(image.resolveSibling("."))) {
       String name = String.valueOf(image.getFileName());
       // A file server that squashes root lets only QEMU's user read the image.
-      OptionalInt user = LibvirtFiles.qemuUser();
+      OptionalInt user = QemuUid.ofThisHost();
       return user.isPresent() ? directory.readAlsoAs(name, user.getAsInt()) : directory.read(name);
     }
   }

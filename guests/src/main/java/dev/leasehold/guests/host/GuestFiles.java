@@ -295,13 +295,13 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
             recorded.xml(GuestArchive.RUNNING).flatMap(DomainXml::parse));
     // libvirt 9.0 keeps the directory of status files for root, but not that of the snapshots.
     Vetted running =
-        LibvirtFiles.qemuUser(ConfigFiles.RUNNING_GUESTS).isPresent()
+        QemuUid.owning(ConfigFiles.RUNNING_GUESTS).isPresent()
             ? trusted.vet(runningXml())
             : new Vetted(runningXml(), Optional.empty());
     RecordedSnapshots snapshots =
         RecordedSnapshots.of(
             SnapshotList.directoryOf(name),
-            listed -> LibvirtFiles.qemuUser().isEmpty() ? listed : trusted.vet(listed));
+            listed -> QemuUid.ofThisHost().isEmpty() ? listed : trusted.vet(listed));
     String xml = running.xml().indentedText();
     Map<String, byte[]> parts = new HashMap<>();
     parts.put(GuestArchive.RUNNING, xml.getBytes(StandardCharsets.UTF_8));

@@ -10,7 +10,6 @@ import dev.leasehold.guests.control.GuestProcess;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.DomainXml;
 import dev.leasehold.guests.domain.Hardware;
-import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.guests.leases.Guest;
 import dev.leasehold.guests.record.Definition;
 import dev.leasehold.guests.record.DiskIdentity;
@@ -220,8 +219,7 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
                 history.linksAtStart().orElse(List.of()).stream(),
                 recorded.stream().filter(_ -> history.isSameProcess()))
             .toList();
-    return SymbolicLinks.ofRunning(
-        files.domain(), known, leaseDirectory(), LibvirtFiles.qemuUser());
+    return SymbolicLinks.ofRunning(files.domain(), known, leaseDirectory(), QemuUid.ofThisHost());
   }
 
   @Override
@@ -241,7 +239,7 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
     List<PathLinks> recorded = last.map(it -> it.guest().paths()).orElse(List.of());
     Optional<String> refusal =
         isUnattended
-            ? SymbolicLinks.refusal(found, recorded, leaseDirectory(), LibvirtFiles.qemuUser())
+            ? SymbolicLinks.refusal(found, recorded, leaseDirectory(), QemuUid.ofThisHost())
             : Optional.empty();
     if (refusal.isPresent()) {
       throw LeaseFailure.unavailable(refusal.get());

@@ -4,7 +4,6 @@ package dev.leasehold.guests.host;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.guests.domain.Domain;
-import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.guests.record.PathLinks;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -71,7 +70,7 @@ public final class SymbolicLinks {
    * their maker nothing of this host.
    */
   public static Optional<String> refusal(Domain domain, List<PathLinks> recorded, Path leases) {
-    return refusal(of(domain, List.of(), leases), recorded, leases, LibvirtFiles.qemuUser());
+    return refusal(of(domain, List.of(), leases), recorded, leases, QemuUid.ofThisHost());
   }
 
   static Optional<String> refusal(

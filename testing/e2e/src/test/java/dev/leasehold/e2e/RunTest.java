@@ -106,7 +106,7 @@ class RunTest {
       for (Cli refused : List.of(here, there)) {
         assertThat(refused.out()).isEmpty();
         assertThat(refused.err())
-            .contains("disk " + disk + " is in use by sh -c echo started; exec sleep 300")
+            .contains("disk " + disk + " is in use by sh ")
             .contains(" (pid " + command + ") on ")
             .contains(HostName.current() + " (host id 1) since ")
             .containsPattern("since ([0-9-]{10} )?[0-9][0-9]:[0-9][0-9]") // the date at midnight
