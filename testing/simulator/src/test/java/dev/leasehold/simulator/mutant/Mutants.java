@@ -494,7 +494,7 @@ final class Mutants {
             .with(COMPARE_AND_WRITE)
             .causing("two-holders"),
         Mutant.of("the loss of one store stops the guests of all")
-            .from(6)
+            .from(65)
             .patch(
                 "engine",
                 "resource.ResourceTable",
