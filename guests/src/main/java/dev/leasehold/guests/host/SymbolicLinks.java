@@ -135,14 +135,16 @@ public final class SymbolicLinks {
     return endOf(file, isShare).filter(isShare).isPresent();
   }
 
-  /**
-   * Whether two files lie in one directory that this host exports. An export of the whole host, as
-   * for a backup, does not count.
-   */
+  /** Whether two files lie in one directory that this host exports. */
   static boolean areInOneExport(String file, String other) {
-    Predicate<Path> isExport = place -> LocalDisks.isExported(place.toString());
-    Optional<Path> export = endOf(file, isExport).filter(isExport);
-    return export.isPresent() && export.equals(endOf(other, isExport)) && !isExport.test(ROOT);
+    Optional<Path> export =
+        endOf(file, SymbolicLinks::isExported).filter(SymbolicLinks::isExported);
+    return export.isPresent() && export.equals(endOf(other, SymbolicLinks::isExported));
+  }
+
+  /** An export of the whole host, as for a backup, does not count. */
+  private static boolean isExported(Path place) {
+    return LocalDisks.isExported(place.toString()) && !LocalDisks.isExported("/");
   }
 
   /**
@@ -254,7 +256,8 @@ public final class SymbolicLinks {
   private static boolean isHostsOwn(Path directory, Path leases) throws IOException {
     return Stream.of("/dev", "/proc", "/sys").anyMatch(directory::startsWith)
         || (Sharing.ofFile(directory.toString()) == Sharing.LOCAL
-            && (isOfTheSystem(directory) || !isSameFileSystem(directory, leases)));
+            && (isOfTheSystem(directory)
+                || (!isSameFileSystem(directory, leases) && !isExported(directory))));
   }
 
   /**
