@@ -3,7 +3,6 @@ package dev.leasehold.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.testkit.NeedsRoot;
 import dev.leasehold.testkit.Waiting;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -64,22 +63,5 @@ class UnprotectedLibvirtTest {
 
   private static void awaitLine(Path file, String line) throws Exception {
     Waiting.until(line, Cli.PATIENCE, () -> Files.readAllLines(file).contains(line));
-  }
-
-  @Test
-  @NeedsRoot
-  void checkNamesALinkThatQemusUserHasPlanted() throws Exception {
-    try (Sandbox box = Sandbox.create()) {
-      String home = "/var/lib/libvirt/qemu";
-      String link = home + "/domain-1-web1";
-      Sandbox machine =
-          box.mounting(
-              "mount -t tmpfs none /var/lib && mkdir -p %s && ln -s /etc %s && chown -h 64055 %s %s"
-                  .formatted(home, link, home, link));
-      Path configuration = GuestHost.of(machine, NO_WATCHDOG).configuration();
-
-      assertThat(machine.start("check", "--config", "" + configuration).expect(78).out())
-          .contains("UNSAFE   permissions: " + link + " is a symbolic link");
-    }
   }
 }

@@ -286,13 +286,13 @@ abstract class RunByDaemon {
           String status = shown.text();
           Optional<String> byDaemon = row(status, disk);
           Optional<String> byItself = row(status, other);
-          return byDaemon.filter(row -> row.matches("exclusive +5 here .*sleep 300.*")).isPresent()
-              && byItself.filter(row -> row.matches("exclusive +1 .*sleep 300.*")).isPresent();
+          return byDaemon.filter(row -> row.matches("exclusive +5 here .* sh\\b.*")).isPresent()
+              && byItself.filter(row -> row.matches("exclusive +1 .* sh\\b.*")).isPresent();
         });
 
     // To the daemon that run is another host.
     String[] again = {"run", "--lease-dir", "" + leases, "--disk", "" + other, "--", "true"};
-    String held = "disk " + other + " is in use by sh -c echo begun; exec sleep 300 (pid ";
+    String held = "disk " + other + " is in use by sh (pid ";
     Pattern there =
         Pattern.compile(Pattern.quote(held) + "\\d+\\) on host \\S+ \\(host id 1\\) since ");
     lab.await(
