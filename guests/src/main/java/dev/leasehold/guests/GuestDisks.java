@@ -126,8 +126,7 @@ public final class GuestDisks {
             disk ->
                 Stream.of(
                     domain.media().contains(disk.path()) ? List.<String>of() : List.of(disk.path()),
-                    disk.dataFiles(),
-                    disk.backing()))
+                    disk.below()))
         .flatMap(List::stream)
         .distinct()
         .toList();

@@ -38,6 +38,11 @@ public record RunningGuest(
     unidentified = List.copyOf(unidentified);
   }
 
+  /** Whether all disks of this guest and all their backing files are local. */
+  public boolean hasOnlyLocalImages(LocalDisks local) {
+    return Stream.concat(disks.stream(), backing.stream()).allMatch(local::isLocal);
+  }
+
   /** Returns this guest without its local disks, which need no leases. */
   public RunningGuest withoutLocalDisks(LocalDisks local) {
     return new RunningGuest(

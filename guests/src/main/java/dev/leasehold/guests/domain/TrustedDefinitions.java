@@ -86,28 +86,7 @@ public final class TrustedDefinitions {
   }
 
   private XmlElement vet(XmlElement claimed) {
-    XmlElement source =
-        isAllowed(claimed)
-            ? claimed
-            : trusted.stream().findFirst().orElse(claimed.without(_ -> true));
-    XmlElement vetted =
-        source.equals(claimed)
-            ? claimed
-            : claimed
-                .withChildren(
-                    Stream.concat(
-                        claimed.without(TrustedDefinitions::isRootsSetting).children().stream(),
-                        source.children().stream().filter(TrustedDefinitions::isRootsSetting)))
-                .changing(
-                    "devices",
-                    devices ->
-                        devices.withChildren(
-                            Stream.concat(
-                                source.all("devices", "emulator"),
-                                devices
-                                    .without(it -> it.name().equals("emulator"))
-                                    .children()
-                                    .stream())));
+    XmlElement vetted = isAllowed(claimed) ? claimed : withRootsParts(claimed);
     // A prefix such as "qemu:" must mean what it means in the trusted definitions.
     Map<String, String> attributes = new LinkedHashMap<>(Map.of("type", claimed.attribute("type")));
     trusted.stream()
@@ -115,6 +94,26 @@ public final class TrustedDefinitions {
         .filter(it -> it.getKey().startsWith("xmlns:"))
         .forEach(it -> attributes.putIfAbsent(it.getKey(), it.getValue()));
     return new XmlElement(vetted.name(), attributes, "", vetted.children());
+  }
+
+  /**
+   * Gives a definition the emulator, the labels and QEMU's arguments of the first trusted
+   * definition, or none if there is no such definition.
+   */
+  private XmlElement withRootsParts(XmlElement claimed) {
+    XmlElement source = trusted.stream().findFirst().orElse(claimed.without(_ -> true));
+    return claimed
+        .withChildren(
+            Stream.concat(
+                claimed.without(TrustedDefinitions::isRootsSetting).children().stream(),
+                source.children().stream().filter(TrustedDefinitions::isRootsSetting)))
+        .changing(
+            "devices",
+            devices ->
+                devices.withChildren(
+                    Stream.concat(
+                        source.all("devices", "emulator"),
+                        devices.without(it -> it.name().equals("emulator")).children().stream())));
   }
 
   /** All parts must match, because a label that is missing makes QEMU run as another user. */

@@ -180,8 +180,8 @@ public final class BackingFiles {
    * name is the empty string unless the header has exactly one, in printable ASCII.
    */
   private static Optional<String> dataFileOf(String image) {
-    try (FileChannel file = open(SymbolicLinks.withoutLinks(image))) {
-      ByteBuffer header = ByteBuffer.wrap(Channels.newInputStream(file).readNBytes(HEADER_BYTES));
+    try {
+      ByteBuffer header = headerOf(image);
       boolean hasDataFile =
           header.limit() >= FEATURES + Long.BYTES
               && header.getInt(VERSION) >= 3
@@ -233,8 +233,8 @@ public final class BackingFiles {
   }
 
   private static Optional<String> backingOf(String image) {
-    try (FileChannel file = open(SymbolicLinks.withoutLinks(image))) {
-      ByteBuffer header = ByteBuffer.wrap(Channels.newInputStream(file).readNBytes(HEADER_BYTES));
+    try {
+      ByteBuffer header = headerOf(image);
       if (header.getInt(0) != MAGIC || header.getLong(BACKING_NAME) == 0) {
         return Optional.empty();
       }
@@ -256,6 +256,12 @@ public final class BackingFiles {
       return path.startsWith("/dev") && Target.of(path) instanceof Target.Block;
     } catch (IOException e) {
       return false;
+    }
+  }
+
+  private static ByteBuffer headerOf(String image) throws IOException {
+    try (FileChannel file = open(SymbolicLinks.withoutLinks(image))) {
+      return ByteBuffer.wrap(Channels.newInputStream(file).readNBytes(HEADER_BYTES));
     }
   }
 

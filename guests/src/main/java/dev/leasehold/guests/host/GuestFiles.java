@@ -353,13 +353,12 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
    */
   public Optional<String> unknownBackingFile(GuestArchive recorded, Path leases)
       throws IOException {
+    Optional<byte[]> lastRun = recorded.xml(GuestArchive.RUNNING);
     return BackingFiles.refusal(
         runningXml(),
         persistent().flatMap(it -> it.xml),
-        recorded.xml(GuestArchive.RUNNING).flatMap(DomainXml::parse),
-        recorded.xml(GuestArchive.RUNNING).isPresent()
-            ? _ -> true
-            : image -> !SymbolicLinks.isOnOwnDisk(image, leases));
+        lastRun.flatMap(DomainXml::parse),
+        image -> lastRun.isPresent() || !SymbolicLinks.isOnOwnDisk(image, leases));
   }
 
   /** Fails for a status file whose examination would hold up the records of the other guests. */

@@ -236,19 +236,18 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
   public List<PathLinks> links(boolean isUnattended, Optional<GuestRecord> last)
       throws LeaseFailure {
     List<PathLinks> found = SymbolicLinks.of(files.domain(), List.of(), leaseDirectory());
+    if (!isUnattended) {
+      return found;
+    }
     List<PathLinks> recorded = last.map(it -> it.guest().paths()).orElse(List.of());
     Optional<String> refusal =
-        isUnattended
-            ? SymbolicLinks.refusal(found, recorded, leaseDirectory(), QemuUid.ofThisHost())
-            : Optional.empty();
+        SymbolicLinks.refusal(found, recorded, leaseDirectory(), QemuUid.ofThisHost());
     if (refusal.isPresent()) {
       throw LeaseFailure.unavailable(refusal.get());
     }
-    // A recorded link may be missing on this host, and still be right on the guest's former one.
-    return isUnattended
-        ? SymbolicLinks.onlyKnown(
-            files.domain(), Stream.concat(recorded.stream(), found.stream()).toList())
-        : found;
+    // A recorded link may be missing on this host, and still be right on the guest's former host.
+    return SymbolicLinks.onlyKnown(
+        files.domain(), Stream.concat(recorded.stream(), found.stream()).toList());
   }
 
   @Override

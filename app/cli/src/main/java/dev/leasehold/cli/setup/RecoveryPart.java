@@ -277,10 +277,7 @@ final class RecoveryPart {
   private void requireNoGuest() throws Failure {
     HolderNames running = new HolderNames();
     RunningGuest.allWriters(ConfigFiles.RUNNING_GUESTS).stream()
-        .filter(
-            it ->
-                !Stream.concat(it.disks().stream(), it.backing().stream())
-                    .allMatch(files.config().localDisks()::isLocal))
+        .filter(it -> !it.hasOnlyLocalImages(files.config().localDisks()))
         .forEach(it -> running.addGuest(it.name()));
     if (!running.isEmpty()) {
       throw new Failure(

@@ -52,7 +52,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.BooleanSupplier;
-import java.util.stream.Stream;
 
 /**
  * Rebuilds the previous daemon's journal if it is missing or unreadable. Guests of that daemon may
@@ -302,8 +301,7 @@ public final class LostJournal {
    */
   private void knowGuests() {
     for (RunningGuest guest : RunningGuest.allWriters(DiskLeases.World.GUESTS)) {
-      if (Stream.concat(guest.disks().stream(), guest.backing().stream())
-          .allMatch(LastStart.localDisks()::isLocal)) {
+      if (guest.hasOnlyLocalImages(LastStart.localDisks())) {
         continue;
       }
       Optional<Processes.Handle> found = processes.find(guest.pid());
