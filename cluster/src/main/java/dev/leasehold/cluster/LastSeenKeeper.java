@@ -32,7 +32,7 @@ final class LastSeenKeeper {
     this.written = LastSeen.read(services.host(), store);
   }
 
-  /** Takes what a member has just seen. */
+  /** Notes the renewals and the names of the hosts that this host has just read in the store. */
   synchronized void see(LockspaceView own, List<HostView> hosts, List<String> names) {
     LastSeen.Renewal mine =
         new LastSeen.Renewal(new Member(own.spec().hostId(), own.generation()), own.lastSuccess());
@@ -68,8 +68,8 @@ final class LastSeenKeeper {
   }
 
   /**
-   * Writes the newest renewals, because this host's record has changed under its eyes. That was no
-   * power cut.
+   * Saves the newest renewals without the usual delay, because the running daemon has found its
+   * delta lease overwritten.
    */
   synchronized void wasOverwritten() {
     latest.ifPresent(this::write);

@@ -21,8 +21,10 @@ public record LeaseVersion(Member owner, long lver, boolean free) {
       return Optional.empty();
     }
     Member owner = new Member(record.ownerId(), record.ownerGeneration());
-    // A failed acquisition frees the record that an earlier generation of its host has left behind.
-    // That is no release by the owner.
+    // If a host has died with a lease, and fails to acquire it again in a later generation, its
+    // cleanup marks the old leader record as free.
+    // That must not count as a release, or the lost guest would seem to have been stopped on
+    // purpose.
     boolean isTidiedAway =
         record.writeId() == record.ownerId() && record.writeGeneration() > record.ownerGeneration();
     return Optional.of(new LeaseVersion(owner, record.lver(), record.isFree() && !isTidiedAway));

@@ -138,7 +138,8 @@ final class SettingsFollower {
 
   /**
    * Restores the settings of a store that was recreated, or restored from an old backup. A host
-   * that lacks the key leaves that to the others, if there is any sign of them.
+   * without the cluster key restores nothing if its copy was sealed or its last round had a fault,
+   * because other hosts may have the key.
    */
   private void restoreIfLost(StoreSet stores, SealedSettings sealed, ClusterSettings copy)
       throws IOException, LeaseFailure {

@@ -98,8 +98,8 @@ record RunSession(RunOptions options, Terminal terminal, OtherWriters guests) {
   }
 
   /**
-   * A local guest has no leases. It looks for those of runs, so a run looks for it only once it has
-   * its leases.
+   * Fails if a local guest, which has no leases, uses a disk of this run. Call this after the run
+   * has got its leases: a guest that starts later sees those leases, and is refused.
    */
   private void requireNoLocalGuest() throws Failure {
     List<Disk> local =

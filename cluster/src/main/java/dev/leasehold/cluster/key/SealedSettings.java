@@ -86,7 +86,8 @@ public record SealedSettings(Records primary, Optional<ClusterKey> key) {
   }
 
   /**
-   * Only root may switch HA on, and a host without the key cannot tell who has written the record.
+   * Accepts all settings but a value that switches HA on. Only root may set that value, and a host
+   * without the key cannot tell who has written the record.
    */
   private static Accepted withoutKey(ClusterSettings found, ClusterSettings copy) {
     if (found.switchesHaOn() && !found.restartGuests().equals(copy.restartGuests())) {
@@ -145,7 +146,10 @@ public record SealedSettings(Records primary, Optional<ClusterKey> key) {
         && key.messageTags().areAuthentic(sealedPart(record), HexFormat.of().parseHex(seal));
   }
 
-  /** The seal also covers fields that only a later version knows. */
+  /**
+   * Returns the bytes that the seal covers: all other fields, also those that only a later version
+   * knows.
+   */
   private static byte[] sealedPart(Fields record) {
     Fields rest = new Fields();
     record.keys().stream()

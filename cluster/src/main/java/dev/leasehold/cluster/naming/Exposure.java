@@ -188,7 +188,7 @@ final class Exposure {
         lines.addAll(ProcFile.lines(file));
       }
     } catch (IOException | UncheckedIOException e) {
-      // That file server is not installed.
+      // This list of exports is missing or unreadable, usually because its server is not installed.
     }
     return lines;
   }

@@ -248,7 +248,8 @@ public final class DeltaLease {
           ErrorCode.RENEW_OWNER,
           "was taken by another host or process, named " + found.resourceName());
     }
-    // A file server that has lost its power may lack the last few renewals, but not more.
+    // A power cut of the file server can lose the last few renewals. A record that is even older
+    // means that the storage was rolled back.
     if (!found.isFree()
         && before.timestamp() - found.timestamp() > own.timing().renewalFail().toSeconds()) {
       return changed(

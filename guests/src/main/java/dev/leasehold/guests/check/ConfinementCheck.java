@@ -60,7 +60,10 @@ public final class ConfinementCheck {
             "remove <seclabel type='none'/> from their definitions, and start them anew");
   }
 
-  /** A process that has just ended has no label. */
+  /**
+   * Whether a security label is that of an unconfined process. An empty label means that the
+   * process has ended.
+   */
   private static boolean isFree(String label) {
     return !label.isEmpty() && !CONFINED.matcher(label).find();
   }

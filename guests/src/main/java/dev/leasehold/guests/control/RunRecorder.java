@@ -336,8 +336,8 @@ final class RunRecorder {
     }
 
     /**
-     * Without a watchdog, the leases that this process has got do not prove that the recorded run
-     * has ended.
+     * Whether the recorded run is due for a failover, and is known to have ended. If its host had
+     * no watchdog, the leases that this process has got do not prove that end.
      */
     private boolean isSurelyLost(GuestRecord record) {
       return record.wantsFailover()

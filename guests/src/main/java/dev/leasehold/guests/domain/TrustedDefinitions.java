@@ -23,7 +23,7 @@ public final class TrustedDefinitions {
 
   private final boolean isTransient;
 
-  /** The first of these replaces what another definition may not have. */
+  /** The persistent definition and then the recorded definition, as far as they exist. */
   private final List<XmlElement> trusted;
 
   /**
@@ -47,7 +47,10 @@ public final class TrustedDefinitions {
             .toList();
   }
 
-  /** Vets the definition in a status file. */
+  /**
+   * Returns the definition of a running guest with only the emulator, the labels and the arguments
+   * for QEMU that root has defined.
+   */
   public Vetted vet(DomainXml running) {
     // A transient guest that asks for no confinement gets the default of the host.
     XmlElement claimed =
@@ -67,7 +70,10 @@ public final class TrustedDefinitions {
             .filter(_ -> isTransient && !isAllowed(claimed)));
   }
 
-  /** Vets the definitions in a guest's snapshots. */
+  /**
+   * Returns a guest's snapshots, with each definition in them treated as by {@link
+   * #vet(DomainXml)}.
+   */
   public SnapshotList vet(SnapshotList listed) {
     return new SnapshotList(
         listed.snapshots().stream()
@@ -87,7 +93,8 @@ public final class TrustedDefinitions {
 
   private XmlElement vet(XmlElement claimed) {
     XmlElement vetted = isAllowed(claimed) ? claimed : withRootsParts(claimed);
-    // A prefix such as "qemu:" must mean what it means in the trusted definitions.
+    // The XML namespaces come from the trusted definitions. A forger could otherwise bind the
+    // prefix of a harmless element to the namespace of QEMU's arguments.
     Map<String, String> attributes = new LinkedHashMap<>(Map.of("type", claimed.attribute("type")));
     trusted.stream()
         .flatMap(it -> it.attributes().entrySet().stream())
@@ -116,7 +123,11 @@ public final class TrustedDefinitions {
                         devices.without(it -> it.name().equals("emulator")).children().stream())));
   }
 
-  /** All parts must match, because a label that is missing makes QEMU run as another user. */
+  /**
+   * Whether a definition has exactly the emulator, the labels and the arguments of one trusted
+   * definition. A subset is not enough, because a label that is missing makes QEMU run as another
+   * user.
+   */
   private boolean isAllowed(XmlElement domain) {
     Set<XmlElement> parts = rootsParts(domain);
     return trusted.isEmpty()

@@ -44,7 +44,10 @@ public final class BackingFiles {
 
   private static final int MAGIC = 0x514649fb;
 
-  /** The offset of the position of the backing file's name, which its length follows. */
+  /**
+   * The offset of the header field that says where the backing file's name is. The next field has
+   * the length of that name.
+   */
   private static final int BACKING_NAME = 8;
 
   private static final int LONGEST_CHAIN = 200;

@@ -179,7 +179,7 @@ public record GuestRecovery(
       }
     }
 
-    // The note says how a run has ended that the restored disks know nothing of.
+    // This host's note of the guest may describe a run after the backup, so it is removed.
     RecordDirectory.readableByAll(state.resolve("guests/notes")).remove(guest.uuid().toString());
   }
 

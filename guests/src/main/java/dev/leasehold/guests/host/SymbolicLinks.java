@@ -93,8 +93,8 @@ public final class SymbolicLinks {
   }
 
   /**
-   * A confined QEMU can replace only files by links. Whoever writes to a share has all files of
-   * that share anyway.
+   * Whether a link in a path gives its maker nothing. That holds on the host's own disks and within
+   * one share, unless a confined QEMU may have put the link in the place of a file.
    */
   private static boolean isHarmless(
       Path link, int owner, String path, Path leases, OptionalInt qemu) {
@@ -142,7 +142,10 @@ public final class SymbolicLinks {
     return export.isPresent() && export.equals(endOf(other, SymbolicLinks::isExported));
   }
 
-  /** An export of the whole host, as for a backup, does not count. */
+  /**
+   * Whether this host exports a path. The answer is always no on a host that exports its root
+   * directory.
+   */
   private static boolean isExported(Path place) {
     return LocalDisks.isExported(place.toString()) && !LocalDisks.isExported("/");
   }

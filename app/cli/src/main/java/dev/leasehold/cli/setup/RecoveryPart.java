@@ -143,7 +143,10 @@ final class RecoveryPart {
     return stillAwaited;
   }
 
-  /** A path that differs from the former one may be mistyped. */
+  /**
+   * Warns if the store's path differs from the path that this host has used, and refuses a path
+   * that looks mistyped.
+   */
   private void checkNewPath(boolean hasLockspace) throws Failure {
     LeaseStore former = known.store();
     if (former.path().equals(store.path())) {
@@ -159,7 +162,11 @@ final class RecoveryPart {
         "This host has had its leases in ANOTHER PLACE so far: %s.\n".formatted(former.path()));
   }
 
-  /** A recovery that is older than this host's memory has come back with a rollback. */
+  /**
+   * Whether this host has yet to take part in a recovery, or that recovery still awaits a host. A
+   * recovery that is older than the lockspace which this host remembers does not count, because a
+   * rollback has brought its record back.
+   */
   private boolean concernsThisHost(Recovery recovery) {
     int age =
         known
@@ -233,7 +240,7 @@ final class RecoveryPart {
     if (arguments.flag("dry-run") || !isConfirmed()) {
       return false;
     }
-    requireNoGuest(); // The answer may have taken long.
+    requireNoGuest(); // A guest may have started while the question was open.
     machine.programs().must("systemctl", "--quiet", "stop", "leasehold.service");
     try {
       ClusterSettings settings =
@@ -420,7 +427,8 @@ final class RecoveryPart {
   }
 
   /**
-   * This host's copies of the settings and the policies are at least as new as the restored ones.
+   * Keeps this host's settings for the recovered store. The first host also writes its settings and
+   * policies there, because they are at least as new as the restored ones.
    */
   private void restoreSettings(
       ClusterSettings settings, Optional<GuestStore> records, boolean isFirst) throws IOException {

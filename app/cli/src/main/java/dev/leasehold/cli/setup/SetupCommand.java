@@ -63,6 +63,7 @@ public final class SetupCommand implements Command {
             "Settings that are correct already stay, so a second run changes nothing. --remove"
                 + " restores the previous configuration.",
             "The exit code is that of \"leasehold status\" at the end: 0 if guests are protected."
+                + " It is also 0 if a recovery only waits for other hosts."
                 + " It is 1 if this host lacks the cluster key that it needs. With --dry-run it is"
                 + " 0 if nothing is to be changed or missing, else 1.")
         .with(options())
@@ -190,7 +191,10 @@ public final class SetupCommand implements Command {
     return plan;
   }
 
-  /** No host can join while a recovery awaits one, so that is no failure of this setup. */
+  /**
+   * Prints the outcome of the setup, and returns its exit code. While a recovery awaits other
+   * hosts, this host's daemon cannot join, and the setup succeeds without that join.
+   */
   private static int finish(Plan plan, Settling settling, List<String> awaited, Terminal terminal)
       throws Failure {
     if (awaited.isEmpty()) {

@@ -208,7 +208,10 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     return operand.contains("/");
   }
 
-  /** Describes a local guest, or a local disk that a guest uses. No lease tells of either. */
+  /**
+   * Returns the verdict if this subject is a local guest, or a local disk that a guest uses. They
+   * have no leases, so the verdict comes from libvirt's files.
+   */
   Optional<StatusVerdict> local() {
     LocalDisks local = LastStart.localDisks();
     if (local.directories().isEmpty()) {

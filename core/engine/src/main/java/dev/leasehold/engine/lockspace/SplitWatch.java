@@ -107,8 +107,8 @@ final class SplitWatch {
   }
 
   /**
-   * A replica has all renewals of the hosts that write to it. Storage that lacks them was rolled
-   * back, and has not split.
+   * Whether the storage lacks this host's last renewal. It was then rolled back and has not split,
+   * because each half of split storage has the renewals of its own hosts.
    */
   private boolean lacksOwnRenewal(HostStatusTable hosts) {
     Optional<DeltaHold> own = lockspace.membership().map(it -> it.lease().hold());
