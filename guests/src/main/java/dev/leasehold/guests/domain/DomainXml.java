@@ -321,15 +321,6 @@ public final class DomainXml {
   }
 
   /**
-   * The paths of the external data files that this definition names.
-   *
-   * @param guests libvirt's directory of guests; volumes are looked up in the pools beside it
-   */
-  public Set<String> dataFiles(Path guests) {
-    return images(guests, image -> image.name().equals("dataStore"));
-  }
-
-  /**
    * The paths of the qcow2 images for which this definition names no external data file.
    *
    * @param guests libvirt's directory of guests; volumes are looked up in the pools beside it

@@ -115,12 +115,10 @@ public record SnapshotList(List<Snapshot> snapshots) {
    * Returns the current snapshot and the newest others, as far as they fit into {@code mostBytes}.
    * libvirt refuses a snapshot whose parent it lacks. So such a snapshot gets its nearest remaining
    * ancestor as its parent, as after {@code virsh snapshot-delete --metadata}.
-   *
-   * @param listed the list from which this list was selected, which tells the ancestors
    */
-  public SnapshotList newest(int mostBytes, SnapshotList listed) {
+  public SnapshotList newest(int mostBytes) {
     Map<String, String> parents = new HashMap<>();
-    listed.snapshots.forEach(it -> parents.put(it.name(), it.parent()));
+    snapshots.forEach(it -> parents.put(it.name(), it.parent()));
     // Of the snapshots of one second, a child is newer than its parent.
     List<Snapshot> byAge =
         snapshots.stream()

@@ -46,7 +46,7 @@ record RecordedSnapshots(SnapshotList kept, List<String> leftOut) {
     }
     SnapshotList listed = SnapshotList.read(directory, GuestArchive.MOST_XML_BYTES);
     SnapshotList vetted = listed.snapshots().isEmpty() ? listed : vetting.apply(listed);
-    SnapshotList kept = vetted.newest(MOST_BYTES, listed);
+    SnapshotList kept = vetted.newest(MOST_BYTES);
     int surplus = admitted - kept.snapshots().size();
     if (surplus > 0) {
       leftOut.add(
