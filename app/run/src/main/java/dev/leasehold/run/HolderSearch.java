@@ -8,7 +8,7 @@ import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.hostdaemon.DaemonHeld;
 import dev.leasehold.console.hostdaemon.DaemonReader;
 import dev.leasehold.console.hostdaemon.DaemonReport;
-import dev.leasehold.daemon.OwnName;
+import dev.leasehold.daemon.config.OwnName;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.resource.LeaseHolder;

@@ -2,7 +2,7 @@
 package dev.leasehold.run;
 
 import dev.leasehold.console.Failure;
-import dev.leasehold.daemon.OwnName;
+import dev.leasehold.daemon.config.OwnName;
 import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.linux.NoWatchdog;
 import dev.leasehold.linux.socket.UnixSockets;

@@ -2,13 +2,13 @@
 package dev.leasehold.sanlockcommand;
 
 import dev.leasehold.daemon.DaemonProcess;
-import dev.leasehold.daemon.Environment;
-import dev.leasehold.daemon.SanlockService;
-import dev.leasehold.daemon.Settings;
 import dev.leasehold.daemon.config.BadOption;
 import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
+import dev.leasehold.daemon.config.Environment;
 import dev.leasehold.daemon.config.SanlockConf;
+import dev.leasehold.daemon.sanlock.SanlockService;
+import dev.leasehold.daemon.startup.Settings;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import java.util.List;

@@ -2,7 +2,7 @@
 package dev.leasehold.sanlockcommand;
 
 import dev.leasehold.console.HostPorts;
-import dev.leasehold.daemon.OwnName;
+import dev.leasehold.daemon.config.OwnName;
 import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.lease.AcquireException;
 import dev.leasehold.lease.AcquireTerms;

@@ -17,7 +17,7 @@ import dev.leasehold.console.hostdaemon.DaemonInquiry;
 import dev.leasehold.console.hostdaemon.DaemonSocket;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonSpace.Health;
-import dev.leasehold.daemon.OwnName;
+import dev.leasehold.daemon.config.OwnName;
 import dev.leasehold.engine.AutoHostId;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.EngineConfig.Setting;

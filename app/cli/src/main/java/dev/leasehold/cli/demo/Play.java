@@ -6,7 +6,7 @@ import dev.leasehold.console.Failure;
 import dev.leasehold.console.FileTree;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
-import dev.leasehold.daemon.Background;
+import dev.leasehold.daemon.startup.Background;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.io.Writer;

@@ -24,7 +24,7 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Arguments;
 import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
-import dev.leasehold.daemon.OwnName;
+import dev.leasehold.daemon.config.OwnName;
 import dev.leasehold.guests.RunningGuest;
 import dev.leasehold.guests.host.GuestRecovery;
 import dev.leasehold.guests.host.RestoredGuest;

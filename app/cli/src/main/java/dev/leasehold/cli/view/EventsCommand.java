@@ -14,7 +14,7 @@ import dev.leasehold.console.args.Option;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.hostdaemon.DaemonSocket;
 import dev.leasehold.console.json.JsonWriter;
-import dev.leasehold.daemon.Environment;
+import dev.leasehold.daemon.config.Environment;
 import dev.leasehold.daemon.events.DaemonEvent;
 import dev.leasehold.daemon.journal.EventBook;
 import java.io.IOException;

@@ -3,9 +3,9 @@ package dev.leasehold.daemon.events;
 
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Printable;
-import dev.leasehold.daemon.WhyNot;
 import dev.leasehold.daemon.command.ConfiguredCommand;
 import dev.leasehold.daemon.log.SlowQueue;
+import dev.leasehold.daemon.log.WhyNot;
 import dev.leasehold.lease.Clock;
 import java.io.IOException;
 import java.time.Duration;

@@ -9,7 +9,7 @@ import dev.leasehold.cluster.state.Records;
 import dev.leasehold.console.report.Problem;
 import dev.leasehold.console.report.Problem.Field;
 import dev.leasehold.console.report.ProblemKind;
-import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.guests.host.DrainArrivals;
 import dev.leasehold.guests.host.GuestChecker;
 import dev.leasehold.guests.host.LocalCheck;

@@ -2,7 +2,7 @@
 package dev.leasehold.daemon.fence;
 
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.LockspaceView;

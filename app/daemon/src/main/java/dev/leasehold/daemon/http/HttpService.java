@@ -2,8 +2,8 @@
 package dev.leasehold.daemon.http;
 
 import dev.leasehold.cluster.HostRecord;
-import dev.leasehold.daemon.DaemonContext;
-import dev.leasehold.daemon.Service;
+import dev.leasehold.daemon.service.DaemonContext;
+import dev.leasehold.daemon.service.Service;
 import dev.leasehold.daemon.status.DaemonView;
 import dev.leasehold.daemon.status.StatusMaker;
 import java.io.IOException;

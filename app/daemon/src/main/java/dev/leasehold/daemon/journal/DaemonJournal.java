@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.journal;
 
-import dev.leasehold.daemon.WhyNot;
+import dev.leasehold.daemon.log.WhyNot;
+import dev.leasehold.daemon.watchdog.ResetKind;
 import dev.leasehold.engine.EngineSnapshot;
 import dev.leasehold.engine.LeaseJournal;
 import dev.leasehold.engine.LeaseJournal.Changes;

@@ -2,8 +2,8 @@
 package dev.leasehold.daemon.journal;
 
 import dev.leasehold.cluster.state.StoredTime;
-import dev.leasehold.daemon.WhyNot;
 import dev.leasehold.daemon.events.DaemonEvent;
+import dev.leasehold.daemon.log.WhyNot;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.journal;
 
-import dev.leasehold.daemon.LateTest;
+import dev.leasehold.daemon.watchdog.LateTest;
+import dev.leasehold.daemon.watchdog.ResetKind;
 import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.lease.Clock;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.journal;
 
+import dev.leasehold.daemon.watchdog.ResetKind;
 import dev.leasehold.engine.JoinOptions;
 import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.Resumption;

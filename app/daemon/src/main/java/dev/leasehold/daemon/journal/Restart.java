@@ -3,6 +3,7 @@ package dev.leasehold.daemon.journal;
 
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.events.EventName;
+import dev.leasehold.daemon.watchdog.ResetKind;
 import dev.leasehold.engine.LeaseJournal;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceState;

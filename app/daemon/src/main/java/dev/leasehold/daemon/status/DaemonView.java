@@ -6,7 +6,7 @@ import dev.leasehold.console.hostdaemon.DaemonReport;
 import dev.leasehold.console.hostdaemon.DaemonSpace;
 import dev.leasehold.console.hostdaemon.DaemonWatchdog;
 import dev.leasehold.console.report.Report;
-import dev.leasehold.daemon.DaemonContext;
+import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.verdict.DaemonStanding;
 import dev.leasehold.daemon.verdict.SeenHost;
 import dev.leasehold.daemon.verdict.StopOutcomes;

@@ -9,6 +9,7 @@ import dev.leasehold.console.ClockTime;
 import dev.leasehold.daemon.events.DaemonEvent;
 import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.daemon.verdict.HostStanding;
+import dev.leasehold.daemon.watchdog.ArmedWatchdog;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.testkit.Fuzzer;
 import java.io.IOException;

@@ -3,6 +3,7 @@ package dev.leasehold.daemon.journal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.daemon.watchdog.ResetKind;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.holder.HolderId;

@@ -5,7 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.console.HostPorts;
-import dev.leasehold.daemon.LateTest;
+import dev.leasehold.daemon.watchdog.LateTest;
+import dev.leasehold.daemon.watchdog.ResetKind;
 import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.engine.port.Watchdog.WatchdogException;

@@ -4,6 +4,7 @@ package dev.leasehold.daemon.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.leasehold.daemon.watchdog.ResetKind;
 import dev.leasehold.engine.JoinOptions;
 import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.Resumption;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.watchdog.ResetKind;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.EngineConfig.Setting;
 import dev.leasehold.engine.JoinOptions;

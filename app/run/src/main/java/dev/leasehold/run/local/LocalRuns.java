@@ -9,7 +9,7 @@ import dev.leasehold.console.Printable;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.OwnDirectory;
-import dev.leasehold.daemon.OwnName;
+import dev.leasehold.daemon.config.OwnName;
 import dev.leasehold.linux.process.InheritedLock;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;

@@ -3,7 +3,7 @@ package dev.leasehold.run.local;
 
 import dev.leasehold.console.Briefly;
 import dev.leasehold.console.HostPorts;
-import dev.leasehold.daemon.OwnName;
+import dev.leasehold.daemon.config.OwnName;
 import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Processes.Handle;
 import dev.leasehold.engine.port.Processes.ProcessId;

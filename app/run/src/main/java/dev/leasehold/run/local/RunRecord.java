@@ -3,7 +3,7 @@ package dev.leasehold.run.local;
 
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.disk.Disk;
-import dev.leasehold.daemon.OwnName;
+import dev.leasehold.daemon.config.OwnName;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import java.util.List;
 import java.util.Optional;

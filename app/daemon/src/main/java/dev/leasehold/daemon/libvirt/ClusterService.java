@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.libvirt;
+
+import dev.leasehold.cluster.Cluster;
+import dev.leasehold.cluster.HostFacts;
+import dev.leasehold.cluster.HostSetup;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.host.HostSystem;
+import dev.leasehold.cluster.host.LinuxHost;
+import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.daemon.outage.OtherWatchdogClients;
+import dev.leasehold.daemon.outage.OutageReporter;
+import dev.leasehold.daemon.service.DaemonContext;
+import dev.leasehold.daemon.service.Service;
+import dev.leasehold.daemon.witness.WitnessSocket;
+import dev.leasehold.guests.host.ThisMachine;
+import dev.leasehold.guests.leases.DiskLeases;
+import dev.leasehold.guests.leases.Log;
+import dev.leasehold.linux.Threads;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
+
+/**
+ * The daemon's one {@link Cluster}, which serves both the leases of guests and their failover. It
+ * joins nothing before {@link #join}, because another daemon may still be in charge of libvirt's
+ * socket.
+ */
+public final class ClusterService implements Service {
+  private static final Duration WATCHDOG_POLL = Duration.ofSeconds(5);
+
+  private final DaemonContext context;
+  private final LeaseholdConfig config;
+  private final HostSystem host;
+  private final WitnessSocket witnesses;
+  private final UnprotectedLibvirt unprotected;
+  private final Cluster cluster;
+  private final OutageReporter outages;
+  private final AtomicBoolean hasBegun = new AtomicBoolean();
+  private final OtherWatchdogClients watchdogClients;
+  private volatile boolean closed;
+
+  /**
+   * Creates the cluster of this configuration.
+   *
+   * @param version the version of this program, which the host publishes
+   */
+  public ClusterService(DaemonContext context, LeaseholdConfig config, String version) {
+    this.context = context;
+    this.config = config;
+    Path state = context.environment().stateDirectory();
+    this.host = new LinuxHost(context.ports().storage(), context.clock(), state);
+    this.witnesses =
+        new WitnessSocket(
+            config.outages().listen(),
+            ClusterKey.FILE,
+            context.kept()::reservePort,
+            context.log()::warn);
+    this.unprotected = new UnprotectedLibvirt(context, config);
+    Supplier<HostFacts> facts =
+        () ->
+            new HostFacts(
+                version,
+                context.watchdog().protects(),
+                ThisMachine.free(List.of(), context.clock().wallTime())
+                    - config.restarts().reserve(),
+                witnesses.addresses(),
+                unprotected.isConfirmed(),
+                unprotected.leasesNetworkDisks(),
+                Optional.of(HostSetup.of(config, context.kept().service().exists())),
+                witnesses.keyIds());
+
+    this.cluster =
+        new Cluster(
+            context.manager(),
+            host,
+            context.tasks(),
+            config,
+            facts,
+            witnesses,
+            () -> ClusterKey.find(ClusterKey.FILE),
+            log());
+    this.watchdogClients = OtherWatchdogClients.of(context);
+    this.outages = new OutageReporter(context, config, cluster, witnesses, watchdogClients);
+  }
+
+  /** Returns the cluster. */
+  public Cluster cluster() {
+    return cluster;
+  }
+
+  /** Returns the port through which the cluster reaches this host's files, storage and clock. */
+  public HostSystem host() {
+    return host;
+  }
+
+  /** Returns the log that turns failed joins and unprotected guests into events. */
+  public Log log() {
+    return new LibvirtService.LeaseLog(context);
+  }
+
+  /** Returns the ports and the directory that the leases and the starts of guests need. */
+  public DiskLeases.World world() {
+    return LibvirtService.world(context);
+  }
+
+  /** Returns the watch on this host's libvirt, whose result this host publishes. */
+  public UnprotectedLibvirt unprotected() {
+    return unprotected;
+  }
+
+  OutageReporter outages() {
+    return outages;
+  }
+
+  @Override
+  public String name() {
+    return "cluster";
+  }
+
+  @Override
+  public void start() {
+    // LibvirtService calls join() once it has libvirt's socket.
+  }
+
+  /** Begins to join the stores in the background, unless that has begun already. */
+  void join() {
+    if (hasBegun.compareAndSet(false, true)) {
+      outages.start();
+      cluster.start();
+      context.kept().dropOtherPorts(config.outages().listen());
+      witnesses.start(cluster::needsWitnesses, cluster::receive);
+      Threads.start("leasehold-watchdog-clients", this::pollWatchdogClients);
+    }
+  }
+
+  private void pollWatchdogClients() {
+    while (!closed) {
+      watchdogClients.poll(cluster.outages());
+      context.tasks().sleep(WATCHDOG_POLL);
+    }
+  }
+
+  @Override
+  public Optional<String> restartObstacle() {
+    return cluster.restartObstacle();
+  }
+
+  @Override
+  public void close() {
+    closed = true;
+    cluster.close();
+    witnesses.close();
+  }
+}

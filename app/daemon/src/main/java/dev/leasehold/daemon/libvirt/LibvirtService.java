@@ -1,0 +1,553 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.libvirt;
+
+import dev.leasehold.cluster.Cluster;
+import dev.leasehold.cluster.ClusterFault;
+import dev.leasehold.cluster.HostRecord;
+import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Obstacle;
+import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.Problem.Severity;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.ProblemText;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.daemon.events.EventName;
+import dev.leasehold.daemon.events.Troubles;
+import dev.leasehold.daemon.outage.OutageReporter;
+import dev.leasehold.daemon.service.DaemonContext;
+import dev.leasehold.daemon.service.Service;
+import dev.leasehold.engine.HostState;
+import dev.leasehold.engine.HostView;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.engine.resource.ResourceLocation;
+import dev.leasehold.engine.resource.ResourceSnapshot;
+import dev.leasehold.guests.check.LockSocket;
+import dev.leasehold.guests.check.ReplicationCheck;
+import dev.leasehold.guests.leases.DiskLeases;
+import dev.leasehold.guests.leases.Guest;
+import dev.leasehold.guests.leases.Log;
+import dev.leasehold.guests.libvirt.Libvirt;
+import dev.leasehold.guests.libvirt.LibvirtException;
+import dev.leasehold.lease.HoldMode;
+import dev.leasehold.lease.Member;
+import dev.leasehold.linux.Account;
+import dev.leasehold.linux.HostName;
+import dev.leasehold.linux.LinuxPorts;
+import dev.leasehold.linux.Mounts;
+import dev.leasehold.linux.Threads;
+import dev.leasehold.linux.socket.HandedOver;
+import dev.leasehold.linux.socket.LastingListener;
+import dev.leasehold.linux.socket.SocketFile;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.virtlockd.server.VirtlockdServer;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * The virtlockd socket of a daemon, and the leases of guests' disks behind it
+ * (docs/spec/libvirt-lockd.md 1). If systemd listens at that socket, the service uses systemd's
+ * descriptor.
+ */
+public final class LibvirtService implements Service {
+  /** The socket to which libvirt's system daemon connects. */
+  public static final String SYSTEM_SOCKET = "/run/libvirt/virtlockd-sock";
+
+  public static final String SYSTEMD_NAME = "virtlockd.socket";
+  private static final int BACKLOG = 1024;
+  private static final int OWNER_ONLY = 0600;
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
+
+  /** How often to scan for guests that have never asked for their leases. */
+  private static final Duration UNKNOWN_GUESTS = Duration.ofSeconds(1);
+
+  /** One connection stays open for every running guest. */
+  private static final int MAX_CONNECTIONS = 16_384;
+
+  private final DaemonContext context;
+  private final LeaseholdConfig config;
+  private final ClusterService clusterService;
+  private final Cluster cluster;
+  private final OutageReporter outages;
+  private final DiskLeases leases;
+  private final Libvirt libvirt;
+  private volatile Optional<VirtlockdServer> server = Optional.empty();
+  private volatile Optional<Path> made = Optional.empty();
+  private volatile Optional<LastingListener> socket = Optional.empty();
+  private volatile List<Finding> storage = List.of();
+  private volatile List<Finding> unsafeLayers = List.of();
+
+  /** A guest with a disk that other hosts reach, while they cannot see its lease. */
+  private volatile Optional<String> exposedGuest = Optional.empty();
+
+  private volatile boolean closed;
+
+  /** Serves the socket of this configuration. */
+  public LibvirtService(
+      DaemonContext context,
+      LeaseholdConfig config,
+      ClusterService clusterService,
+      DiskLeases.Witness witness,
+      Libvirt libvirt) {
+    this.libvirt = libvirt;
+    this.context = context;
+    this.config = config;
+    this.clusterService = clusterService;
+    this.cluster = clusterService.cluster();
+    this.outages = clusterService.outages();
+    this.leases =
+        new DiskLeases(
+            context.manager(),
+            cluster,
+            clusterService.world(),
+            config,
+            witness,
+            clusterService.log());
+  }
+
+  /** Collects the ports and the directory that {@link DiskLeases} needs. */
+  public static DiskLeases.World world(DaemonContext context) {
+    LinuxPorts ports = context.ports();
+    return new DiskLeases.World(
+        ports.tasks(), ports.processes(), ports.clock(), DiskLeases.World.GUESTS);
+  }
+
+  /** Turns failed joins and unprotected guests into events, and writes the rest to the log. */
+  record LeaseLog(DaemonContext context) implements Log {
+    @Override
+    public void say(System.Logger.Level level, String line) {
+      context.log().say(level, line);
+    }
+
+    @Override
+    public void cannotJoin(Name lockspace, String why) {
+      context.events().cannotJoin(lockspace, why);
+    }
+
+    @Override
+    public void splitBrain(Guest guest, String cause) {
+      Problem problem =
+          problemOf(
+              new DiskLeases.Trouble(DiskLeases.Trouble.Kind.SPLIT_BRAIN, guest, cause, true));
+      context
+          .events()
+          .guestLeases(EventName.SPLIT_BRAIN, guest.name(), ProblemText.sentence(problem));
+    }
+
+    @Override
+    public void protectedAgain(Guest guest, String words) {
+      context.events().guestLeases(EventName.GUEST_PROTECTED, guest.name(), words);
+    }
+
+    @Override
+    public void settingChanged(Key key, String words) {
+      context.events().ofSettings(EventName.SETTING_CHANGED, Map.of("setting", key.text()), words);
+    }
+
+    @Override
+    public void settingsRefused(String words) {
+      context.events().ofSettings(EventName.SETTINGS_REFUSED, Map.of(), words);
+    }
+
+    @Override
+    public void diskShared(Guest guest, String words) {
+      context.events().guestLeases(EventName.DISK_SHARED, guest.name(), words);
+    }
+
+    @Override
+    public void leaseRestored(ResourceLocation lease, String words) {
+      Map<String, Object> facts = Map.of("file", lease.disks().getFirst().path());
+      context.events().add(EventName.LEASE_RESTORED, lease.id().lockspace(), facts, words);
+    }
+
+    @Override
+    public void removed(StoreAddress store) {
+      Log.super.removed(store);
+      context.restart().removed(Name.of(store.lockspace()));
+    }
+  }
+
+  @Override
+  public String name() {
+    return "libvirt";
+  }
+
+  /**
+   * Starts to serve. The lockspace is joined in the background, and a guest that is started
+   * meanwhile waits for the join.
+   */
+  @Override
+  public void start() throws IOException {
+    int uid = Account.current().uid();
+    // Open the socket before any join, because another daemon may be in charge of it.
+    LastingListener listener = listener(uid);
+    socket = Optional.of(listener);
+    clusterService.join();
+    leases.start();
+    VirtlockdServer started =
+        new VirtlockdServer(listener, leases, uid, MAX_CONNECTIONS, context.log()::say);
+    server = Optional.of(started);
+    started.start();
+    // This is a platform thread, because the JDK's file calls block the carrier of a virtual
+    // thread, and all requests share the carriers.
+    Threads.start("leasehold-directory", this::watch);
+    Threads.start("leasehold-layers", this::watchLayers);
+    if (context.environment().ownsState()) {
+      Threads.start("leasehold-unknown-guests", this::watchGuestsWithoutLeases);
+    }
+  }
+
+  /**
+   * Acquires leases for running guests that have never asked for them, but only once libvirt uses
+   * lockd. Before the setup the lease directory may not be the right one. Pauses each guest that
+   * runs with the disk of another guest.
+   */
+  private void watchGuestsWithoutLeases() {
+    while (!closed) {
+      if (leases.hasUnknownGuests() && LockSocket.usesLockd()) {
+        leases.adoptUnknownGuests();
+      }
+      leases.secondWriters().forEach(this::pause);
+      context.tasks().sleep(UNKNOWN_GUESTS);
+    }
+  }
+
+  private void pause(Guest guest) {
+    try {
+      libvirt.suspend(guest.uuid());
+      context.log().warn(guest + " was paused, because another guest writes to one of its disks");
+    } catch (LibvirtException e) {
+      context.log().debug(guest + " cannot be paused, so its split brain continues: " + e.words());
+    }
+  }
+
+  /**
+   * Polls the primary store's storage for problems. While that storage hangs, this method blocks,
+   * and the last findings stay in the report.
+   */
+  private void watch() {
+    while (!closed) {
+      storage = cluster.stores().getFirst().storageFindings();
+      exposedGuest = exposedGuest();
+      context.tasks().sleep(POLL_INTERVAL);
+    }
+  }
+
+  /** Polls the block devices below all stores and disks, any of which may hang. */
+  private void watchLayers() {
+    while (!closed) {
+      unsafeLayers =
+          Stream.concat(
+                  cluster.stores().stream().flatMap(store -> store.layerFindings().stream()),
+                  ReplicationCheck.ofRunningGuests().stream())
+              .toList();
+      context.tasks().sleep(POLL_INTERVAL);
+    }
+  }
+
+  /** Names a guest that has an exclusive disk on shared storage, if leases are on local storage. */
+  private Optional<String> exposedGuest() {
+    Mounts mounts = Mounts.own();
+    if (Sharing.ofFile(config.diskLeaseDir(), mounts) != Sharing.LOCAL) {
+      return Optional.empty();
+    }
+    ResourceSnapshot held = context.manager().leases().snapshot();
+    Set<HolderId> exposed =
+        held.leases().stream()
+            .filter(lease -> lease.mode() == HoldMode.EXCLUSIVE) // backing files are only read
+            .filter(
+                lease ->
+                    lease
+                        .diskPath()
+                        .filter(disk -> Sharing.ofDisk(disk, mounts) == Sharing.SHARED)
+                        .isPresent())
+            .flatMap(lease -> lease.holders().stream().map(share -> share.holder()))
+            .collect(Collectors.toSet());
+    return held.holders().stream()
+        .filter(holder -> exposed.contains(holder.id()))
+        .map(holder -> holder.label().name())
+        .min(String::compareTo);
+  }
+
+  /**
+   * Whether no other host was ever seen in the lease directory. False if this host has not joined,
+   * because the report of the failed join is more important.
+   */
+  private boolean isAlone() {
+    String own = config.hostName().orElseGet(HostName::current);
+    try {
+      return context.manager().lockspaces().hostStatus(Name.of(LeaseholdConfig.LOCKSPACE)).stream()
+          .allMatch(host -> HostNames.mayBeOf(host.ownerName().toString(), own));
+    } catch (LeaseException e) {
+      return false;
+    }
+  }
+
+  @Override
+  public void report(Report.Builder report) {
+    config.hostName().ifPresent(report::hostName);
+    cluster.stores().forEach(store -> report.addStore(store.address()));
+    cluster.hosts().forEach(host -> report.addHost(hostOf(host)));
+    outages.report(report);
+    cluster.obstacle().ifPresent(report::obstacle);
+    cluster.joinedBy().ifPresent(report::joinedBy);
+    socket
+        .flatMap(LastingListener::fault)
+        .map(ProblemKind.LIBVIRT_SOCKET_LOST.problem()::because)
+        .ifPresent(report::addProblem);
+    leases.troubles().forEach(trouble -> report.addProblem(problemOf(trouble)));
+    cluster.faults().forEach(fault -> report.addProblem(problemOf(fault)));
+    reportUnprotectedHosts(report);
+    context
+        .manager()
+        .lockspaces()
+        .find(Name.of(LeaseholdConfig.LOCKSPACE))
+        .ifPresent(joined -> reportNotApplied(joined, report));
+    unsafeLayers.forEach(
+        found -> report.addProblem(unsuitable(found).withSeverity(Severity.CRITICAL)));
+    for (Finding found : storage) {
+      if (found.level() != Finding.Level.OK
+          && (found.topic() != Finding.Topic.SHARED || !isLocalStoreIntended())) {
+        report.addProblem(problemOf(found).with(Field.STORE, config.diskLeaseDir()));
+      }
+    }
+  }
+
+  /**
+   * Reports the other hosts that start guests without leases, or without those of network disks. A
+   * record outlives its host, so it counts only while the host that has written it renews its
+   * lease.
+   */
+  private void reportUnprotectedHosts(Report.Builder report) {
+    Name lockspace = Name.of(LeaseholdConfig.LOCKSPACE);
+    Optional<LockspaceView> joined = context.manager().lockspaces().find(lockspace);
+    List<HostView> others =
+        context.manager().lockspaces().hostsIfKnown(lockspace).stream()
+            .filter(host -> host.state() == HostState.LIVE || host.state() == HostState.UNKNOWN)
+            .filter(host -> joined.filter(own -> own.spec().hostId() != host.hostId()).isPresent())
+            .toList();
+    Set<Member> members = others.stream().map(LibvirtService::memberOf).collect(Collectors.toSet());
+    List<HostRecord> records =
+        cluster.hosts().stream().filter(record -> members.contains(record.member())).toList();
+    for (HostRecord host : records) {
+      if (host.facts().isUnprotected()) {
+        report.addProblem(ProblemKind.HOST_UNPROTECTED.problem().with(Field.HOST, host.name()));
+      }
+    }
+    Optional<String> ignoring = hostWithoutNetworkLeases(others, records);
+    if (ignoring.isPresent()) {
+      for (String guest : leases.guestsThatNeedNetworkLeases()) {
+        report.addProblem(
+            ProblemKind.HOST_IGNORES_LEASE
+                .problem()
+                .with(Field.GUEST, guest)
+                .with(Field.HOST, ignoring.get()));
+      }
+    }
+  }
+
+  /**
+   * Names a host that starts guests on network disks without their leases. Our daemon says so in
+   * its record. sanlock's daemon writes no record. Its owner name distinguishes it from a {@code
+   * leasehold run}, and from a daemon of ours whose record has not been read yet.
+   *
+   * @param others the other hosts that may be alive
+   * @param records the records of those hosts
+   */
+  static Optional<String> hostWithoutNetworkLeases(
+      List<HostView> others, List<HostRecord> records) {
+    Set<Member> recorded = records.stream().map(HostRecord::member).collect(Collectors.toSet());
+    Stream<String> withRecord =
+        records.stream().filter(it -> !it.facts().leasesNetworkDisks()).map(HostRecord::name);
+    Stream<Name> withSanlock =
+        others.stream()
+            .filter(host -> host.state() == HostState.LIVE)
+            .filter(host -> !recorded.contains(memberOf(host)))
+            .map(HostView::ownerName)
+            .filter(name -> !HostNames.isOfOurs(name) && !HostNames.isRun(name.toString()));
+    return Stream.concat(withRecord, HostNames.ofCluster(withSanlock).stream()).findFirst();
+  }
+
+  private static Member memberOf(HostView host) {
+    return new Member(host.hostId(), host.generation());
+  }
+
+  /**
+   * Reports changed settings that are not in effect, because a joined lockspace keeps the values
+   * with which it was joined.
+   */
+  private void reportNotApplied(LockspaceView joined, Report.Builder report) {
+    boolean isResumed = context.restart().resumed().isPresent();
+    int wanted = cluster.settings().ioTimeout().orElse(config.ioTimeout());
+    // A client of the sanlock socket may have joined the store with values of its own.
+    if (joined.ioTimeout() != wanted && (isResumed || wanted != config.ioTimeout())) {
+      report.addProblem(Troubles.notApplied(Key.IO_TIMEOUT, joined.ioTimeout()));
+    }
+    if (isResumed && config.hostId().stream().anyMatch(id -> id != joined.spec().hostId())) {
+      report.addProblem(Troubles.notApplied(Key.HOST_ID, joined.spec().hostId()));
+    }
+  }
+
+  /**
+   * Whether the administrator may have intended a store that only this host sees. That is not
+   * assumed if the store is the default directory and no other host has ever joined it, nor if
+   * guests have disks on shared storage.
+   */
+  private boolean isLocalStoreIntended() {
+    return exposedGuest.isEmpty()
+        && (!config.diskLeaseDir().equals(LeaseholdConfig.USUAL_DIRECTORY) || !isAlone());
+  }
+
+  private static Report.Host hostOf(HostRecord host) {
+    return new Report.Host(
+        host.member().hostId(),
+        host.member().generation(),
+        host.name(),
+        host.facts().version(),
+        host.facts().hasWatchdog(),
+        host.fireTimeout(),
+        host.facts().room());
+  }
+
+  private static Problem unsuitable(Finding found) {
+    return ProblemKind.STORAGE_UNSUITABLE
+        .problem()
+        .because(found.words())
+        .with(Field.REMEDY, found.remedy());
+  }
+
+  private Problem problemOf(Finding found) {
+    if (found.level() != Finding.Level.UNSAFE) {
+      return unsuitable(found);
+    }
+    return exposedGuest
+        .map(guest -> ProblemKind.LEASES_HIDDEN.problem().with(Field.GUEST, guest))
+        .orElse(ProblemKind.STORE_NOT_SHARED.problem())
+        .because(found.words());
+  }
+
+  private static Problem problemOf(DiskLeases.Trouble trouble) {
+    Problem problem =
+        switch (trouble.kind()) {
+          case SPLIT_BRAIN ->
+              ProblemKind.SPLIT_BRAIN.problem().with(Field.PID, trouble.guest().pid());
+          case LACKS_LEASE -> ProblemKind.GUEST_LACKS_LEASE.problem();
+          case LIMITED -> ProblemKind.GUEST_LEASES_LIMITED.problem();
+        };
+    return problem
+        .with(Field.GUEST, trouble.guest().name())
+        .because(trouble.cause())
+        .withSeverity(trouble.urgent() ? Severity.CRITICAL : Severity.WARNING);
+  }
+
+  private static Problem problemOf(ClusterFault fault) {
+    return switch (fault) {
+      case ClusterFault.StoreUnavailable(
+              StoreAddress store,
+              Obstacle obstacle,
+              boolean wasMember) ->
+          ProblemKind.STORE_UNAVAILABLE
+              .problem()
+              .with(Field.STORE, store.path())
+              .because(obstacle.words())
+              .withSeverity(wasMember ? Severity.CRITICAL : Severity.WARNING);
+      case ClusterFault.RecordFails(String cause) ->
+          ProblemKind.RECORD_FAILS.problem().because(cause);
+    };
+  }
+
+  private LastingListener listener(int uid) throws IOException {
+    Path path = socketPath(uid);
+    SocketFile file =
+        new SocketFile(path, OWNER_ONLY, OptionalInt.of(uid), OptionalInt.empty(), BACKLOG);
+    // Take systemd's socket by its name, or the only one if the sockets have no names.
+    HandedOver handedOver = context.kept().handedOver();
+    Optional<Integer> inherited = handedOver.take(SYSTEMD_NAME).or(handedOver::takeUnnamed);
+    if (inherited.isPresent()) {
+      return context.inherited(inherited.get(), file);
+    }
+    makeDirectory(path);
+    try {
+      LastingListener listener = context.listener(file);
+      made = Optional.of(path);
+      return listener;
+    } catch (IOException e) {
+      throw new IOException(
+          "libvirt cannot be served: "
+              + e.getMessage()
+              + " (if virtlockd is in charge of this host's guests, hand over as \"man"
+              + " leasehold-daemon\", MIGRATION, says, or set virtlockd_socket = \"\")",
+          e);
+    }
+  }
+
+  /**
+   * The socket's path, which differs for a libvirt that does not run as root
+   * (docs/spec/libvirt-lockd.md 1).
+   */
+  private Path socketPath(int uid) {
+    String configured = config.virtlockdSocket().orElse(SYSTEM_SOCKET);
+    String runtime = context.environment().variables().getOrDefault("XDG_RUNTIME_DIR", "");
+    boolean session = uid != 0 && configured.equals(SYSTEM_SOCKET) && runtime.startsWith("/");
+    return session ? Path.of(runtime, "libvirt", "virtlockd-sock") : Path.of(configured);
+  }
+
+  /**
+   * Creates the socket's directory. Other programs have sockets there too, so the umask must not
+   * apply.
+   */
+  private static void makeDirectory(Path socket) throws IOException {
+    Path directory = socket.getParent();
+    if (directory != null && !Files.isDirectory(directory)) {
+      Files.createDirectories(directory);
+      Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xr-x"));
+    }
+  }
+
+  @Override
+  public Optional<String> restartObstacle() {
+    return leases
+        .busyGuest()
+        .map(guest -> "guest " + guest + " is being started, saved or migrated");
+  }
+
+  /** Leaves the stores that the daemon has joined by itself, if no guest has leases in them. */
+  @Override
+  public void retire() {
+    cluster.retire();
+  }
+
+  @Override
+  public void close() {
+    closed = true;
+    server.ifPresent(VirtlockdServer::close);
+    leases.close();
+    made.ifPresent(LibvirtService::removeSocket);
+  }
+
+  /** Removes the socket's file, so that libvirt reports it as missing and not as broken. */
+  private static void removeSocket(Path path) {
+    try {
+      Files.deleteIfExists(path);
+    } catch (IOException e) {
+      // The next daemon replaces the file.
+    }
+  }
+}

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.libvirt;
+
+import dev.leasehold.cluster.naming.LocalDisks;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.ProblemText;
+import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.events.EventName;
+import dev.leasehold.daemon.events.Troubles;
+import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.engine.resource.ResourceSnapshot;
+import dev.leasehold.guests.RunningGuest;
+import dev.leasehold.guests.domain.DirectoryScan;
+import dev.leasehold.guests.domain.StatusFile;
+import dev.leasehold.linux.ProcFile;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.Supplier;
+
+/**
+ * Guests of libvirt that run on this host and write to disks without a lease, because they were
+ * started before libvirt asked for leases, or while it did not. Every other host can start them,
+ * too. With {@code lock_manager = "lockd"} such a guest gets its leases by itself, so this class
+ * finds the guests for which that setting is missing, those for which the acquisition has failed,
+ * and those with a disk that can have no lease. Not thread-safe.
+ */
+public final class UnprotectedGuests {
+  private static final String ABOUT = "guests";
+
+  private final DirectoryScan<List<RunningGuest>> writers;
+  private final Supplier<ResourceSnapshot> leases;
+  private final LocalDisks local;
+  private final Troubles troubles;
+  private final EventLog events;
+  private Set<Integer> before = Set.of();
+  private Map<Integer, Problem> told = Map.of();
+
+  /**
+   * @param directory where libvirt keeps the status files of running guests
+   */
+  public UnprotectedGuests(
+      Path directory,
+      Supplier<ResourceSnapshot> leases,
+      LocalDisks local,
+      Troubles troubles,
+      EventLog events) {
+    this.local = local;
+    this.events = events;
+    Map<String, StatusFile> statusFiles = new HashMap<>();
+    this.writers =
+        new DirectoryScan<>(directory, () -> RunningGuest.writers(directory, statusFiles));
+    this.leases = leases;
+    this.troubles = troubles;
+  }
+
+  /**
+   * Polls the guests and reports changes. A guest is reported only if two polls in a row find it
+   * without leases, because it may just be stopping or starting.
+   */
+  public void poll() {
+    Map<Integer, Problem> now = withoutLeases();
+    SortedMap<Integer, Problem> sure = new TreeMap<>(now);
+    sure.keySet().retainAll(before);
+    before = now.keySet();
+    if (sure.equals(told)) {
+      return;
+    }
+    told.forEach(
+        (pid, problem) -> {
+          if (!sure.containsKey(pid)) {
+            String name = problem.get(Field.GUEST);
+            String words = "guest " + name + " no longer runs without leases";
+            events.guestLeases(EventName.GUEST_PROTECTED, name, words);
+          }
+        });
+    sure.forEach(
+        (pid, problem) -> {
+          if (!told.containsKey(pid)) {
+            events.guestLeases(
+                EventName.GUEST_UNPROTECTED,
+                problem.get(Field.GUEST),
+                ProblemText.sentence(problem));
+          }
+        });
+    told = sure;
+    troubles.note(ABOUT, new ArrayList<>(sure.values()));
+  }
+
+  private Optional<Problem> problemOf(RunningGuest guest, List<LeaseSnapshot> held) {
+    if (!guest.hasLeases(held) && !guest.withoutLocalDisks(local).hasLeases(held)) {
+      return Optional.of(
+          ProblemKind.GUEST_WITHOUT_LEASES.problem().with(Field.GUEST, guest.name()));
+    }
+    return guest.unidentified().stream()
+        .filter(disk -> !local.declares(disk))
+        .findFirst()
+        .map(
+            disk ->
+                ProblemKind.DISK_WITHOUT_LEASE
+                    .problem()
+                    .with(Field.GUEST, guest.name())
+                    .because(disk));
+  }
+
+  /** The problem of each guest that is not protected, by pid. */
+  private Map<Integer, Problem> withoutLeases() {
+    Map<Integer, Problem> found = new TreeMap<>();
+    List<RunningGuest> guests = writers.current();
+    if (!guests.isEmpty()) {
+      List<LeaseSnapshot> held = leases.get().leases();
+      for (RunningGuest guest : guests) {
+        problemOf(guest, held)
+            // A guest that ends while libvirt is down leaves the directory unchanged.
+            .filter(_ -> Files.exists(ProcFile.of(guest.pid())))
+            .ifPresent(problem -> found.put(guest.pid(), problem));
+      }
+    }
+    return found;
+  }
+}

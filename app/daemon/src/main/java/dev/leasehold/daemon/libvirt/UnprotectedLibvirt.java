@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.libvirt;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.ProblemText;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.daemon.service.DaemonContext;
+import dev.leasehold.daemon.service.Service;
+import dev.leasehold.guests.check.LockSocket;
+import dev.leasehold.linux.Threads;
+import dev.leasehold.ondisk.Name;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+
+/**
+ * Watches whether libvirt on this host starts guests without leases, or cannot reach the daemon,
+ * for the report, the events and the other hosts. The daemon never hears of such starts.
+ */
+public final class UnprotectedLibvirt implements Service {
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
+
+  /** Asking systemd starts a process, so a healthy host asks only at every twelfth poll. */
+  private static final int POLLS_PER_SOCKET_CHECK = 12;
+
+  private final DaemonContext context;
+  private final LeaseholdConfig config;
+  private final BooleanSupplier asksVirtlockd;
+  private final Supplier<Optional<Finding>> findDenial;
+  private long polls;
+  private boolean wasFound;
+  private volatile boolean isVirtlockds;
+  private volatile Optional<Finding> denial = Optional.empty();
+  private volatile boolean isConfirmed;
+  private volatile boolean usesSanlockPlugin;
+  private volatile boolean closed;
+
+  /** Creates the watch on this host's libvirt. */
+  public UnprotectedLibvirt(DaemonContext context, LeaseholdConfig config) {
+    this(context, config, LockSocket::isVirtlockds, LockSocket::denied);
+  }
+
+  UnprotectedLibvirt(
+      DaemonContext context,
+      LeaseholdConfig config,
+      BooleanSupplier asksVirtlockd,
+      Supplier<Optional<Finding>> findDenial) {
+    this.context = context;
+    this.config = config;
+    this.asksVirtlockd = asksVirtlockd;
+    this.findDenial = findDenial;
+  }
+
+  @Override
+  public String name() {
+    return "lock manager check";
+  }
+
+  /** A daemon that runs beside the host's daemon is not responsible for the host's libvirt. */
+  @Override
+  public void start() {
+    if (context.environment().ownsState()) {
+      Threads.start("leasehold-lock-manager", this::watch);
+    }
+  }
+
+  private void watch() {
+    while (!closed) {
+      poll();
+      context.tasks().sleep(POLL_INTERVAL);
+    }
+  }
+
+  @Override
+  public void report(Report.Builder report) {
+    problem().ifPresent(report::addProblem);
+    denial.map(it -> problemOf(ProblemKind.LIBVIRT_DENIED, it)).ifPresent(report::addProblem);
+  }
+
+  /** Reads libvirt's files anew, so that {@code status} is right at once after their repair. */
+  private Optional<Problem> problem() {
+    Optional<Finding> found =
+        isVirtlockds
+            ? Optional.of(LockSocket.VIRTLOCKD_ANSWERS)
+            : servesLibvirt() ? LockSocket.unasked(config) : Optional.empty();
+    return found.map(it -> problemOf(ProblemKind.LIBVIRT_UNPROTECTED, it));
+  }
+
+  /**
+   * Whether libvirt is meant to ask this daemon. Without the virtlockd socket that is assumed only
+   * once the primary store is joined, as libvirt's sanlock plugin has the daemon do.
+   */
+  private boolean servesLibvirt() {
+    return context.environment().ownsState()
+        && (config.virtlockdSocket().isPresent()
+            || context
+                .manager()
+                .lockspaces()
+                .find(Name.of(LeaseholdConfig.LOCKSPACE))
+                .filter(joined -> joined.spec().path().equals(config.lockspacePath()))
+                .isPresent());
+  }
+
+  private static Problem problemOf(ProblemKind kind, Finding found) {
+    return kind.problem().because(found.words()).with(Field.REMEDY, found.remedy());
+  }
+
+  /**
+   * Records the beginning and the end of the problem as events. Two polls in a row must find it,
+   * because {@code leasehold setup} starts the daemon a moment before it configures libvirt. Only
+   * one thread may call this method.
+   */
+  void poll() {
+    usesSanlockPlugin = LockSocket.usesSanlockPlugin();
+    if (polls++ % POLLS_PER_SOCKET_CHECK == 0 || isVirtlockds || denial.isPresent()) {
+      isVirtlockds = asksVirtlockd.getAsBoolean();
+      // The check connects to the socket, which would make systemd start the daemon behind it.
+      denial = isVirtlockds || closed ? Optional.empty() : findDenial.get();
+    }
+    Optional<Problem> found = problem();
+    isConfirmed = wasFound && found.isPresent();
+    wasFound = found.isPresent();
+    if (found.isEmpty()) {
+      context.events().libvirtProtected();
+    } else if (isConfirmed) {
+      context.events().libvirtUnprotected(ProblemText.sentence(found.get()));
+    }
+  }
+
+  /** Whether network disks get leases, which sanlock's plugin never asks for. Does not block. */
+  boolean leasesNetworkDisks() {
+    return !usesSanlockPlugin;
+  }
+
+  /** Whether the last two polls have found the problem. Does not block. */
+  boolean isConfirmed() {
+    return isConfirmed;
+  }
+
+  @Override
+  public void close() {
+    closed = true;
+  }
+}

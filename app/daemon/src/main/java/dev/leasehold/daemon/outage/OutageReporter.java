@@ -1,0 +1,281 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.outage;
+
+import dev.leasehold.cluster.AnnouncedOutage;
+import dev.leasehold.cluster.Cluster;
+import dev.leasehold.cluster.OutageStanding;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.console.report.OutageText;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.ProblemText;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.daemon.service.DaemonContext;
+import dev.leasehold.daemon.witness.WitnessSocket;
+import dev.leasehold.engine.LeaseListener;
+import dev.leasehold.engine.outage.OutageView;
+import dev.leasehold.engine.outage.PeerView;
+import dev.leasehold.engine.outage.PeerView.Reach;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.ondisk.OutageTerms;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Reports whether the guests of this host would survive an outage of each store, and whether they
+ * are surviving one now (docs/guide/outages.md). It also reports split storage. It answers from
+ * memory. Thread-safe.
+ */
+public final class OutageReporter implements LeaseListener {
+  private final DaemonContext context;
+  private final LeaseholdConfig config;
+  private final Cluster cluster;
+  private final WitnessSocket socket;
+  private final OtherWatchdogClients watchdogClients;
+  private final ProtectionEvents protection;
+
+  public OutageReporter(
+      DaemonContext context,
+      LeaseholdConfig config,
+      Cluster cluster,
+      WitnessSocket socket,
+      OtherWatchdogClients watchdogClients) {
+    this.context = context;
+    this.config = config;
+    this.cluster = cluster;
+    this.socket = socket;
+    this.watchdogClients = watchdogClients;
+    this.protection =
+        new ProtectionEvents(
+            context.events(),
+            config.timing(),
+            config.outages().tolerance(),
+            watchdogClients::areKnown);
+  }
+
+  /**
+   * Starts listening to the engine, so that the beginning of each outage is recorded as an event.
+   */
+  public void start() {
+    context.manager().addListener(this);
+  }
+
+  @Override
+  public void survivesOutage(Name lockspace) {
+    for (OutageStanding standing : cluster.outages()) {
+      if (lockspace.sameName(Name.of(standing.store().lockspace()))) {
+        context.events().storageOutage(lockspace, ProblemText.sentence(underWay(standing)));
+      }
+    }
+  }
+
+  /** The protection is judged only after a renewal, because an outage has events of its own. */
+  @Override
+  public void renewed(Name lockspace, long timestamp) {
+    for (OutageStanding standing : cluster.outages()) {
+      if (lockspace.sameName(Name.of(standing.store().lockspace()))) {
+        protection.observe(
+            standing, outageOf(standing), lostProtection(standing), context.clock().bootNanos());
+      }
+    }
+  }
+
+  @Override
+  public void splitChanged(Name lockspace) {
+    for (OutageStanding standing : cluster.outages()) {
+      if (lockspace.sameName(Name.of(standing.store().lockspace()))) {
+        context
+            .events()
+            .storageSplit(lockspace, splits(standing).findFirst().map(ProblemText::sentence));
+      }
+    }
+  }
+
+  /** A problem for each host whose renewals the storage lacks. */
+  private static Stream<Problem> splits(OutageStanding standing) {
+    return standing.peers().stream()
+        .filter(PeerView::isSplit)
+        .map(
+            peer ->
+                ProblemKind.STORAGE_SPLIT
+                    .problem()
+                    .with(Field.STORE, standing.store().path())
+                    .with(Field.HOST, standing.nameOf(peer.hostId()))
+                    .with(Field.REACHABLE, peer.answers()));
+  }
+
+  public void report(Report.Builder report) {
+    for (OutageStanding standing : cluster.outages()) {
+      splits(standing).forEach(report::addProblem);
+      report.addOutage(outageOf(standing));
+      if (standing.view().isSurviving()) {
+        report.addProblem(underWay(standing));
+      } else {
+        lostProtection(standing).ifPresent(report::addProblem);
+      }
+    }
+  }
+
+  /**
+   * Returns the problem that an outage would stop the guests, or else that a split of the storage
+   * would no longer be detected. A host that has never answered is only worth a note, because a
+   * site need not open the port, and may have hosts with sanlock or version 0.2.0.
+   */
+  private Optional<Problem> lostProtection(OutageStanding standing) {
+    Problem problem =
+        ProblemKind.OUTAGE_NOT_SURVIVED.problem().with(Field.STORE, standing.store().path());
+    String stopped =
+        String.join(", ", standing.namesOf(it -> it.reach() == Reach.STOPPED_ANSWERING));
+    return obstacle(standing)
+        .filter(_ -> isFault(standing))
+        .map(problem::because)
+        .or(
+            () ->
+                Optional.of(stopped)
+                    .filter(hosts -> !hosts.isEmpty())
+                    .map(hosts -> problem.with(Field.HOST, hosts).because(noAnswerFrom(hosts))));
+  }
+
+  /**
+   * Returns the note on a store: the hosts that do not answer over the network, and the lockspaces
+   * on other storage whose outage could make the watchdog reset this host.
+   */
+  private Optional<String> note(OutageStanding standing) {
+    Optional<String> onWatchdog =
+        watchdogClients
+            .noteOn(standing.store().lockspacePath())
+            .filter(_ -> standing.view().survivesOutage());
+    return Stream.concat(noteOnUnreachableHosts(standing).stream(), onWatchdog.stream())
+        .reduce((first, second) -> first + "; " + second);
+  }
+
+  /** What follows from the live hosts that do not answer, and what to do. */
+  private Optional<String> noteOnUnreachableHosts(OutageStanding standing) {
+    List<String> unreachable = standing.namesOf(PeerView::isUnreachable);
+    if (unreachable.isEmpty()) {
+      return Optional.empty();
+    }
+    if (standing.view().terms().isPresent() && !standing.view().survivesOutage()) {
+      // The obstacle already says what to do.
+      return Optional.of(
+          "split storage may go undetected too, because no answer comes from "
+              + String.join(", ", unreachable));
+    }
+    Set<Long> witnesses = standing.view().terms().map(OutageTerms::witnesses).orElse(Set.of());
+    List<String> leftOut =
+        standing.namesOf(it -> it.isUnreachable() && !witnesses.contains(it.hostId()));
+    String slow =
+        witnesses.isEmpty() || leftOut.isEmpty()
+            ? ""
+            : ", and a failover to %s can take the whole tolerated outage"
+                .formatted(String.join(", ", leftOut));
+    return Optional.of(
+        "split storage may go undetected%s: %s"
+            .formatted(slow, noAnswerFrom(String.join(", ", unreachable))));
+  }
+
+  /**
+   * Whether it is a problem that the guests would not survive an outage. It is no problem on a host
+   * that has just joined, because that host publishes its waiting times with its next renewal.
+   */
+  private boolean isFault(OutageStanding standing) {
+    OutageView view = standing.view();
+    return view.hasLeaseholdFormat()
+        && config.outages().tolerance().isPositive()
+        && (view.terms().isPresent() || view.fault().isPresent() || !view.unconverted().isEmpty());
+  }
+
+  private Problem underWay(OutageStanding standing) {
+    Instant now = context.clock().wallTime();
+    return ProblemKind.STORAGE_OUTAGE
+        .problem()
+        .with(Field.STORE, standing.store().path())
+        .with(Field.SINCE, now.minus(standing.view().unrenewed()).truncatedTo(ChronoUnit.SECONDS))
+        .with(Field.UNTIL, now.plus(standing.view().untilLimit()).truncatedTo(ChronoUnit.SECONDS))
+        .because(OutageText.reason(outageOf(standing)));
+  }
+
+  private Report.Outage outageOf(OutageStanding standing) {
+    OutageView view = standing.view();
+    Duration usual = config.timing().renewalFail();
+    return new Report.Outage(
+        standing.store().path(),
+        view.hasLeaseholdFormat(),
+        obstacle(standing),
+        view.terms()
+            .map(it -> Duration.ofSeconds(it.longTime()).minus(usual))
+            .orElse(Duration.ZERO),
+        view.terms().map(it -> Duration.ofSeconds(it.shortTime())).orElse(usual),
+        view.witnesses().stream()
+            .map(it -> new Report.Outage.Witness(standing.nameOf(it.hostId()), it.promises()))
+            .toList(),
+        standing.announced().map(AnnouncedOutage::until),
+        note(standing));
+  }
+
+  /** Why the guests would not survive an outage, and what to do. */
+  private Optional<String> obstacle(OutageStanding standing) {
+    OutageView view = standing.view();
+    if (view.survivesOutage()) {
+      return watchdogClients.obstacleTo(standing.store().lockspacePath());
+    }
+    return Optional.of(
+        view.terms().isPresent() ? withoutPromise(standing) : withoutTerms(standing));
+  }
+
+  private String withoutTerms(OutageStanding standing) {
+    OutageView view = standing.view();
+    if (!view.hasLeaseholdFormat()) {
+      return "the store is not converted; if no host runs sanlock's daemon, this lets guests"
+          + " survive outages: "
+          + OutageText.CONVERT;
+    }
+    if (!view.unconverted().isEmpty()) {
+      return "%s still uses sanlock's format; finish the conversion: %s"
+          .formatted(names(standing, view.unconverted().stream()), OutageText.CONVERT);
+    }
+    if (config.outages().tolerance().isZero()) {
+      return "outage_tolerance is 0";
+    }
+    return view.fault().orElse("this host has just joined, and is ready with its next renewal");
+  }
+
+  private String withoutPromise(OutageStanding standing) {
+    List<OutageView.WitnessView> witnesses = standing.view().witnesses();
+    String unresponsive =
+        names(
+            standing,
+            witnesses.stream()
+                .filter(it -> it.answer().isEmpty())
+                .map(OutageView.WitnessView::hostId));
+    if (unresponsive.isEmpty()) {
+      return names(
+              standing,
+              witnesses.stream().filter(it -> !it.promises()).map(OutageView.WitnessView::hostId))
+          + " can reach the storage and wants the disks of this host; check this host's path to the"
+          + " storage";
+    }
+    return standing.lacksOnlyFailingHosts() && socket.fault().isEmpty()
+        ? "no answer comes from " + unresponsive + ", which may be down"
+        : noAnswerFrom(unresponsive);
+  }
+
+  private String noAnswerFrom(String hosts) {
+    return socket
+        .fault()
+        .orElse(
+            "no answer comes from %s; each host must run this version of Leasehold, have the same cluster key, and be reachable at its UDP port (here %s)"
+                .formatted(hosts, config.outages().listen().orElse("")));
+  }
+
+  private static String names(OutageStanding standing, Stream<Long> hostIds) {
+    return hostIds.map(standing::nameOf).collect(Collectors.joining(", "));
+  }
+}

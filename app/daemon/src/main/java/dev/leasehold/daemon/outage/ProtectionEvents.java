@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.outage;
+
+import dev.leasehold.cluster.OutageStanding;
+import dev.leasehold.console.report.OutageText;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.ProblemText;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.engine.outage.PeerView.Reach;
+import dev.leasehold.lease.Timing;
+import dev.leasehold.ondisk.Name;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
+
+/**
+ * Records as events that this host has lost its protection against an outage or a split of the
+ * storage, and that it has that protection again. A start, a join or a restart takes the protection
+ * away for some seconds, so only a loss that lasts is an event. Thread-safe.
+ */
+final class ProtectionEvents {
+  /** With a short io timeout, the hosts still need about this long to find each other. */
+  private static final Duration LEAST_PATIENCE = Duration.ofSeconds(30);
+
+  private final EventLog events;
+  private final Duration patience;
+  private final boolean toleratesOutages;
+  private final BooleanSupplier areWatchdogClientsKnown;
+
+  /** Since when each lockspace has lacked its protection, in boot-time nanoseconds. */
+  private final Map<Name, Long> lostSince = new ConcurrentHashMap<>();
+
+  /**
+   * @param tolerance the setting {@code outage_tolerance}
+   * @param areWatchdogClientsKnown see {@link OtherWatchdogClients#areKnown}
+   */
+  ProtectionEvents(
+      EventLog events, Timing timing, Duration tolerance, BooleanSupplier areWatchdogClientsKnown) {
+    this.areWatchdogClientsKnown = areWatchdogClientsKnown;
+    this.toleratesOutages = tolerance.isPositive();
+    this.events = events;
+    this.patience = Collections.max(List.of(timing.renewalFail(), LEAST_PATIENCE));
+  }
+
+  /**
+   * Records the event that is due for one store, after a renewal in that store.
+   *
+   * @param loss the problem that the daemon's report has about the protection of that store
+   * @param now the boot-time clock in nanoseconds
+   */
+  void observe(OutageStanding standing, Report.Outage outlook, Optional<Problem> loss, long now) {
+    Name lockspace = Name.of(standing.store().lockspace());
+    if (loss.isEmpty() || standing.lacksOnlyFailingHosts()) {
+      lostSince.remove(lockspace);
+    } else if (now - lostSince.computeIfAbsent(lockspace, _ -> now) >= patience.toNanos()) {
+      events.storageProtectionLost(
+          lockspace,
+          standing.namesOf(peer -> peer.reach() == Reach.STOPPED_ANSWERING),
+          ProblemText.sentence(loss.get()));
+    }
+    boolean survives = standing.view().survivesOutage();
+    boolean isToSurvive = toleratesOutages && standing.view().hasLeaseholdFormat();
+    // A daemon that has just started has found no problem yet, which does not prove the protection.
+    boolean isProtected = survives && areWatchdogClientsKnown.getAsBoolean();
+    if (loss.isEmpty() && (isProtected || !isToSurvive)) {
+      events.storageProtectionBack(
+          lockspace,
+          standing.namesOf(
+              peer -> peer.isUnreachable() || (peer.reach() == Reach.UNDECIDED && !survives)),
+          survives
+              ? "an outage of the storage of %s %s"
+                  .formatted(outlook.store(), OutageText.outlook(outlook))
+              : "the warning about the storage of %s is over: no host has stopped answering"
+                  .formatted(outlook.store()));
+    }
+  }
+}

@@ -1,0 +1,290 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.restart;
+
+import dev.leasehold.cluster.Cluster;
+import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.StoreText;
+import dev.leasehold.daemon.events.Troubles;
+import dev.leasehold.daemon.libvirt.ClusterService;
+import dev.leasehold.daemon.service.DaemonContext;
+import dev.leasehold.daemon.service.Service;
+import dev.leasehold.daemon.shutdown.HangingThreads;
+import dev.leasehold.daemon.shutdown.OrderlyEnd;
+import dev.leasehold.daemon.startup.ConfigurationFiles;
+import dev.leasehold.daemon.systemd.ServiceJob;
+import dev.leasehold.daemon.watchdog.ArmedWatchdog;
+import dev.leasehold.daemon.watchdog.FireTimeoutRules;
+import dev.leasehold.daemon.watchdog.ResetKind;
+import dev.leasehold.daemon.watchdog.Watchdogs;
+import dev.leasehold.engine.LockspaceState;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.Lockspaces;
+import dev.leasehold.engine.holder.HolderSnapshot;
+import dev.leasehold.engine.port.Watchdog.WatchdogException;
+import java.io.IOException;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.function.Supplier;
+
+/**
+ * Connects {@link SelfRestart} to the daemon's engine, services and watchdog. Only the task that
+ * polls uses this class.
+ */
+public final class RestartSite implements SelfRestart.Site {
+  /**
+   * How many io timeouts a lease must still be valid for a restart. A lease that is renewed in time
+   * always has 6 left.
+   */
+  private static final long IO_TIMEOUTS_FOR_A_RESTART = 5;
+
+  private final DaemonContext context;
+  private final ConfigurationFiles files;
+  private final OrderlyEnd end;
+  private final Watchdogs watchdogs;
+  private final ArmedWatchdog armed;
+  private final Supplier<List<Service>> services;
+
+  /** The timeout in seconds that the watchdog device has refused; 0 for none. */
+  private int refused;
+
+  /**
+   * @param services returns the open services, in the order in which they were started
+   */
+  public RestartSite(
+      DaemonContext context,
+      ConfigurationFiles files,
+      OrderlyEnd end,
+      Watchdogs watchdogs,
+      ArmedWatchdog armed,
+      Supplier<List<Service>> services) {
+    this.context = context;
+    this.files = files;
+    this.end = end;
+    this.watchdogs = watchdogs;
+    this.armed = armed;
+    this.services = services;
+  }
+
+  private Optional<Cluster> cluster() {
+    return services.get().stream()
+        .filter(ClusterService.class::isInstance)
+        .map(it -> ((ClusterService) it).cluster())
+        .findFirst();
+  }
+
+  private List<LockspaceView> lockspaces() {
+    return context.manager().lockspaces().all();
+  }
+
+  @Override
+  public long nanos() {
+    return context.clock().bootNanos();
+  }
+
+  @Override
+  public Set<Key> changedSettings() {
+    Set<Key> keys = EnumSet.noneOf(Key.class);
+    cluster().ifPresent(it -> keys.addAll(it.changedSettings()));
+    if (nextFireTimeout().isPresent()) {
+      keys.add(Key.WATCHDOG_FIRE_TIMEOUT);
+    }
+    return keys;
+  }
+
+  @Override
+  public boolean areFilesMended() {
+    return files.mistake().isPresent() && files.presentMistake().isEmpty();
+  }
+
+  @Override
+  public Optional<String> whyOnlyByHand() {
+    if (!context.kept().service().exists()) {
+      return Optional.of("systemd does not run it");
+    }
+    if (end.hasBegun()) {
+      return Optional.of("it was told to end");
+    }
+    return rules().whyNoRestart();
+  }
+
+  private FireTimeoutRules rules() {
+    ResetKind watchdog = watchdogs.usesWdmd() ? ResetKind.WDMD : watchdogs.guard();
+    return new FireTimeoutRules(watchdog, armed.seconds(), armed.ofFiles());
+  }
+
+  @Override
+  public Optional<String> obstacle() {
+    return files
+        .presentMistake()
+        .map(mistake -> "the configuration has a mistake: " + mistake)
+        .or(this::undecidedResumption)
+        .or(
+            () ->
+                unsettledLockspace(
+                    context.manager().lockspaces(), context.clock().monotonicSeconds()))
+        .or(() -> services.get().stream().flatMap(it -> it.restartObstacle().stream()).findFirst())
+        .or(this::runningCommand)
+        .or(this::hangingThread);
+  }
+
+  private Optional<String> hangingThread() {
+    return HangingThreads.exist(context.tasks())
+        ? Optional.of("a thread of the daemon waits for a storage that does not answer")
+        : Optional.empty();
+  }
+
+  private Optional<String> undecidedResumption() {
+    return context.restart().isDecided()
+        ? Optional.empty()
+        : Optional.of("the leases of the previous daemon are being resumed");
+  }
+
+  /**
+   * Says which lockspace a restart has to wait for, and why, as a clause.
+   *
+   * @param now CLOCK_MONOTONIC in seconds
+   */
+  static Optional<String> unsettledLockspace(Lockspaces lockspaces, long now) {
+    for (LockspaceView space : lockspaces.all()) {
+      String path = StoreText.path(space.spec().name().toString(), space.spec().path());
+      if (space.state() != LockspaceState.JOINED || space.dead()) {
+        return Optional.of("this host is joining or leaving " + path);
+      }
+      if (space.missing()
+          || space.lastResult().isPresent()
+          || OrderlyEnd.hangs(space.lastResult(), space.lastSuccess(), space.lastAttempt(), now)) {
+        return Optional.of("this host cannot renew its lease in " + path);
+      }
+      // Before its first renewal, a new daemon would overlook hosts that run sanlock or are
+      // overdue.
+      if (lockspaces.hostsIfKnown(space.spec().name()).isEmpty()) {
+        return Optional.of("this host has not read the heartbeats in " + path + " yet");
+      }
+    }
+    return Optional.empty();
+  }
+
+  private Optional<String> runningCommand() {
+    return context.manager().leases().snapshot().holders().stream()
+        .filter(HolderSnapshot::commandActive)
+        .map(holder -> "process " + holder.process().pid() + " is acquiring or releasing a lease")
+        .findFirst();
+  }
+
+  @Override
+  public boolean isHostShuttingDown() {
+    ServiceJob job = ServiceJob.now(context.environment().variables());
+    return job == ServiceJob.SHUTDOWN || job == ServiceJob.LAST_OF_SHUTDOWN;
+  }
+
+  @Override
+  public void expectRestart(boolean isExpected) {
+    cluster().ifPresent(it -> it.expectRestart(isExpected));
+  }
+
+  @Override
+  public boolean hasTimeToRestart() {
+    return lockspaces().stream()
+        .allMatch(it -> it.remaining().toSeconds() >= IO_TIMEOUTS_FOR_A_RESTART * it.ioTimeout());
+  }
+
+  // ---- the watchdog's timeout ----
+
+  private OptionalInt clusterFireTimeout() {
+    return cluster().map(it -> it.settings().fireTimeout()).orElse(OptionalInt.empty());
+  }
+
+  /** The timeout in seconds that the cluster's settings ask of this host. */
+  private int wantedFireTimeout() {
+    return cluster().isEmpty() ? armed.seconds() : clusterFireTimeout().orElse(armed.ofFiles());
+  }
+
+  /**
+   * The new timeout that the watchdog gets with the next restart; empty if it keeps its timeout.
+   */
+  private OptionalInt nextFireTimeout() {
+    int wanted = wantedFireTimeout();
+    return wanted == armed.seconds() || whyKept(wanted).isPresent()
+        ? OptionalInt.empty()
+        : OptionalInt.of(wanted);
+  }
+
+  /** Says why this host cannot change to a timeout while it keeps its leases. */
+  private Optional<String> whyKept(int wanted) {
+    if (wanted == refused) {
+      return Optional.of(
+          "the watchdog device refuses " + wanted + " s; only another driver can change that");
+    }
+    return rules()
+        .whyKept(wanted, this::doAllHostsReadRecords)
+        .or(() -> whyOnlyByHand().map(why -> "the daemon does not restart itself, because " + why));
+  }
+
+  /**
+   * Hosts publish their timeouts only in stores, and not in the lockspaces of clients such as
+   * lvmlockd.
+   */
+  private boolean doAllHostsReadRecords() {
+    return lockspaces().stream().allMatch(it -> StoreAddress.isStore(it.spec().name().toString()))
+        && cluster().filter(Cluster::doAllHostsPublish).isPresent();
+  }
+
+  /** Returns a problem if the configured timeout takes effect only on a host without guests. */
+  public Optional<Problem> keptFireTimeout() {
+    int configured =
+        cluster().isEmpty()
+            ? context.options().filesFireTimeout()
+            : clusterFireTimeout().orElse(context.options().filesFireTimeout());
+    if (configured == armed.seconds() || nextFireTimeout().isPresent()) {
+      return Optional.empty();
+    }
+    Problem kept = Troubles.notApplied(Key.WATCHDOG_FIRE_TIMEOUT, armed.seconds());
+    Optional<String> cause =
+        configured == wantedFireTimeout() ? whyKept(configured) : Optional.empty();
+    return Optional.of(cause.map(kept::because).orElse(kept));
+  }
+
+  @Override
+  public Optional<String> prepareWatchdog() {
+    OptionalInt next = nextFireTimeout();
+    if (next.isEmpty()) {
+      return Optional.empty();
+    }
+    int wanted = next.getAsInt();
+    try {
+      if (armed.change(wanted, new OwnRecords(cluster().orElseThrow()), watchdogs::arm)) {
+        return Optional.empty();
+      }
+      refused = wanted;
+      return whyKept(wanted);
+    } catch (LeaseFailure e) {
+      return Optional.of(e.words());
+    } catch (WatchdogException | IOException e) {
+      return Optional.of(String.valueOf(e.getMessage()));
+    }
+  }
+
+  private record OwnRecords(Cluster cluster) implements ArmedWatchdog.Publication {
+    @Override
+    public void publish(int seconds) throws LeaseFailure {
+      cluster.publishFireTimeout(seconds);
+    }
+
+    @Override
+    public void retract() {
+      cluster.retractFireTimeout();
+    }
+  }
+
+  @Override
+  public void exit(String cause) {
+    context.log().info("exiting for a restart that applies " + cause + "; all leases are kept");
+    context.end().run();
+  }
+}

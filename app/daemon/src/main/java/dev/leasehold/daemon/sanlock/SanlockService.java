@@ -1,0 +1,263 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.sanlock;
+
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.daemon.config.DaemonOption;
+import dev.leasehold.daemon.libvirt.LibvirtService;
+import dev.leasehold.daemon.service.DaemonContext;
+import dev.leasehold.daemon.service.Service;
+import dev.leasehold.daemon.status.ReportServer;
+import dev.leasehold.daemon.status.StatusMaker;
+import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.engine.holder.HolderSnapshot;
+import dev.leasehold.engine.holder.Lifetime;
+import dev.leasehold.engine.port.Watchdog;
+import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.guests.leases.PluginGuests;
+import dev.leasehold.linux.Account;
+import dev.leasehold.linux.socket.LastingListener;
+import dev.leasehold.linux.socket.PeerProcess;
+import dev.leasehold.linux.socket.SocketFile;
+import dev.leasehold.linux.socket.StreamConnection;
+import dev.leasehold.linux.socket.UnixSockets;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.sanlock.server.DaemonSide;
+import dev.leasehold.sanlock.server.SanlockServer;
+import dev.leasehold.sanlock.server.ServerLimits;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+
+/**
+ * The sanlock socket of a daemon (docs/spec/wire.md 1.1), and the report sockets beside it. If
+ * systemd listens at the sanlock socket, the service uses systemd's descriptor.
+ */
+public final class SanlockService implements Service {
+  private static final String SOCKET = "sanlock.sock";
+  public static final String SYSTEMD_NAME = "leasehold-sanlock.socket";
+  private static final int MODE = 0660;
+
+  /**
+   * sanlock's daemon has a backlog of 5, with which clients wait in connect(2) during a boot storm.
+   */
+  private static final int BACKLOG = 128;
+
+  private final DaemonContext context;
+  private final PluginGuests guests;
+  private volatile Optional<SanlockServer> server = Optional.empty();
+  private volatile Optional<ReportServer> reportServer = Optional.empty();
+
+  private final Optional<StatusMaker> status;
+  private volatile Optional<ReportServer> statusServer = Optional.empty();
+
+  /** Creates the service of a daemon that has no lease store of its own. */
+  public SanlockService(DaemonContext context) {
+    this(context, Optional.empty());
+  }
+
+  /**
+   * Creates the service, which serves nothing before {@link #start}.
+   *
+   * @param status makes the report for {@code status} and the other commands that only show it
+   */
+  public SanlockService(DaemonContext context, Optional<StatusMaker> status) {
+    this.status = status;
+    this.context = context;
+    this.guests =
+        new PluginGuests(
+            context.manager(),
+            LibvirtService.world(context),
+            ConfigFiles.QEMU_SANLOCK,
+            context.log()::say);
+  }
+
+  @Override
+  public String name() {
+    return "sanlock";
+  }
+
+  @Override
+  public void start() throws IOException {
+    LastingListener listener = listener();
+    // The report socket comes first: a command reads it as soon as the sanlock socket has answered.
+    reportServer =
+        ReportServer.start(
+            listener.path(),
+            context.report(),
+            context.kept().sockets(),
+            context.tasks(),
+            context.log()::warn);
+    statusServer =
+        status.flatMap(
+            it ->
+                ReportServer.startForCommands(
+                    listener.path(),
+                    it,
+                    context.kept().sockets(),
+                    context.tasks(),
+                    context.log()::warn));
+    SanlockServer made =
+        new SanlockServer(listener, context.manager(), new Side(), ServerLimits.DEFAULT);
+    server = Optional.of(made);
+    resume(made);
+    made.start();
+    callProcess();
+  }
+
+  /** Names this process "sanlock", because scripts look for a process of that name. */
+  private void callProcess() {
+    try {
+      Files.writeString(Path.of("/proc/self/comm"), name());
+    } catch (IOException e) {
+      context.log().debug("this process has another name than " + name() + ": " + e.getMessage());
+    }
+  }
+
+  /** Resumes the registered clients of the previous daemon. */
+  private void resume(SanlockServer made) {
+    List<HolderSnapshot> holders = context.manager().leases().snapshot().holders();
+    Map<HolderId, StreamConnection> connections = context.kept().takeClients(holders);
+    for (HolderSnapshot holder : holders) {
+      Optional<StreamConnection> connection = Optional.ofNullable(connections.get(holder.id()));
+      if (connection.isPresent()) {
+        made.resume(connection.get(), holder);
+      } else if (holder.lifetime() == Lifetime.CONNECTION) {
+        context.manager().leases().endWithProcess(holder.id());
+      }
+    }
+  }
+
+  private LastingListener listener() throws IOException {
+    Optional<Integer> inherited = context.kept().handedOver().take(SYSTEMD_NAME);
+    SocketFile file =
+        new SocketFile(
+            context.environment().runDirectory().resolve(SOCKET),
+            MODE,
+            OptionalInt.of(context.account().uid()),
+            OptionalInt.of(context.account().gid()),
+            BACKLOG);
+    if (inherited.isPresent()) {
+      LastingListener listener = context.inherited(inherited.get(), file);
+      give(file);
+      return listener;
+    }
+    // We hold the directory's lock, so any socket here is stale or illegitimate.
+    Files.deleteIfExists(file.path());
+    return context.listener(file);
+  }
+
+  /**
+   * Sets the socket's owner. systemd gives it to root, as a unit cannot name a group that may not
+   * exist.
+   */
+  private void give(SocketFile file) {
+    try {
+      UnixSockets.own(file);
+    } catch (IOException e) {
+      Account owner = context.account();
+      String words =
+          ("%s cannot be given to user %s and group %s, so clients of that group (VDSM) cannot"
+                  + " connect: %s; set SocketUser= and SocketGroup= in a drop-in of %s")
+              .formatted(file.path(), owner.uid(), owner.gid(), e.getMessage(), SYSTEMD_NAME);
+      context.log().warn(words);
+    }
+  }
+
+  @Override
+  public void close() {
+    server.ifPresent(SanlockServer::close);
+    reportServer.ifPresent(ReportServer::close);
+    statusServer.ifPresent(ReportServer::close);
+  }
+
+  /** The operations that the sanlock server needs from the daemon. */
+  private final class Side implements DaemonSide {
+    @Override
+    public Map<String, String> options() {
+      return context.options().shown(context.account().uid(), context.account().gid());
+    }
+
+    @Override
+    public Map<String, String> more() {
+      Watchdog watchdog = context.watchdog();
+      Map<String, String> words = new LinkedHashMap<>();
+      words.put("watchdog_protects", watchdog.protects() ? "1" : "0");
+      words.put("watchdog_armed", Integer.toString(watchdog.armed()));
+      watchdog.resetComing().ifPresent(at -> words.put("watchdog_resets_at", Long.toString(at)));
+      context
+          .restart()
+          .resumed()
+          .ifPresent(
+              resumed -> {
+                words.put("resumed_at", Long.toString(resumed.at().getEpochSecond()));
+                words.put("resumed_after", Long.toString(resumed.away().toSeconds()));
+              });
+
+      words.put("watchdog_fire_timeout", Integer.toString(context.options().watchdogFireTimeout()));
+      return words;
+    }
+
+    @Override
+    public boolean isOperator(PeerProcess peer) {
+      return DaemonSide.super.isOperator(peer) || context.operators().contains(peer.uid());
+    }
+
+    @Override
+    public void registered(HolderId holder, StreamConnection connection) {
+      context.kept().keep(holder, connection);
+    }
+
+    @Override
+    public void unregistered(HolderId holder) {
+      context.kept().keepNoMore(holder);
+    }
+
+    @Override
+    public void beforeExec(HolderId holder, int pid) throws LeaseException {
+      guests.beforeExec(holder, pid);
+    }
+
+    @Override
+    public boolean mayRepeat(int pid, List<ResourceId> leases) {
+      return guests.mayRepeat(pid, leases);
+    }
+
+    @Override
+    public List<String> runner(PeerProcess peer, String program) throws LeaseException {
+      return new KillRunner(context.options().list(DaemonOption.ROOT_KILLPATH)).of(peer, program);
+    }
+
+    @Override
+    public boolean canRun(List<String> runner, String program) {
+      List<String> trial = new ArrayList<>(runner);
+      trial.addAll(List.of("/usr/bin/test", "-f", program, "-a", "-x", program));
+      return context.ports().processes().succeeds(trial);
+    }
+
+    @Override
+    public byte[] log() {
+      return context.log().dump();
+    }
+
+    @Override
+    public void say(System.Logger.Level level, String line) {
+      context.log().say(level, line);
+    }
+
+    @Override
+    public long monotonicSeconds() {
+      return context.clock().monotonicSeconds();
+    }
+
+    @Override
+    public void engineEnded() {
+      context.end().run();
+    }
+  }
+}

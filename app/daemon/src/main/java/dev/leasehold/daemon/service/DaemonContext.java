@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.service;
+
+import dev.leasehold.console.report.Report;
+import dev.leasehold.daemon.config.DaemonOptions;
+import dev.leasehold.daemon.config.Environment;
+import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.journal.Restart;
+import dev.leasehold.daemon.log.DaemonLog;
+import dev.leasehold.daemon.systemd.KeptSockets;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.engine.port.Watchdog;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.linux.Account;
+import dev.leasehold.linux.LinuxPorts;
+import dev.leasehold.linux.socket.LastingListener;
+import dev.leasehold.linux.socket.SocketFile;
+import dev.leasehold.linux.socket.UnixSockets;
+import java.io.IOException;
+import java.util.Set;
+import java.util.function.Supplier;
+
+/**
+ * What the daemon provides to its services.
+ *
+ * @param options the daemon's options
+ * @param environment its run directory and its environment variables
+ * @param account the user and group that the daemon runs as, and that own its sockets
+ * @param operators the users who may do everything at the sanlock socket
+ * @param manager the engine
+ * @param ports the engine's ports on Linux
+ * @param watchdog the watchdog that resets this host
+ * @param kept the sockets that systemd has handed over, or keeps for the next daemon
+ * @param restart the leases and watchdog tests that the previous daemon has left to be resumed
+ * @param log the daemon's log
+ * @param events the daemon's events
+ * @param report makes the current report, see {@link Service#report}
+ * @param end ends the daemon; to be called when the engine has been shut down
+ */
+public record DaemonContext(
+    DaemonOptions options,
+    Environment environment,
+    Account account,
+    Set<Integer> operators,
+    LeaseManager manager,
+    LinuxPorts ports,
+    Watchdog watchdog,
+    KeptSockets kept,
+    Restart restart,
+    DaemonLog log,
+    EventLog events,
+    Supplier<Report> report,
+    Runnable end) {
+
+  /** Returns the daemon's clock. */
+  public Clock clock() {
+    return ports.clock();
+  }
+
+  /** Returns the port that starts and awaits the daemon's background tasks. */
+  public Tasks tasks() {
+    return ports.tasks();
+  }
+
+  /** Creates a listener that binds its socket again if the socket's file is removed. */
+  public LastingListener listener(SocketFile file) throws IOException {
+    UnixSockets sockets = kept.sockets();
+    return new LastingListener(sockets.listen(file), file, sockets, tasks(), log::warn);
+  }
+
+  /** Like {@link #listener}, for a socket that systemd has handed over. */
+  public LastingListener inherited(int descriptor, SocketFile file) throws IOException {
+    return LastingListener.inherited(descriptor, file, kept.sockets(), tasks(), log::warn);
+  }
+}

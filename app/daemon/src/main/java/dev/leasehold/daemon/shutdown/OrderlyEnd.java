@@ -1,0 +1,258 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.shutdown;
+
+import dev.leasehold.console.HolderNames;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.ProblemText;
+import dev.leasehold.daemon.events.Troubles;
+import dev.leasehold.daemon.service.DaemonContext;
+import dev.leasehold.daemon.startup.RunDirectory;
+import dev.leasehold.daemon.systemd.ServiceJob;
+import dev.leasehold.engine.LockspaceState;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.outage.OutageView;
+import dev.leasehold.engine.outage.PromiseMessage.Verdict;
+import dev.leasehold.engine.resource.ResourceSnapshot;
+import dev.leasehold.linux.ServiceManager;
+import dev.leasehold.ondisk.ErrorCode;
+import dev.leasehold.ondisk.LeaseException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * The orderly end of a daemon that was told to end. It keeps running while any leases are held,
+ * because nobody else would renew them, and other hosts would take disks that are in use. It ends
+ * earlier only for a daemon that replaces it. In a shutdown of the host it ends the guests that
+ * nobody else has ended ({@link HostShutdown}). Thread-safe.
+ */
+public final class OrderlyEnd {
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
+
+  /**
+   * The extension that each poll asks of systemd, which kills a service that does not end in time.
+   * The unit has the same timeout.
+   */
+  private static final Duration MORE_TIME = Duration.ofSeconds(45);
+
+  /** A renewal that has not ended after this many seconds may hang. */
+  private static final long SLOW_SECONDS = 2;
+
+  private static final int SIGINT = 2;
+
+  private final DaemonContext context;
+  private final RunDirectory directory;
+  private final ServiceManager service;
+  private final Troubles troubles;
+  private final Runnable retireServices;
+  private boolean begun;
+
+  /**
+   * @param directory the run directory, which another daemon may want
+   * @param retireServices see {@code Service.retire}
+   */
+  public OrderlyEnd(
+      DaemonContext context, RunDirectory directory, Troubles troubles, Runnable retireServices) {
+    this.context = context;
+    this.directory = directory;
+    this.service = context.kept().service();
+    this.troubles = troubles;
+    this.retireServices = retireServices;
+  }
+
+  /** Handles a signal that asks the daemon to end. */
+  public synchronized void signalled(int number) {
+    String signal = "signal " + number + ": ";
+    if (ServiceJob.now(context.environment().variables()) == ServiceJob.RESTART
+        && !isMissing()
+        && canExit()) {
+      context.log().info(signal + "exiting for a restart; all leases are kept");
+      context.end().run();
+    } else if (!begun) {
+      begin("was told to end (signal " + number + ")");
+    } else if (number == SIGINT) {
+      context.log().warn(signal + "exiting at once after a second signal; leases in use are kept");
+      context.end().run();
+    }
+  }
+
+  /**
+   * Ends the daemon as soon as nobody has leases.
+   *
+   * @param why the reason, as the end of a sentence about the daemon
+   */
+  public synchronized void begin(String why) {
+    begun = true;
+    context.tasks().start("end", () -> finish(why));
+  }
+
+  /**
+   * Whether the daemon was told to end, in which case systemd does not start a new daemon by
+   * itself.
+   */
+  public synchronized boolean hasBegun() {
+    return begun;
+  }
+
+  private void finish(String why) {
+    Problem ending =
+        ProblemKind.DAEMON_ENDING
+            .problem()
+            .because(why)
+            .with(Field.SINCE, context.clock().wallTime());
+    HostShutdown shutdown =
+        new HostShutdown(
+            context.ports().processes(),
+            Duration.ofSeconds(context.options().grace()),
+            context.log()::warn);
+    String told = "";
+    directory.offer().ifPresent(context.log()::warn);
+    while (true) {
+      ResourceSnapshot resources = context.manager().leases().snapshot();
+      Optional<String> users = users();
+      if (users.isEmpty()) {
+        leaveUnused();
+        users = users().or(this::used);
+      }
+      if (users.isEmpty()) {
+        context.log().info("exiting: the daemon " + why + ", and nobody has leases");
+        break;
+      }
+      if (!users.get().equals(told)) {
+        told = users.get();
+        Problem problem = ending.with(Field.HOLDER, waitsFor(told));
+        context.log().warn(ProblemText.sentence(problem));
+        troubles.note("end", List.of(problem));
+        service.status("keeps running for " + waitsFor(told));
+      }
+      ServiceJob job = ServiceJob.now(context.environment().variables());
+      if (job == ServiceJob.SHUTDOWN || job == ServiceJob.LAST_OF_SHUTDOWN) {
+        context.manager().outages().depart();
+      }
+      // The snapshot was taken before leaveUnused, so leaveUnused has run after the last release.
+      if (isReplaced(job) || shutdown.poll(job, resources, context.clock().bootNanos())) {
+        context.log().info("exiting; all leases are kept");
+        break;
+      }
+      service.extend(MORE_TIME);
+      context.tasks().sleep(POLL_INTERVAL);
+    }
+    context.end().run();
+  }
+
+  /** Leaves the lockspaces that nobody uses. */
+  private void leaveUnused() {
+    retireServices.run();
+    Stream<LockspaceView> idle =
+        context.manager().lockspaces().all().stream().filter(space -> !space.used());
+    context.tasks().runAll("leave", idle.<Runnable>map(space -> () -> leave(space)).toList());
+  }
+
+  private void leave(LockspaceView space) {
+    try {
+      context.manager().lockspaces().removeLockspace(space.spec(), true);
+    } catch (LeaseException e) {
+      // The lockspace is in use, or was left already.
+    }
+  }
+
+  private boolean isReplaced(ServiceJob job) {
+    return (directory.isWanted() || (job == ServiceJob.RESTART && !isMissing())) && canExit();
+  }
+
+  /** Whether this process would be gone at once, so that a successor can start. */
+  private boolean canExit() {
+    if (HangingThreads.exist(context.tasks())) {
+      service.status("postpones its restart, because a storage does not answer; bring it back");
+      return false;
+    }
+    return !mustOutlastOutage();
+  }
+
+  /**
+   * Whether a restart has to wait for the end of an outage. While a read or write hangs on a SAN or
+   * a cluster file system, this process could not exit, and no other daemon could start. This
+   * host's promises to the other hosts would expire meanwhile, and the guests of all hosts would be
+   * stopped.
+   */
+  private boolean mustOutlastOutage() {
+    long now = context.clock().monotonicSeconds();
+    return context.manager().lockspaces().all().stream()
+        .filter(space -> space.goodUntil().isPresent() && !space.dead())
+        .anyMatch(
+            space ->
+                hangs(space.lastResult(), space.lastSuccess(), space.lastAttempt(), now)
+                    || context
+                        .manager()
+                        .outages()
+                        .view(space.spec().name())
+                        .filter(OrderlyEnd::reliesOnFarewell)
+                        .isPresent());
+  }
+
+  /**
+   * Whether the leases are being kept by a farewell, the last promise of a host that has shut down
+   * (docs/internals/outage-design.md). The next daemon would not know of that promise.
+   */
+  static boolean reliesOnFarewell(OutageView view) {
+    return view.isOverdue()
+        && view.witnesses().stream()
+            .anyMatch(it -> it.answer().equals(Optional.of(Verdict.FAREWELL)));
+  }
+
+  /**
+   * Whether a renewal hangs. The renewal need not have missed its deadline yet, which is minutes
+   * for a write. EAGAIN means that so many reads and writes hang that no further one is begun.
+   *
+   * @param now in seconds of CLOCK_MONOTONIC, like the other times
+   */
+  public static boolean hangs(
+      Optional<ErrorCode> lastResult, long lastSuccess, long lastAttempt, long now) {
+    boolean isSlow = lastAttempt > lastSuccess && now - lastAttempt >= SLOW_SECONDS;
+    return isSlow
+        || lastResult.filter(Set.of(ErrorCode.AIO_TIMEOUT, ErrorCode.EAGAIN)::contains).isPresent();
+  }
+
+  /**
+   * Whether a lockspace's file is missing. The next daemon could not open it, and would stop the
+   * guests that have leases in it.
+   */
+  private boolean isMissing() {
+    return context.manager().lockspaces().all().stream().anyMatch(LockspaceView::missing);
+  }
+
+  private String waitsFor(String users) {
+    return users
+        + ", whose leases nobody else would renew; it exits when they are released. "
+        + (service.exists()
+            ? "To keep it running: systemctl restart leasehold"
+            : "To keep it running, start another daemon, which takes over")
+        + "; else shut these guests down, or move them to another host";
+  }
+
+  /** Names the holders that have leases, or that have lost theirs and have not ended. */
+  private Optional<String> users() {
+    HolderNames holders =
+        HolderNames.of(context.manager().leases().snapshot().holdersOf(_ -> true));
+    if (!holders.isEmpty()) {
+      return Optional.of(holders.words());
+    }
+    return context.restart().isDecided()
+        ? Optional.empty()
+        : Optional.of("guests of the previous daemon");
+  }
+
+  /**
+   * Names the lockspaces that could not be left, because they are marked as used or have leases.
+   */
+  private Optional<String> used() {
+    return context.manager().lockspaces().all().stream()
+        .filter(space -> space.state() == LockspaceState.JOINED)
+        .map(space -> "lockspace " + space.spec().name())
+        .reduce((some, next) -> some + ", " + next);
+  }
+}

@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.startup;
+
+import dev.leasehold.cluster.config.LastStart;
+import dev.leasehold.cluster.state.AtomicFile;
+import dev.leasehold.console.Failure;
+import dev.leasehold.console.HostPorts;
+import dev.leasehold.console.disk.OwnDirectory;
+import dev.leasehold.daemon.config.BadOption;
+import dev.leasehold.daemon.config.DaemonAccount;
+import dev.leasehold.daemon.config.Environment;
+import dev.leasehold.daemon.journal.NotedHolders;
+import dev.leasehold.daemon.log.WhyNot;
+import dev.leasehold.engine.port.Processes;
+import dev.leasehold.linux.Account;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.UnaryOperator;
+
+/**
+ * The configuration files of a daemon, and copies of them from the last start. While guests of an
+ * earlier daemon need a new one, a mistake in a file does not keep the daemon from starting: it
+ * uses the copies. A change with which those guests would lose their leases counts as a mistake.
+ * Not thread-safe.
+ */
+public final class ConfigurationFiles {
+  private final Settings.Source source;
+  private final List<Path> files;
+  private final Settings settings;
+  private final Optional<String> mistake;
+  private int seen;
+  private Optional<String> presentMistake;
+
+  private ConfigurationFiles(
+      Settings.Source source, List<Path> files, Settings settings, Optional<String> mistake) {
+    this.source = source;
+    this.files = files;
+    this.settings = settings;
+    this.mistake = mistake;
+    this.seen = content(files);
+    this.presentMistake = mistake;
+  }
+
+  /**
+   * Reads the files, or their copies if necessary.
+   *
+   * @param files the files that the source reads; some may be missing
+   * @throws BadOption if there is a mistake in them, and no guest needs the daemon
+   */
+  public static ConfigurationFiles read(Settings.Source source, List<Path> files) throws BadOption {
+    Optional<Settings> now = Optional.empty();
+    BadOption mistake;
+    try {
+      now = Optional.of(source.read(UnaryOperator.identity()));
+      Settings right = checked(now.get());
+      requireKeepsLeases(right, source);
+      return new ConfigurationFiles(source, files, right, Optional.empty());
+    } catch (BadOption e) {
+      mistake = e;
+    }
+    Optional<Settings> last = copied(source).filter(good -> isNeeded(good.environment()));
+    if (last.isPresent()) {
+      return new ConfigurationFiles(source, files, last.get(), Optional.of(mistake.words()));
+    }
+    // If the files could be parsed, their settings are returned despite the mistake. The start then
+    // fails later, with a more specific message.
+    return new ConfigurationFiles(source, files, now.orElseThrow(() -> mistake), Optional.empty());
+  }
+
+  /**
+   * Refuses settings with which guests would lose the leases that the previous daemon acquired for
+   * them.
+   */
+  private static void requireKeepsLeases(Settings now, Settings.Source source) throws BadOption {
+    Optional<Settings> last = copied(source).filter(good -> isNeeded(good.environment()));
+    if (last.isEmpty()) {
+      return;
+    }
+    // In another run directory the journal would not be found, and the guard of the last daemon
+    // would start a second daemon with the same host lease.
+    Path directory = last.get().environment().runDirectory();
+    if (!directory.equals(now.environment().runDirectory())) {
+      throw new BadOption(
+          "sanlock_socket is in %s, and guests have leases of the daemon in %s:"
+                  .formatted(now.environment().runDirectory(), directory)
+              + " end them, then restart the daemon");
+    }
+    Account account = account(now);
+    if (!account.equals(account(last.get()))) {
+      AccountChange.requireAccess(account, now.environment());
+    }
+  }
+
+  /** Checks what can be checked before the start: that the configured user and group exist. */
+  private static Settings checked(Settings settings) throws BadOption {
+    Account _ = account(settings);
+    return settings;
+  }
+
+  private static Account account(Settings settings) throws BadOption {
+    try {
+      return DaemonAccount.of(settings.options());
+    } catch (IOException e) {
+      throw new BadOption(WhyNot.words(e));
+    }
+  }
+
+  private static Optional<Settings> copied(Settings.Source source) {
+    try {
+      // Unless this user alone can write the directory, anybody could have written the copies.
+      OwnDirectory.check(LastStart.directory());
+      return Optional.of(checked(source.read(LastStart::copyOf)));
+    } catch (IOException | Failure | BadOption e) {
+      return Optional.empty();
+    }
+  }
+
+  /** Whether live guests have leases of the last daemon in this run directory. */
+  public static boolean isNeeded(Environment environment) {
+    Processes processes = HostPorts.processes();
+    return NotedHolders.read(environment.runDirectory().resolve("sanlock.sock"), processes)
+        .filter(noted -> noted.anyLives(processes))
+        .isPresent();
+  }
+
+  /** The settings of the files, or of their copies if the files have a mistake. */
+  public Settings settings() {
+    return settings;
+  }
+
+  /** The mistake because of which the files are ignored, with its file and line number. */
+  public Optional<String> mistake() {
+    return mistake;
+  }
+
+  /** Copies the files for the next daemon, unless they are ignored. */
+  public void keep() throws IOException {
+    if (mistake.isPresent()) {
+      return;
+    }
+    for (Path file : files) {
+      Path copy = LastStart.copyOf(file);
+      if (Files.isRegularFile(file)) {
+        try {
+          OwnDirectory.make(LastStart.directory());
+        } catch (Failure e) {
+          throw new IOException(e.getMessage(), e);
+        }
+        // The copy is a plain file and not a state record, because the parsers of the original
+        // files read it.
+        AtomicFile.replaceWithoutFlush(copy, Files.readAllBytes(file), 0600).close();
+      } else {
+        Files.deleteIfExists(copy);
+      }
+    }
+  }
+
+  /** The mistake that the files have now. They are parsed again only if they have changed. */
+  public Optional<String> presentMistake() {
+    int now = content(files);
+    if (now != seen) {
+      seen = now;
+      try {
+        requireKeepsLeases(checked(source.read(UnaryOperator.identity())), source);
+        presentMistake = Optional.empty();
+      } catch (BadOption e) {
+        presentMistake = Optional.of(e.words());
+      }
+    }
+    return presentMistake;
+  }
+
+  /** A hash of the files' contents. */
+  public static int content(List<Path> files) {
+    int all = 0;
+    for (Path file : files) {
+      try {
+        all = 31 * all + Arrays.hashCode(Files.readAllBytes(file));
+      } catch (IOException e) {
+        all = 31 * all;
+      }
+    }
+    return all;
+  }
+}

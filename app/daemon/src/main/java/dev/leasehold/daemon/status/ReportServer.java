@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.status;
+
+import dev.leasehold.console.hostdaemon.ReportSocket;
+import dev.leasehold.console.json.Json;
+import dev.leasehold.console.json.JsonWriter;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.console.report.ReportJson;
+import dev.leasehold.daemon.log.WhyNot;
+import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.linux.Pace;
+import dev.leasehold.linux.Threads;
+import dev.leasehold.linux.socket.LastingListener;
+import dev.leasehold.linux.socket.SocketFile;
+import dev.leasehold.linux.socket.StreamConnection;
+import dev.leasehold.linux.socket.StreamListener;
+import dev.leasehold.linux.socket.UnixSockets;
+import java.io.IOException;
+import java.nio.channels.ClosedChannelException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.concurrent.Semaphore;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/**
+ * Serves the daemon's report at a Unix socket (docs/reference/report.md). A client connects,
+ * receives the report as one line of JSON, and then sees the end of the stream. Scripts get the
+ * {@link Report}, and send nothing. Commands get the {@link FullReport} at another socket, after
+ * they have sent a request ({@link StatusSocket}).
+ *
+ * <p>Each client is served on a platform thread of its own and for a limited time. A client that
+ * does not read therefore delays neither renewals nor other clients.
+ */
+public final class ReportServer implements AutoCloseable {
+  /** The most clients that are served at once. Further clients wait in the backlog. */
+  private static final int MAX_CLIENTS = 32;
+
+  /**
+   * The most commands that are served at once. Their answers can be many times as large as a
+   * report.
+   */
+  private static final int MAX_COMMANDS = 8;
+
+  /** The most bytes of a question, which has one path and the leases of one guest. */
+  private static final int LONGEST_QUESTION = 16 * 1024;
+
+  private static final int CLIENTS_PER_SECOND = 100;
+  private static final int BACKLOG = 128;
+  private static final int PERMISSION_BITS = 0777;
+  private static final Duration WRITE_LIMIT = Duration.ofSeconds(5);
+  private static final long RETRY_MILLIS = 100;
+
+  private final Path path;
+  private final StreamListener listener;
+  private final Answerer answerer;
+  private final Semaphore clients;
+  private final Pace pace = new Pace(CLIENTS_PER_SECOND);
+
+  @FunctionalInterface
+  private interface Answerer {
+    /**
+     * Reads a client's request, and returns the supplier of the answer; empty if the client gets no
+     * answer.
+     */
+    Optional<Supplier<Json>> answer(StreamConnection client) throws IOException;
+  }
+
+  private ReportServer(Path path, StreamListener listener, Answerer answerer, int mostClients) {
+    this.path = path;
+    this.listener = listener;
+    this.answerer = answerer;
+    this.clients = new Semaphore(mostClients);
+  }
+
+  /**
+   * Begins to serve beside the sanlock socket, with the owner, group and mode of that socket.
+   *
+   * @param warning takes lines for the log
+   * @return empty if the socket cannot be made. Guests need their leases more than the report, so
+   *     that does not keep the daemon from starting
+   */
+  public static Optional<ReportServer> start(
+      Path sanlockSocket,
+      Supplier<Report> reports,
+      UnixSockets sockets,
+      Tasks tasks,
+      Consumer<String> warning) {
+    Answerer answerer = _ -> Optional.of(() -> ReportJson.encode(reports.get()));
+    return start(
+        sanlockSocket,
+        ReportSocket.beside(sanlockSocket),
+        answerer,
+        MAX_CLIENTS,
+        sockets,
+        tasks,
+        warning);
+  }
+
+  /** Like {@link #start(Path, Supplier, UnixSockets, Tasks, Consumer)}, for commands. */
+  public static Optional<ReportServer> startForCommands(
+      Path sanlockSocket,
+      StatusMaker status,
+      UnixSockets sockets,
+      Tasks tasks,
+      Consumer<String> warning) {
+    Answerer answerer = client -> answer(client, status).map(it -> () -> StatusJson.encode(it));
+    return start(
+        sanlockSocket,
+        StatusSocket.beside(sanlockSocket),
+        answerer,
+        MAX_COMMANDS,
+        sockets,
+        tasks,
+        warning);
+  }
+
+  private static Optional<FullReport> answer(StreamConnection client, StatusMaker status)
+      throws IOException {
+    byte[] bytes = new byte[LONGEST_QUESTION];
+    // A command sends its question with one write, so a client cannot hold its thread for long.
+    int length = Math.max(0, client.read(bytes, 0, bytes.length, WRITE_LIMIT));
+    Optional<StatusSocket.Question> question =
+        StatusSocket.Question.parse(new String(bytes, 0, length, StandardCharsets.UTF_8));
+    return question.isEmpty()
+        ? Optional.empty()
+        : status.answer(question.get(), () -> client.write(new byte[] {' '}, 0, 1, WRITE_LIMIT));
+  }
+
+  private static Optional<ReportServer> start(
+      Path sanlockSocket,
+      Path path,
+      Answerer answerer,
+      int mostClients,
+      UnixSockets sockets,
+      Tasks tasks,
+      Consumer<String> warning) {
+    try {
+      SocketFile file =
+          new SocketFile(
+              path,
+              attribute(sanlockSocket, "mode") & PERMISSION_BITS,
+              OptionalInt.of(attribute(sanlockSocket, "uid")),
+              OptionalInt.of(attribute(sanlockSocket, "gid")),
+              BACKLOG);
+      StreamListener listener =
+          new LastingListener(sockets.listen(file), file, sockets, tasks, warning);
+      ReportServer server = new ReportServer(path, listener, answerer, mostClients);
+      Threads.start("leasehold-report", server::acceptClients);
+      return Optional.of(server);
+    } catch (IOException e) {
+      warning.accept(
+          "\"leasehold status\" may not show all problems, because "
+              + path
+              + " cannot be created: "
+              + WhyNot.words(e));
+      return Optional.empty();
+    }
+  }
+
+  private static int attribute(Path file, String name) throws IOException {
+    return (int) Files.getAttribute(file, "unix:" + name);
+  }
+
+  private void acceptClients() {
+    while (true) {
+      pace.await();
+      clients.acquireUninterruptibly();
+      try {
+        StreamConnection client = listener.accept();
+        Threads.start("leasehold-report-client", () -> serve(client));
+      } catch (ClosedChannelException e) {
+        return;
+      } catch (IOException e) {
+        clients.release();
+        Threads.sleep(RETRY_MILLIS); // The process may be out of descriptors for a moment.
+      }
+    }
+  }
+
+  private void serve(StreamConnection client) {
+    try (client) {
+      byte[] bytes = answerer.answer(client).map(this::encoded).orElse(new byte[0]);
+      client.write(bytes, 0, bytes.length, WRITE_LIMIT);
+    } catch (IOException e) {
+      // The client has gone or does not read. It can tell an incomplete report by its syntax.
+    } finally {
+      clients.release();
+    }
+  }
+
+  /** Builds one report at a time, because a large one needs many times its size in heap. */
+  private synchronized byte[] encoded(Supplier<Json> report) {
+    String line = JsonWriter.line(report.get()) + "\n";
+    return line.getBytes(StandardCharsets.UTF_8);
+  }
+
+  /** Stops listening, and removes the socket's file. */
+  @Override
+  public void close() {
+    listener.close();
+    try {
+      Files.deleteIfExists(path);
+    } catch (IOException e) {
+      // The next daemon replaces the file.
+    }
+  }
+}

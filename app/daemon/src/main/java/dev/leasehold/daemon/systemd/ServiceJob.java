@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.systemd;
+
+import dev.leasehold.linux.SystemProgram;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/**
+ * Why systemd is ending this service. A restart, a stop and a shutdown of the host begin with the
+ * same signal, and only its list of jobs tells them apart.
+ */
+public enum ServiceJob {
+  /** The service is being stopped, or the reason is not known. */
+  STOP,
+  /** The service is being restarted. */
+  RESTART,
+  /** The host is shutting down, and systemd is still stopping other units, perhaps with guests. */
+  SHUTDOWN,
+  /** The host is shutting down, and all remaining jobs wait for the end of this service. */
+  LAST_OF_SHUTDOWN;
+
+  private static final String UNIT = ".service";
+  private static final String HOST = "shutdown.target";
+
+  /**
+   * Asks systemd what it is doing with this service now.
+   *
+   * @param variables the environment of this process
+   */
+  public static ServiceJob now(Map<String, String> variables) {
+    return unit(variables).map(unit -> of(unit, jobs())).orElse(STOP);
+  }
+
+  /**
+   * Interprets the list of jobs that systemctl prints.
+   *
+   * @param jobs lines with a job's number, unit, type and state
+   */
+  static ServiceJob of(String unit, List<String> jobs) {
+    boolean isShutdown = false;
+    boolean isRestart = false;
+    boolean othersRun = false;
+    for (String line : jobs) {
+      String[] words = line.strip().split("\\s+", -1);
+      if (words.length > 3) {
+        boolean isOurs = words[1].equals(unit);
+        isShutdown |= words[1].equals(HOST);
+        isRestart |=
+            isOurs
+                && !words[2].equals(
+                    "stop"); // "start" if a start was requested while the service stops
+        othersRun |= !isOurs && words[3].equals("running");
+      }
+    }
+    if (isShutdown) {
+      return othersRun ? SHUTDOWN : LAST_OF_SHUTDOWN;
+    }
+    return isRestart ? RESTART : STOP;
+  }
+
+  /** Whether systemd has started this process automatically, because its predecessor failed. */
+  public static boolean isAgain(Map<String, String> variables) {
+    return unit(variables)
+        .flatMap(
+            unit ->
+                SystemProgram.REAL.run(
+                    "systemctl", "show", "--property=NRestarts", "--value", unit))
+        .filter(restarts -> !restarts.equals(List.of("0")))
+        .isPresent();
+  }
+
+  /** The systemd unit of this process, taken from its control group. */
+  private static Optional<String> unit(Map<String, String> variables) {
+    try {
+      String group = Files.readString(Path.of("/proc/self/cgroup")).strip();
+      String last = group.substring(group.lastIndexOf('/') + 1);
+      return Optional.of(last)
+          .filter(name -> name.endsWith(UNIT) && variables.containsKey("NOTIFY_SOCKET"));
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  private static List<String> jobs() {
+    return SystemProgram.REAL
+        .run("systemctl", "list-jobs", "--no-legend", "--no-pager", "--full")
+        .orElse(List.of());
+  }
+}

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.status;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.console.hostdaemon.ReportSocket;
+import dev.leasehold.console.report.Problem;
+import dev.leasehold.console.report.Problem.Field;
+import dev.leasehold.console.report.ProblemKind;
+import dev.leasehold.console.report.Report;
+import dev.leasehold.linux.LinuxPorts;
+import dev.leasehold.linux.socket.StreamConnection;
+import dev.leasehold.linux.socket.UnixSockets;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ReportServerTest {
+  private static final Duration LIMIT = Duration.ofSeconds(30);
+
+  @TempDir Path directory;
+
+  private ReportServer serve(Report report, UnixSockets sockets) throws IOException {
+    Path sanlock = Files.createFile(directory.resolve("sanlock.sock"));
+    Files.setPosixFilePermissions(sanlock, PosixFilePermissions.fromString("rw-rw----"));
+    return ReportServer.start(
+            sanlock, () -> report, sockets, new LinuxPorts((_, _) -> {}).tasks(), _ -> {})
+        .orElseThrow();
+  }
+
+  private Path socket() {
+    return directory.resolve("report.sock");
+  }
+
+  /** The report is much larger than the buffer of a socket. */
+  @Test
+  void aClientThatDoesNotReadKeepsNobodyFromTheWholeReport() throws IOException {
+    Report.Builder builder = new Report.Builder("kvm1");
+    for (int i = 0; i < 500; i++) {
+      builder.addProblem(
+          ProblemKind.GUEST_DOWN
+              .problem()
+              .with(Field.GUEST, "guest" + i)
+              .because("x".repeat(1000)));
+    }
+    Report report = builder.build();
+    try (UnixSockets sockets = new UnixSockets();
+        ReportServer _ = serve(report, sockets);
+        StreamConnection _ = sockets.connect(socket(), LIMIT)) {
+      assertThat(ReportSocket.read(socket(), LIMIT)).isEqualTo(report);
+    }
+  }
+
+  @Test
+  void theSocketHasThePermissionsOfTheSanlockSocketAndIsRemovedAtTheEnd() throws IOException {
+    try (UnixSockets sockets = new UnixSockets();
+        ReportServer _ = serve(new Report.Builder("kvm1").build(), sockets)) {
+      assertThat(Files.getPosixFilePermissions(socket()))
+          .isEqualTo(PosixFilePermissions.fromString("rw-rw----"));
+    }
+    assertThat(socket()).doesNotExist();
+  }
+
+  @Test
+  void aReportThatCannotBeReadIsAProblem() {
+    assertThat(ReportSocket.read(socket(), LIMIT).problems())
+        .extracting(Problem::kind)
+        .containsExactly(ProblemKind.REPORT_UNAVAILABLE);
+  }
+}
