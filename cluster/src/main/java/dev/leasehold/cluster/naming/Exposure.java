@@ -20,8 +20,11 @@ import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -117,7 +120,7 @@ final class Exposure {
     return missingMount(real)
         .map(it -> "below the empty mount point " + it.point())
         .or(() -> exportList(real).map(list -> "exported according to /" + list))
-        .or(() -> Optional.of("in a brick of GlusterFS").filter(_ -> isInBrick(real)))
+        .or(() -> bricksAbove(real).findAny().map(_ -> "in a brick of GlusterFS"))
         .or(
             () ->
                 new StorageLayers(facts, _ -> Optional.empty())
@@ -148,24 +151,43 @@ final class Exposure {
         .orElseGet(() -> Target.Device.parse(mount.device()));
   }
 
-  private static boolean isInBrick(Path real) {
+  private static Stream<Path> bricksAbove(Path real) {
     return Stream.iterate(real, Objects::nonNull, Path::getParent)
-        .anyMatch(it -> Files.exists(it.resolve(".glusterfs"), LinkOption.NOFOLLOW_LINKS));
+        .filter(it -> Files.exists(it.resolve(".glusterfs"), LinkOption.NOFOLLOW_LINKS));
   }
 
-  Optional<String> exportList(Path real) {
-    List<Path> aliases = aliasesOf(real);
+  private Optional<String> exportList(Path real) {
     return EXPORT_LISTS.stream()
-        .filter(
-            list ->
-                lines(facts.root().resolve(list)).stream()
-                    .map(EXPORT::matcher)
-                    .filter(Matcher::lookingAt)
-                    .flatMap(line -> Stream.of(line.group(1), line.group(2), line.group(3)))
-                    .filter(Objects::nonNull)
-                    .flatMap(export -> resolve(Mounts.plain(export.strip())).stream())
-                    .anyMatch(export -> aliases.stream().anyMatch(it -> it.startsWith(export))))
+        .filter(list -> exportsIn(list).anyMatch(contains(real)))
         .findFirst();
+  }
+
+  /** See {@link LocalDisks#exportsOf}. */
+  Set<Path> exportsOf(Path real) {
+    return Stream.concat(
+            EXPORT_LISTS.stream().flatMap(this::exportsIn).filter(contains(real)),
+            bricksAbove(real))
+        .filter(
+            export ->
+                Stream.of("/etc", "/usr", "/var")
+                    .flatMap(it -> resolve(it).stream())
+                    .noneMatch(it -> contains(it).test(export)))
+        .collect(Collectors.toSet());
+  }
+
+  private Stream<Path> exportsIn(String list) {
+    return lines(facts.root().resolve(list)).stream()
+        .map(EXPORT::matcher)
+        .filter(Matcher::lookingAt)
+        .flatMap(line -> Stream.of(line.group(1), line.group(2), line.group(3)))
+        .filter(Objects::nonNull)
+        .flatMap(export -> resolve(Mounts.plain(export.strip())).stream());
+  }
+
+  /** Returns a test of whether a directory contains a file, under any of the file's paths. */
+  private Predicate<Path> contains(Path real) {
+    List<Path> aliases = aliasesOf(real);
+    return directory -> aliases.stream().anyMatch(it -> it.startsWith(directory));
   }
 
   /**

@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -156,13 +157,17 @@ public record LocalDisks(String host, List<String> directories, DiskFacts facts)
         && (path.startsWith("/") ? isOnLocalFileSystem(path) : isLocal(path));
   }
 
-  /** Whether this host's own file server exports a path. */
-  public static boolean isExported(String path) {
-    Exposure exposure = new Exposure(new DiskFacts(Path.of("/")));
+  /**
+   * Returns the directories by which this host's own file servers export a path. An export of the
+   * operating system itself, as for a backup, does not count, because whoever may write there is
+   * root anyway.
+   */
+  public static Set<Path> exportsOf(Path path, DiskFacts facts) {
+    Exposure exposure = new Exposure(facts);
     return exposure
-        .resolve(path)
+        .resolve(path.toString())
         .filter(it -> !it.startsWith("/dev"))
-        .flatMap(exposure::exportList)
-        .isPresent();
+        .map(exposure::exportsOf)
+        .orElse(Set.of());
   }
 }

@@ -156,8 +156,9 @@ public final class BackingFiles {
         .map(
             why ->
                 why
-                    + "; if that is right, start the guest by hand or name that file in its"
-                    + " definition, else find out who has changed the image");
+                    + "; if that is right, start the guest by hand, and for later starts copy the"
+                    + " disk's <backingStore> or <dataStore> from \"virsh dumpxml\" into \"virsh"
+                    + " edit\"; else find out who has changed the image");
   }
 
   /**

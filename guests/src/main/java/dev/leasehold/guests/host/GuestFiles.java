@@ -298,10 +298,10 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
         QemuUid.owning(ConfigFiles.RUNNING_GUESTS).isPresent()
             ? trusted.vet(runningXml())
             : new Vetted(runningXml(), Optional.empty());
+    boolean areForgeable = QemuUid.ofThisHost().isPresent();
     RecordedSnapshots snapshots =
         RecordedSnapshots.of(
-            SnapshotList.directoryOf(name),
-            listed -> QemuUid.ofThisHost().isEmpty() ? listed : trusted.vet(listed));
+            SnapshotList.directoryOf(name), listed -> areForgeable ? trusted.vet(listed) : listed);
     String xml = running.xml().indentedText();
     Map<String, byte[]> parts = new HashMap<>();
     parts.put(GuestArchive.RUNNING, xml.getBytes(StandardCharsets.UTF_8));
@@ -358,7 +358,7 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
         runningXml(),
         persistent().flatMap(it -> it.xml),
         lastRun.flatMap(DomainXml::parse),
-        image -> lastRun.isPresent() || !SymbolicLinks.isOnOwnDisk(image, leases));
+        image -> lastRun.isPresent() || !new SymbolicLinks(leases).isOnOwnDisk(image));
   }
 
   /** Fails for a status file whose examination would hold up the records of the other guests. */

@@ -20,6 +20,7 @@ import dev.leasehold.guests.record.GuestRecord.Traits;
 import dev.leasehold.guests.record.GuestStore.Kept;
 import dev.leasehold.guests.record.PathLinks;
 import dev.leasehold.guests.record.RunId;
+import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -219,7 +220,8 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
                 history.linksAtStart().orElse(List.of()).stream(),
                 recorded.stream().filter(_ -> history.isSameProcess()))
             .toList();
-    return SymbolicLinks.ofRunning(files.domain(), known, leaseDirectory(), QemuUid.ofThisHost());
+    return new SymbolicLinks(leaseDirectory())
+        .ofRunning(files.domain(), known, QemuUid.ofThisHost());
   }
 
   @Override
@@ -235,13 +237,18 @@ record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> lo
   @Override
   public List<PathLinks> links(boolean isUnattended, Optional<GuestRecord> last)
       throws LeaseFailure {
-    List<PathLinks> found = SymbolicLinks.of(files.domain(), List.of(), leaseDirectory());
+    List<PathLinks> found = new SymbolicLinks(leaseDirectory()).of(files.domain(), List.of());
     if (!isUnattended) {
       return found;
     }
     List<PathLinks> recorded = last.map(it -> it.guest().paths()).orElse(List.of());
-    Optional<String> refusal =
-        SymbolicLinks.refusal(found, recorded, leaseDirectory(), QemuUid.ofThisHost());
+    Optional<String> refusal;
+    try {
+      refusal = new SymbolicLinks(leaseDirectory()).refusal(found, recorded, QemuUid.ofThisHost());
+    } catch (IOException e) {
+      refusal =
+          Optional.of("QEMU's user is not known: " + Reason.of(e) + "; start the guest by hand");
+    }
     if (refusal.isPresent()) {
       throw LeaseFailure.unavailable(refusal.get());
     }

@@ -4,6 +4,7 @@ package dev.leasehold.guests.host;
 import dev.leasehold.linux.PathWalk;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.OptionalInt;
 
@@ -15,17 +16,17 @@ final class QemuUid {
    * Returns the owner of such a directory; empty if it is missing, or belongs to root or to this
    * process's user.
    */
-  static OptionalInt owning(Path directory) {
+  static OptionalInt owning(Path directory) throws IOException {
     try {
       int owner = (int) Files.getAttribute(directory, "unix:uid");
       return PathWalk.isRootOrSelf(owner) ? OptionalInt.empty() : OptionalInt.of(owner);
-    } catch (IOException e) {
+    } catch (NoSuchFileException e) {
       return OptionalInt.empty();
     }
   }
 
   /** Like {@link #owning}, for the directory that every version of libvirt gives away. */
-  static OptionalInt ofThisHost() {
+  static OptionalInt ofThisHost() throws IOException {
     return owning(Path.of("/var/lib/libvirt/qemu"));
   }
 }

@@ -110,7 +110,8 @@ public record StartPlan(
 
     Domain domain = interpret(xml.text());
     Optional<String> refusal =
-        SymbolicLinks.refusal(domain, record.guest().paths(), leases)
+        new SymbolicLinks(leases)
+            .refusal(domain, record.guest().paths())
             .or(() -> here.refusal(record, domain, isHome))
             .or(() -> isHome ? Optional.empty() : FirmwareState.conflict(domain));
     return new StartPlan(xml.text(), domain, persistent, List.copyOf(leftOut), ejects, refusal);

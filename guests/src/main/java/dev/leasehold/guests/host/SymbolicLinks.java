@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.host;
 
+import dev.leasehold.cluster.naming.DiskFacts;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.record.PathLinks;
+import dev.leasehold.linux.PathWalk;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
@@ -14,6 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
+import java.util.Set;
 import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -22,23 +25,34 @@ import java.util.stream.Stream;
  * Finds the {@link PathLinks} of a guest's paths on this host. The methods block for as long as the
  * storage of the paths does.
  */
-public final class SymbolicLinks {
+final class SymbolicLinks {
   private static final Path ROOT = Path.of("/");
 
   /** The most links that the kernel follows in one path. */
   private static final int MOST_LINKS = 40;
 
-  private SymbolicLinks() {}
+  private static final String UNREADABLE = "a link that cannot be read";
+
+  private final Path leases;
+  private final DiskFacts facts;
+
+  /** Examines the real host, whose lease directory is given. */
+  SymbolicLinks(Path leases) {
+    this(leases, new DiskFacts());
+  }
+
+  SymbolicLinks(Path leases, DiskFacts facts) {
+    this.leases = leases;
+    this.facts = facts;
+  }
 
   /**
    * The links of all paths of a definition. A path that is known keeps the links that it had, so a
    * link that is planted under a running guest never gets into its record.
-   *
-   * @param leases the lease directory
    */
-  public static List<PathLinks> of(Domain domain, List<PathLinks> known, Path leases) {
+  List<PathLinks> of(Domain domain, List<PathLinks> known) {
     return domain.paths().stream()
-        .map(path -> find(path, known).orElseGet(() -> trace(path, leases)))
+        .map(path -> find(path, known).orElseGet(() -> trace(path)))
         .toList();
   }
 
@@ -46,11 +60,10 @@ public final class SymbolicLinks {
    * Like {@link #of}, for a guest that runs. A link that QEMU's user has put in the place of a new
    * disk is not recorded.
    */
-  public static List<PathLinks> ofRunning(
-      Domain domain, List<PathLinks> known, Path leases, OptionalInt user) {
+  List<PathLinks> ofRunning(Domain domain, List<PathLinks> known, OptionalInt user) {
     BiPredicate<Path, Integer> isRecorded = (_, owner) -> !user.equals(OptionalInt.of(owner));
     return domain.paths().stream()
-        .map(path -> find(path, known).orElseGet(() -> trace(path, leases, isRecorded)))
+        .map(path -> find(path, known).orElseGet(() -> trace(path, isRecorded)))
         .toList();
   }
 
@@ -58,7 +71,7 @@ public final class SymbolicLinks {
    * Like {@link #of}, for a guest whose start this host has not seen. Its paths may have been
    * changed since that start, so only the links that are known count.
    */
-  public static List<PathLinks> onlyKnown(Domain domain, List<PathLinks> known) {
+  static List<PathLinks> onlyKnown(Domain domain, List<PathLinks> known) {
     return domain.paths().stream()
         .map(path -> find(path, known).orElseGet(() -> new PathLinks(path, List.of())))
         .toList();
@@ -66,50 +79,78 @@ public final class SymbolicLinks {
 
   /**
    * Says why a start that no person has typed must not open the paths of a definition. A recorded
-   * path must have no links, or exactly the recorded ones. Any other path may have links that give
-   * their maker nothing of this host.
+   * path must have no links, or exactly the recorded ones, apart from links of root's within an
+   * export. Any other path may have links that give their maker nothing of this host.
    */
-  public static Optional<String> refusal(Domain domain, List<PathLinks> recorded, Path leases) {
-    return refusal(of(domain, List.of(), leases), recorded, leases, QemuUid.ofThisHost());
+  Optional<String> refusal(Domain domain, List<PathLinks> recorded) throws IOException {
+    return refusal(of(domain, List.of()), recorded, QemuUid.ofThisHost());
   }
 
-  static Optional<String> refusal(
-      List<PathLinks> found, List<PathLinks> recorded, Path leases, OptionalInt qemu) {
+  Optional<String> refusal(List<PathLinks> found, List<PathLinks> recorded, OptionalInt qemu) {
     return found.stream()
         .filter(now -> !now.links().isEmpty() && !recorded.contains(now))
-        .filter(
-            now ->
-                find(now.path(), recorded).isPresent()
-                    || !trace(
-                            now.path(),
-                            leases,
-                            (link, owner) -> isHarmless(link, owner, now.path(), leases, qemu))
-                        .equals(now))
+        .filter(now -> !isAllowed(now, find(now.path(), recorded), qemu))
         .findFirst()
         .map(
             now ->
-                "%s leads through a link that the guest is not known to have been started with (%s); if that link is right, start the guest by hand, else find out who has made it"
+                "%s leads through a link that the guest is not known to have been started with (%s); if that link is right, start the guest by hand, and without HA put the real path into its definition; else find out who has made it"
                     .formatted(now.path(), String.join(", ", now.links())));
   }
 
   /**
-   * Whether a link in a path gives its maker nothing. That holds on the host's own disks and within
-   * one share, unless a confined QEMU may have put the link in the place of a file.
+   * Whether a path may have links that its record lacks. The records of version 0.3.0 lack root's
+   * links in this host's exports.
    */
-  private static boolean isHarmless(
-      Path link, int owner, String path, Path leases, OptionalInt qemu) {
-    Path directory = link.resolveSibling(".").normalize();
+  private boolean isAllowed(PathLinks now, Optional<PathLinks> recorded, OptionalInt qemu) {
+    BiPredicate<Path, Integer> needsNoRecord =
+        (link, owner) ->
+            (recorded.isEmpty() || (PathWalk.isRootOrSelf(owner) && isExported(directoryOf(link))))
+                && isHarmless(link, owner, now.path(), qemu);
+    List<String> others = new ArrayList<>(now.links());
+    others.removeAll(
+        trace(now.path(), needsNoRecord).links().stream()
+            .filter(it -> !it.equals(UNREADABLE))
+            .toList());
+    return others.isEmpty() || recorded.filter(it -> it.links().equals(others)).isPresent();
+  }
+
+  /**
+   * Whether a link in a path gives its maker nothing. That holds on the host's own disks, and if
+   * the path ends at a file that the maker has anyway. It does not hold if a confined QEMU may have
+   * put the link in the place of a file.
+   */
+  private boolean isHarmless(Path link, int owner, String path, OptionalInt qemu) {
+    if (qemu.equals(OptionalInt.of(owner))
+        && (!Files.isDirectory(link) || Files.isDirectory(Path.of(path)))) {
+      return false;
+    }
+    Path directory = directoryOf(link);
     try {
-      if (qemu.equals(OptionalInt.of(owner))
-          && (!Files.isDirectory(link) || Files.isDirectory(Path.of(path)))) {
-        return false;
-      }
-      return isHostsOwn(directory, leases)
-          || (Sharing.ofFile(directory.toString()) == Sharing.SHARED
-              && isSameFileSystem(directory, Path.of(path)));
+      Optional<Path> end = endOf(path, _ -> false);
+      return isHostsOwn(directory) || (end.isPresent() && mayLead(directory, end.get()));
     } catch (IOException e) {
       return false;
     }
+  }
+
+  /** Whether every writer of shared storage who reaches a directory also reaches a file. */
+  private boolean mayLead(Path directory, Path file) throws IOException {
+    Sharing sharing = Sharing.ofFile(directory.toString());
+    if (sharing != Sharing.LOCAL) {
+      return sharing == Sharing.SHARED && isSameFileSystem(directory, file);
+    }
+    Set<Path> exports = LocalDisks.exportsOf(directory, facts);
+    if (!exports.isEmpty()) {
+      return isSameFileSystem(directory, file)
+          && LocalDisks.exportsOf(file, facts).containsAll(exports);
+    }
+    // The directory is on the file system of the leases. Unless their export is known, an unknown
+    // file server may export any part of that file system.
+    return isExported(leases) || (file.startsWith(directory) && isSameFileSystem(directory, file));
+  }
+
+  private static Path directoryOf(Path link) {
+    return link.resolveSibling(".").normalize();
   }
 
   private static boolean isSameFileSystem(Path one, Path other) throws IOException {
@@ -117,11 +158,11 @@ public final class SymbolicLinks {
   }
 
   /** Whether a file lies where no writer of shared storage reaches it. A device may be on a SAN. */
-  static boolean isOnOwnDisk(String file, Path leases) {
+  boolean isOnOwnDisk(String file) {
     Predicate<Path> isForeign =
         place -> {
           try {
-            return place.startsWith("/dev") || !isHostsOwn(place, leases);
+            return place.startsWith("/dev") || !isHostsOwn(place);
           } catch (IOException e) {
             return true;
           }
@@ -137,17 +178,13 @@ public final class SymbolicLinks {
 
   /** Whether two files lie in one directory that this host exports. */
   static boolean areInOneExport(String file, String other) {
-    Optional<Path> export =
-        endOf(file, SymbolicLinks::isExported).filter(SymbolicLinks::isExported);
-    return export.isPresent() && export.equals(endOf(other, SymbolicLinks::isExported));
+    Predicate<Path> isExported = place -> !LocalDisks.exportsOf(place, new DiskFacts()).isEmpty();
+    Optional<Path> export = endOf(file, isExported).filter(isExported);
+    return export.isPresent() && export.equals(endOf(other, isExported));
   }
 
-  /**
-   * Whether this host exports a path. The answer is always no on a host that exports its root
-   * directory.
-   */
-  private static boolean isExported(Path place) {
-    return LocalDisks.isExported(place.toString()) && !LocalDisks.isExported("/");
+  private boolean isExported(Path place) {
+    return !LocalDisks.exportsOf(place, facts).isEmpty();
   }
 
   /**
@@ -207,8 +244,8 @@ public final class SymbolicLinks {
     return known.stream().filter(it -> it.path().equals(path)).findFirst();
   }
 
-  private static PathLinks trace(String path, Path leases) {
-    return trace(path, leases, (_, _) -> true);
+  private PathLinks trace(String path) {
+    return trace(path, (_, _) -> true);
   }
 
   /**
@@ -216,7 +253,7 @@ public final class SymbolicLinks {
    *
    * @param isListed says by its path and the user id of its owner whether a link is listed
    */
-  private static PathLinks trace(String path, Path leases, BiPredicate<Path, Integer> isListed) {
+  private PathLinks trace(String path, BiPredicate<Path, Integer> isListed) {
     List<String> links = new ArrayList<>();
     try {
       List<Path> rest = namesOf(Path.of(path));
@@ -226,7 +263,7 @@ public final class SymbolicLinks {
         if (Files.isSymbolicLink(next)) {
           Path target = Files.readSymbolicLink(next);
           int owner = (int) Files.getAttribute(next, "unix:uid", LinkOption.NOFOLLOW_LINKS);
-          if (isListed.test(next, owner) && (owner != 0 || !isHostsOwn(reached, leases))) {
+          if (isListed.test(next, owner) && (owner != 0 || !isHostsOwn(reached))) {
             links.add(next + " -> " + target);
           }
           rest.addAll(0, namesOf(target));
@@ -239,7 +276,7 @@ public final class SymbolicLinks {
         }
       }
     } catch (IOException e) {
-      links.add("a link that cannot be read");
+      links.add(UNREADABLE);
     } catch (InvalidPathException e) {
       // The text only looks like a path.
     }
@@ -256,11 +293,11 @@ public final class SymbolicLinks {
    * Whether only this host's root can have made a link of root's in a directory. The file system of
    * the leases counts as shared whatever its type, because this host may be its file server.
    */
-  private static boolean isHostsOwn(Path directory, Path leases) throws IOException {
+  private boolean isHostsOwn(Path directory) throws IOException {
     return Stream.of("/dev", "/proc", "/sys").anyMatch(directory::startsWith)
         || (Sharing.ofFile(directory.toString()) == Sharing.LOCAL
-            && (isOfTheSystem(directory)
-                || (!isSameFileSystem(directory, leases) && !isExported(directory))));
+            && !isExported(directory)
+            && (isOfTheSystem(directory) || !isSameFileSystem(directory, leases)));
   }
 
   /**

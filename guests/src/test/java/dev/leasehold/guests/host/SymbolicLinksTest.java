@@ -2,6 +2,7 @@
 package dev.leasehold.guests.host;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.leasehold.cluster.naming.Sharing;
@@ -46,11 +47,11 @@ class SymbolicLinksTest {
   }
 
   private List<PathLinks> start() {
-    return SymbolicLinks.of(domain, List.of(), share);
+    return new SymbolicLinks(share).of(domain, List.of());
   }
 
-  private Optional<String> refusal(List<PathLinks> recorded) {
-    return SymbolicLinks.refusal(domain, recorded, share);
+  private Optional<String> refusal(List<PathLinks> recorded) throws IOException {
+    return new SymbolicLinks(share).refusal(domain, recorded);
   }
 
   @Test
@@ -69,10 +70,12 @@ class SymbolicLinksTest {
     int owner =
         (int) Files.getAttribute(link("log", "/etc"), "unix:uid", LinkOption.NOFOLLOW_LINKS);
 
-    assertThat(refusal(SymbolicLinks.ofRunning(domain, List.of(), share, OptionalInt.of(owner))))
+    assertThat(
+            refusal(new SymbolicLinks(share).ofRunning(domain, List.of(), OptionalInt.of(owner))))
         .isPresent();
     assertThat(
-            refusal(SymbolicLinks.ofRunning(domain, List.of(), share, OptionalInt.of(owner + 1))))
+            refusal(
+                new SymbolicLinks(share).ofRunning(domain, List.of(), OptionalInt.of(owner + 1))))
         .isEmpty();
   }
 
@@ -99,18 +102,18 @@ class SymbolicLinksTest {
     List<PathLinks> recorded = start();
     link("base", "/etc/shadow");
 
-    assertThat(refusal(SymbolicLinks.of(domain, recorded, share))).isPresent();
+    assertThat(refusal(new SymbolicLinks(share).of(domain, recorded))).isPresent();
     assertThat(refusal(SymbolicLinks.onlyKnown(domain, List.of()))).isPresent();
   }
 
   @Test
-  void aFileServerTakesAGuestWhoseEmulatorIsALinkOfTheSystem() {
+  void aFileServerTakesAGuestWhoseEmulatorIsALinkOfTheSystem() throws IOException {
     assumeTrue(Sharing.ofFile("/") == Sharing.LOCAL, "needs a local root file system");
     String xml = "<domain><uuid>%s</uuid><devices><emulator>/bin/sh</emulator></devices></domain>";
     Domain guest = Domain.parse(xml.formatted(new UUID(1, 1)), share).orElseThrow();
 
     assertThat(guest.paths()).containsExactly("/bin/sh");
-    assertThat(SymbolicLinks.refusal(guest, List.of(), Path.of("/"))).isEmpty();
+    assertThat(new SymbolicLinks(Path.of("/")).refusal(guest, List.of())).isEmpty();
   }
 
   @Test
@@ -140,16 +143,24 @@ class SymbolicLinksTest {
         "<domain><uuid>%s</uuid><os><nvram>%s</nvram></os></domain>"
             .formatted(new UUID(1, 1), variables);
     List<PathLinks> found =
-        SymbolicLinks.of(
-            Domain.parse(xml, Path.of("/no/libvirt")).orElseThrow(), List.of(), elsewhere);
-    assertThat(SymbolicLinks.refusal(found, List.of(), elsewhere, OptionalInt.of(owner)))
+        new SymbolicLinks(elsewhere)
+            .of(Domain.parse(xml, Path.of("/no/libvirt")).orElseThrow(), List.of());
+    assertThat(new SymbolicLinks(elsewhere).refusal(found, List.of(), OptionalInt.of(owner)))
         .isPresent();
-    assertThat(SymbolicLinks.refusal(found, List.of(), elsewhere, OptionalInt.of(owner + 1)))
+    assertThat(new SymbolicLinks(elsewhere).refusal(found, List.of(), OptionalInt.of(owner + 1)))
         .isEmpty();
   }
 
   @Test
   void aLinkOnTheShareDoesNotMakeAnImageTheHostsOwn() throws IOException {
-    assertThat(SymbolicLinks.isOnOwnDisk(link("base", "/etc/passwd").toString(), share)).isFalse();
+    assertThat(new SymbolicLinks(share).isOnOwnDisk(link("base", "/etc/passwd").toString()))
+        .isFalse();
+  }
+
+  @Test
+  void anUnknownOwnerOfLibvirtsDirectoryDoesNotCountAsRoot() throws IOException {
+    assertThat(QemuUid.owning(share.resolve("missing"))).isEmpty();
+    Path loop = link("loop", "loop");
+    assertThatThrownBy(() -> QemuUid.owning(loop)).isInstanceOf(IOException.class);
   }
 }

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.guests.host;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import dev.leasehold.cluster.naming.DiskFacts;
+import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.guests.domain.Domain;
+import dev.leasehold.guests.record.PathLinks;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Which links and headers a host believes if it is a file server, too. */
+class ExportedLinksTest {
+  @TempDir private Path root;
+  private Path export;
+  private Path disk;
+  private Path leases = Path.of("/proc");
+
+  @BeforeEach
+  void createTheHost() throws IOException {
+    assumeTrue(Sharing.ofFile(root.toString()) == Sharing.LOCAL, "needs a local file system");
+    Files.writeString(file("proc/self/mountinfo"), "1 0 999:1 / / rw - ext4 source rw\n");
+    export = root.resolve("srv/export");
+    disk = file("srv/export/images/web");
+  }
+
+  private Path file(String name) throws IOException {
+    Path file = root.resolve(name);
+    Files.createDirectories(file.resolveSibling(".").normalize());
+    return Files.writeString(file, "");
+  }
+
+  private void export(Path... directories) throws IOException {
+    Files.write(file("etc/exports"), Stream.of(directories).map(it -> it + " *(rw)").toList());
+  }
+
+  private SymbolicLinks links() {
+    return new SymbolicLinks(leases, new DiskFacts(root));
+  }
+
+  /** Replaces the disk by a link, and checks a start of its guest. */
+  private Optional<String> refusalOfLinkTo(Path target, PathLinks... recorded) throws IOException {
+    Files.delete(disk);
+    Files.createSymbolicLink(disk, target);
+    String xml =
+        "<domain><uuid>%s</uuid><devices><disk><source file='%s'/></disk></devices></domain>";
+    Domain domain = Domain.parse(xml.formatted(new UUID(1, 1), disk), root).orElseThrow();
+    return links().refusal(domain, List.of(recorded));
+  }
+
+  @Test
+  void anExportOfTheWholeHostHidesNoOtherExport() throws IOException {
+    export(Path.of("/"), export);
+    assertThat(links().isOnOwnDisk(file("secret").toString())).isTrue();
+    assertThat(links().isOnOwnDisk(disk.toString())).isFalse();
+    assertThat(refusalOfLinkTo(file("secret"))).isPresent();
+  }
+
+  @Test
+  void anExportBelowADirectoryOfTheSystemIsNotTheHostsOwn() throws IOException {
+    export(Path.of("/usr"), Path.of("/usr/share"));
+    assertThat(links().isOnOwnDisk("/usr/bin")).isTrue();
+    assertThat(links().isOnOwnDisk("/usr/share")).isFalse();
+  }
+
+  @Test
+  void aBrickOfGlusterIsAnExport() throws IOException {
+    Files.createDirectory(export.resolve(".glusterfs"));
+    assertThat(refusalOfLinkTo(file("secret"))).isPresent();
+    assertThat(refusalOfLinkTo(file("srv/export/pool/web"))).isEmpty();
+  }
+
+  @Test
+  void withoutARecordALinkMustStayInEachOfItsExports() throws IOException {
+    export(export, root.resolve("srv"), root.resolve("home"));
+    Path image = file("srv/export/pool/web");
+    assertThat(refusalOfLinkTo(image)).isEmpty();
+    assertThat(refusalOfLinkTo(file("srv/secret"))).isPresent();
+    assertThat(refusalOfLinkTo(file("home/secret"))).isPresent();
+    assertThat(refusalOfLinkTo(export.resolve("../secret"))).isPresent();
+    assertThat(refusalOfLinkTo(Files.createSymbolicLink(export.resolve("next"), file("secret"))))
+        .isPresent();
+    assertThat(refusalOfLinkTo(Path.of("/proc/self/root" + image))).isPresent();
+  }
+
+  @Test
+  void anOlderRecordMayLackALinkOfRootsWithinAnExport() throws IOException {
+    export(export);
+    PathLinks older = new PathLinks(disk.toString(), List.of());
+    assertThat(refusalOfLinkTo(file("srv/export/pool/web"), older)).isEmpty();
+    assertThat(refusalOfLinkTo(file("secret"), older)).isPresent();
+  }
+
+  @Test
+  void besideLeasesInNoKnownExportALinkMustStayBelowItsDirectory() throws IOException {
+    leases = Files.createDirectory(root.resolve("leases"));
+    assertThat(refusalOfLinkTo(file("srv/export/images/2026/web"))).isEmpty();
+    assertThat(refusalOfLinkTo(file("secret"))).isPresent();
+  }
+
+  @Test
+  void aLinkOutsideTheExportOfTheLeasesMayLeadAnywhere() throws IOException {
+    leases = Files.createDirectory(root.resolve("leases"));
+    export(leases);
+    assertThat(refusalOfLinkTo(file("data/web"))).isEmpty();
+  }
+}
