@@ -861,7 +861,9 @@ final class GuestController {
   }
 
   private void autostart(GuestNote.Autostart due) {
-    Optional<String> failure = starter.autostart(due);
+    Optional<String> _ = gate.takeRefusal(); // It belongs to an earlier start.
+    Optional<String> failure =
+        starter.autostart(due).map(error -> gate.takeRefusal().orElse(error));
     // A start that the daemon's own exit has ended is left to the next daemon.
     if (failure.isEmpty() || !host.get().isRetired()) {
       ledger.change(it -> it.withAutostart(Optional.empty()));

@@ -19,6 +19,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
 
 /**
  * Checks each start of one guest on this host while libvirt waits for the guest's leases, whoever
@@ -39,6 +40,7 @@ public final class StartGate {
   private final GuestLedger ledger;
   private final RunRecorder runs;
   private final ClusterReader cluster;
+  private final AtomicReference<Optional<String>> refusal = new AtomicReference<>(Optional.empty());
 
   StartGate(
       Ports ports,
@@ -93,11 +95,26 @@ public final class StartGate {
    */
   public void startsUnchecked(Guest guest) throws LeaseFailure {
     if (isUnattended()) {
-      throw LeaseFailure.unavailable(
-          ("libvirt's status file of guest %s cannot be read, so its images cannot be checked; look"
-                  + " at their backing files with \"qemu-img info\", and start the guest by hand")
-              .formatted(guest.name()));
+      throw noted(
+          LeaseFailure.unavailable(
+              ("libvirt's status file of guest %s cannot be read, so its images cannot be checked;"
+                   + " look at their backing files with \"qemu-img info\", and start the guest by"
+                   + " hand")
+                  .formatted(guest.name())));
     }
+  }
+
+  private LeaseFailure noted(LeaseFailure failure) {
+    refusal.set(Optional.of(failure.words()));
+    return failure;
+  }
+
+  /**
+   * Returns and forgets why a start was last refused for its images or its definition. libvirt
+   * sometimes drops that reason from its error.
+   */
+  Optional<String> takeRefusal() {
+    return refusal.getAndSet(Optional.empty());
   }
 
   // ---- before it has leases ----
@@ -107,6 +124,14 @@ public final class StartGate {
    * unattended one whose images may be forged.
    */
   public void starts(Guest guest, GuestProcess process) throws LeaseFailure {
+    try {
+      checkStart(guest, process);
+    } catch (LeaseFailure e) {
+      throw noted(e);
+    }
+  }
+
+  private void checkStart(Guest guest, GuestProcess process) throws LeaseFailure {
     if (!ports.settings().restarts().isOn()) {
       if (isUnattended()) {
         List<PathLinks> _ = checkImages(guest, process, Optional.empty());

@@ -79,6 +79,8 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     FAILS_STARTS,
     /** A start fails after it has got its leases, and after the guest's record was replaced. */
     FAILS_STARTS_LATE,
+    /** The status file of a start cannot be read, and libvirt drops the reason for a refusal. */
+    SPOILS_STATUS,
     /** A start hangs before it has a process, and continues when this fault ends. */
     DELAYS_STARTS
   }
@@ -244,6 +246,9 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     run(
         qemu,
         () -> {
+          if (faults.contains(Fault.SPOILS_STATUS)) {
+            startUnchecked(qemu);
+          }
           daemon.gateWithHa(qemu, gate -> gate.starts(guest, SimGuestProcess.of(world, qemu)));
           acquire(qemu, AcquireOptions.DEFAULT);
           definition.guest().hasGotLeases();
@@ -262,6 +267,14 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
           }
           qemu.startCpus(how);
         });
+  }
+
+  private void startUnchecked(Qemu qemu) throws IOException {
+    try {
+      daemon.gate(qemu, gate -> gate.startsUnchecked(qemu.named()));
+    } catch (IOException e) {
+      throw new IOException("QEMU has failed");
+    }
   }
 
   /** Makes the files that a guest lacks, and then its process. */
