@@ -97,6 +97,11 @@ public final class RunPublisher implements AutoCloseable {
     }
   }
 
+  /**
+   * Reads the timeout without a check of the seal, because most users cannot read the cluster key.
+   * A forger gains nothing: the value only lengthens the waits that the host records demand, and
+   * those have no seal.
+   */
   private OptionalInt readClusterFireTimeout() {
     try {
       return ClusterSettings.read(store.records()).fireTimeout();

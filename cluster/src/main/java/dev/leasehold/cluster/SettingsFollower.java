@@ -7,6 +7,7 @@ import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.BoundedCalls;
 import dev.leasehold.cluster.key.SealedSettings;
 import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.ondisk.Geometry;
@@ -103,9 +104,12 @@ final class SettingsFollower {
     ClusterSettings wanted = following.wanted();
     try {
       SealedSettings sealed = new SealedSettings(primary.records(), clusterKey.read());
-      restoreIfLost(stores, sealed, wanted);
-      sealed.sealIfEqual(wanted);
-      SealedSettings.Accepted accepted = sealed.acceptedOver(wanted);
+      Optional<Fields> record = SealedSettings.read(primary.records());
+      if (record.isEmpty()) {
+        restore(stores, sealed, wanted);
+      }
+      sealed.sealIfEqual(wanted, record);
+      SealedSettings.Accepted accepted = sealed.acceptedOver(wanted, record);
       ClusterSettings next = accepted.settings();
       if (!next.equals(wanted)) {
         Geometry _ = stores.primary().requireMounted(); // Another store may have taken its place.
@@ -141,14 +145,12 @@ final class SettingsFollower {
    * without the cluster key restores nothing if its copy was sealed or its last round had a fault,
    * because other hosts may have the key.
    */
-  private void restoreIfLost(StoreSet stores, SealedSettings sealed, ClusterSettings copy)
+  private void restore(StoreSet stores, SealedSettings sealed, ClusterSettings copy)
       throws IOException, LeaseFailure {
     Records records = stores.primary().store().records();
     boolean lacksKey =
         sealed.key().isEmpty() && (copy.serial() > 0 || following.fault().isPresent());
-    if (!copy.equals(ClusterSettings.NONE)
-        && !lacksKey
-        && records.read(ClusterSettings.RECORD).isEmpty()) {
+    if (!copy.equals(ClusterSettings.NONE) && !lacksKey) {
       Geometry _ = stores.primary().requireMounted();
       sealed.restore(copy);
       services

@@ -51,13 +51,18 @@ public record SealedSettings(Records primary, Optional<ClusterKey> key) {
         .toList();
   }
 
-  private static Optional<Fields> read(Records primary) throws IOException {
+  /** Reads the record, which may be forged. */
+  public static Optional<Fields> read(Records primary) throws IOException {
     return primary.read(ClusterSettings.RECORD, ClusterSettings.KIND);
   }
 
   /** Decides which settings a host has from now on, if it has had {@code copy} so far. */
   public Accepted acceptedOver(ClusterSettings copy) throws IOException {
-    Optional<Fields> record = read(primary);
+    return acceptedOver(copy, read(primary));
+  }
+
+  /** Like {@link #acceptedOver(ClusterSettings)}, for a record that was just {@link #read}. */
+  public Accepted acceptedOver(ClusterSettings copy, Optional<Fields> record) throws IOException {
     if (record.isEmpty()) {
       return new Accepted(copy, Optional.empty());
     }
@@ -104,10 +109,10 @@ public record SealedSettings(Records primary, Optional<ClusterKey> key) {
    * Seals a record that has no seal, if it says what this host obeys anyway. That ends the upgrade
    * from 0.3.0.
    */
-  public void sealIfEqual(ClusterSettings copy) throws IOException {
-    Optional<Fields> record =
-        key.isEmpty() || copy.equals(ClusterSettings.NONE) ? Optional.empty() : read(primary);
-    if (record.isPresent()
+  public void sealIfEqual(ClusterSettings copy, Optional<Fields> record) throws IOException {
+    if (key.isPresent()
+        && !copy.equals(ClusterSettings.NONE)
+        && record.isPresent()
         && record.get().all(SEAL).isEmpty()
         && ClusterSettings.of(record.get()).values().equals(copy.values())) {
       restore(copy);

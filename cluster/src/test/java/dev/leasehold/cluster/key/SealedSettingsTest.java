@@ -48,7 +48,7 @@ class SealedSettingsTest {
         ClusterSettings.RECORD, ClusterSettings.KIND.encode(sealed.put("outage_tolerance", 1)));
     assertRefused(ClusterSettings.NONE, "outage_tolerance is 1 instead of unset");
     OFF.withSerial(99).write(share);
-    host.sealIfEqual(copy);
+    host.sealIfEqual(copy, SealedSettings.read(share));
     assertRefused(copy, "not sealed");
     new SealedSettings(share, Optional.of(ClusterKey.generate())).restore(OFF.withSerial(99));
     assertRefused(copy, "not sealed");
@@ -69,7 +69,7 @@ class SealedSettingsTest {
   void theFirstUpgradedHostSealsWhatItObeys() throws IOException {
     ON.write(share);
     assertThat(host.acceptedOver(ON).refusal()).isEmpty();
-    host.sealIfEqual(ON);
+    host.sealIfEqual(ON, SealedSettings.read(share));
     assertThat(host.acceptedOver(ClusterSettings.NONE).settings().values()).isEqualTo(ON.values());
   }
 
