@@ -29,7 +29,8 @@ final class HaPart {
   static void addTo(Plan plan, Site site, Choices choices) throws Failure {
     switch (choices.ha()) {
       case ON -> switchOn(plan, site);
-      case OFF -> keepOut(plan, site, false);
+      // A new host cannot tell whether a writer of the share hides the cluster's HA from it.
+      case OFF -> keepOut(plan, site, !site.isFounder() && !site.isConfigured());
       case DEFAULT -> addDefault(plan, site);
     }
   }

@@ -574,4 +574,15 @@ class SetupPlanTest {
         Optional.empty(),
         Optional.empty());
   }
+
+  @Test
+  void forgedSettingsDoNotBringHaToAHostThatDeclinesIt() throws Exception {
+    foundCluster();
+    new ClusterSettings(Map.of(Key.RESTART_GUESTS, "none")).write(kvm1.store.records());
+    kvm2.setUp("no-ha", "join=kvm1");
+
+    kvm1.site().set(Key.RESTART_GUESTS, "all");
+    kvm2.site().takeSettings();
+    assertThat(kvm2.hasHa()).isFalse();
+  }
 }
