@@ -21,6 +21,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 @Execution(ExecutionMode.CONCURRENT)
 class ShareWriterTest {
   private static final String LOCKSPACE = "/mnt/share/leases/__LIBVIRT__DISKS__";
+  private static final String COMMANDS = "/etc/leasehold/leasehold.conf.private";
   private static final String IMAGES = "/mnt/share/images/";
 
   @Test
@@ -51,6 +52,8 @@ class ShareWriterTest {
       host.until("virsh start stopped");
       new PatternGuest("linked", IMAGES + "linked.qcow2").define(host, "");
       host.ok("virsh start split && virsh start linked");
+      assertThat(host.ok("stat -c %a " + COMMANDS).strip()).isEqualTo("600");
+      host.ok("echo 'notify_command = \"touch /root/notified\"' >" + COMMANDS);
       forgeSettings(host, directory);
 
       host.ok("dd if=/root/forged.qcow2 of=" + IMAGES + "stopped.qcow2 conv=notrunc");
@@ -79,6 +82,7 @@ class ShareWriterTest {
       assertThat(host.until("leasehold events --json | grep -z 'autostart_skipped.*spoilt'"))
           .contains("/etc/secret", "cannot be read");
       host.until("leasehold events --json | grep -z 'autostart_skipped.*through a link'");
+      host.until("test -e /root/notified");
       assertThat(host.ok("stat -c %U /etc/secret.qcow2").strip()).isEqualTo("root");
       assertThat(host.ok("stat -c %U /etc/secret").strip()).isEqualTo("root");
     }

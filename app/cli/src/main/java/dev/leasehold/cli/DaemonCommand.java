@@ -119,7 +119,7 @@ final class DaemonCommand implements Command {
                 leastUrgent,
                 services(files.config(), arguments.value("metrics-listen")));
           },
-          List.of(ours, ConfigFiles.QEMU_SANLOCK, sanlock));
+          List.of(ours, ConfigFiles.privateFileOf(ours), ConfigFiles.QEMU_SANLOCK, sanlock));
     } catch (BadOption e) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, e.words());
     }

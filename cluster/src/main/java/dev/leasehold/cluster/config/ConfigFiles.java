@@ -3,6 +3,7 @@ package dev.leasehold.cluster.config;
 
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.Records;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -88,8 +89,13 @@ public final class ConfigFiles {
   }
 
   /** Merges the files. The {@code ignored} keys have their defaults in {@link #config}. */
-  private ConfigFiles(ConfFile ours, ConfFile original, Set<Key> ignored) throws ConfException {
+  private ConfigFiles(
+      Optional<ConfFile> commands, ConfFile ours, ConfFile original, Set<Key> ignored)
+      throws ConfException {
     alone = Optional.empty();
+    if (commands.isPresent()) {
+      takeCommands(commands.get());
+    }
     take(ours, false);
     take(original, true);
     Map<Key, Found> used = new HashMap<>(found);
@@ -98,12 +104,26 @@ public final class ConfigFiles {
   }
 
   /**
-   * Reads Leasehold's file and the plugin's file; either may be missing.
+   * Reads Leasehold's file, the plugin's file, and the {@link #privateFileOf private file} if this
+   * user may read it. Each may be missing.
    *
    * @throws ConfException with the file, the line, the key and the accepted values
    */
   public static ConfigFiles read(Path ours, Path original) throws ConfException {
-    return of(ConfFile.readOrEmpty(ours), ConfFile.readOrEmpty(original));
+    Path commands = privateFileOf(ours);
+    return new ConfigFiles(
+        Files.isReadable(commands) ? ConfFile.read(commands) : Optional.empty(),
+        ConfFile.readOrEmpty(ours),
+        ConfFile.readOrEmpty(original),
+        Set.of());
+  }
+
+  /**
+   * Returns the file beside {@code leasehold.conf} that has the commands, which may contain
+   * secrets. Only a suffix is added, so the same rule finds the copy in {@link LastStart}.
+   */
+  public static Path privateFileOf(Path ours) {
+    return Path.of(ours + ".private");
   }
 
   /** Like {@link #read}, but Leasehold's file must exist, because the user has named it. */
@@ -121,11 +141,12 @@ public final class ConfigFiles {
 
   /**
    * Like {@link #readUsual}, but {@link #config} lacks the {@code user} and {@code group} of new
-   * files. A command that creates no file need not wait for a name service, which may hang in an
-   * incident.
+   * files, and the commands in the private file. A command that creates no file need not wait for a
+   * name service, which may hang in an incident.
    */
   public static ConfigFiles readUsualWithoutOwner() throws ConfException {
     return new ConfigFiles(
+        Optional.empty(),
         ConfFile.readOrEmpty(LEASEHOLD),
         ConfFile.readOrEmpty(QEMU_SANLOCK),
         Set.of(Key.USER, Key.GROUP));
@@ -133,7 +154,7 @@ public final class ConfigFiles {
 
   /** Merges files that were already parsed. */
   public static ConfigFiles of(ConfFile ours, ConfFile original) throws ConfException {
-    return new ConfigFiles(ours, original, Set.of());
+    return new ConfigFiles(Optional.empty(), ours, original, Set.of());
   }
 
   /**
@@ -188,6 +209,20 @@ public final class ConfigFiles {
   }
 
   /**
+   * Adds the private file. It may set only the commands, because all users must agree on every
+   * other key.
+   */
+  private void takeCommands(ConfFile file) throws ConfException {
+    take(file, false);
+    for (Map.Entry<Key, Found> entry : found.entrySet()) {
+      if (!Set.of(Key.FENCE_COMMAND, Key.NOTIFY_COMMAND).contains(entry.getKey())) {
+        throw new ConfException(
+            entry.getValue().place(), entry.getKey().text() + " belongs in leasehold.conf");
+      }
+    }
+  }
+
+  /**
    * Adds the settings of one file. Mistakes in Leasehold's file are errors. In libvirt's file, what
    * libvirt tolerates is only remarked on: libvirt uses the first of several assignments, and a
    * later version may know keys that we do not.
@@ -204,7 +239,7 @@ public final class ConfigFiles {
             place, name + " is set already in line " + before + "; remove one of the two");
       } else if (before != null) {
         remarks.add(place + ": " + name + " is ignored: the key is set already in line " + before);
-      } else if (key.isPresent() && original && found.containsKey(key.get())) {
+      } else if (key.isPresent() && found.containsKey(key.get())) {
         remarks.add(
             place + ": " + name + " is ignored: " + place(key.get()).orElse("") + " overrides it");
       } else if (original

@@ -7,12 +7,14 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.leasehold.cluster.naming.LeaseIdentity;
 import dev.leasehold.ondisk.Name;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalInt;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -284,5 +286,22 @@ class ConfigFilesTest {
   void aFileThatWasNamedMustExist() {
     assertThatThrownBy(() -> ConfigFiles.readNamed(Path.of("/no/such.conf"), Path.of("/no/q.conf")))
         .hasMessage("/no/such.conf: there is no such file");
+  }
+
+  @Test
+  void theCommandsMayBeInAPrivateFileWhichSetsNothingElse(@TempDir Path etc) throws Exception {
+    Path ours =
+        Files.writeString(
+            etc.resolve("l.conf"), "notify_command = 'old'\nfence_command = 'fence'\n");
+    Path hidden =
+        Files.writeString(etc.resolve("l.conf.private"), "notify_command = 'tell TOKEN'\n");
+    ConfigFiles files = ConfigFiles.read(ours, etc.resolve("q.conf"));
+    assertThat(files.config().notifyCommand()).contains("tell TOKEN");
+    assertThat(files.config().fenceCommand()).contains("fence");
+    assertThat(files.remarks()).singleElement().asString().contains("l.conf:1", "is ignored");
+
+    Files.writeString(hidden, "io_timeout = 3\n");
+    assertThatThrownBy(() -> ConfigFiles.read(ours, etc.resolve("q.conf")))
+        .hasMessageContaining("io_timeout belongs in leasehold.conf");
   }
 }

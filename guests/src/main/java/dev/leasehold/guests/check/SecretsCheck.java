@@ -10,8 +10,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Finds commands in the configuration that seem to contain a secret. Every user can read that file,
- * and the arguments of a running program.
+ * Finds commands in the configuration that seem to contain a secret. Every user can read the
+ * arguments of a running program, even if the command is in the private file.
  */
 public final class SecretsCheck {
   private static final Pattern SECRET =
