@@ -164,15 +164,21 @@ final class Exposure {
 
   /** See {@link LocalDisks#exportsOf}. */
   Set<Path> exportsOf(Path real) {
-    return Stream.concat(
-            EXPORT_LISTS.stream().flatMap(this::exportsIn).filter(contains(real)),
-            bricksAbove(real))
-        .filter(
-            export ->
-                Stream.of("/etc", "/usr", "/var")
-                    .flatMap(it -> resolve(it).stream())
-                    .noneMatch(it -> contains(it).test(export)))
+    return Stream.concat(listedExportsOf(real), bricksAbove(real).filter(this::lacksTheSystem))
         .collect(Collectors.toSet());
+  }
+
+  Stream<Path> listedExportsOf(Path real) {
+    return EXPORT_LISTS.stream()
+        .flatMap(this::exportsIn)
+        .filter(contains(real))
+        .filter(this::lacksTheSystem);
+  }
+
+  private boolean lacksTheSystem(Path export) {
+    return Stream.of("/etc", "/usr", "/var")
+        .flatMap(it -> resolve(it).stream())
+        .noneMatch(it -> contains(it).test(export));
   }
 
   private Stream<Path> exportsIn(String list) {

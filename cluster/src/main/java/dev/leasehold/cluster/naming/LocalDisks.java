@@ -170,4 +170,16 @@ public record LocalDisks(String host, List<String> directories, DiskFacts facts)
         .map(exposure::exportsOf)
         .orElse(Set.of());
   }
+
+  /**
+   * Whether the configuration of a file server names one of the {@link #exportsOf exports} of a
+   * path. A brick does not count, because whoever writes a directory can make it look like one.
+   */
+  public static boolean isInListedExport(Path path, DiskFacts facts) {
+    Exposure exposure = new Exposure(facts);
+    return exposure.resolve(path.toString()).stream()
+        .flatMap(exposure::listedExportsOf)
+        .findAny()
+        .isPresent();
+  }
 }

@@ -2,6 +2,7 @@
 package dev.leasehold.guests.host;
 
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.naming.DiskFacts;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.guests.GuestDisks;
@@ -304,6 +305,6 @@ public final class BackingFiles {
             && !path.endsWith("..");
     return isBesideDisk
         || SymbolicLinks.isShared(image)
-        || SymbolicLinks.areInOneExport(image, disk);
+        || SymbolicLinks.isInExportsOf(image, disk, new DiskFacts());
   }
 }

@@ -8,10 +8,13 @@ import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.record.PathLinks;
 import dev.leasehold.linux.PathWalk;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -30,6 +33,9 @@ final class SymbolicLinks {
 
   /** The most links that the kernel follows in one path. */
   private static final int MOST_LINKS = 40;
+
+  /** The length in bytes from which system calls refuse a path. */
+  private static final int PATH_MAX = 4096;
 
   private static final String UNREADABLE = "a link that cannot be read";
 
@@ -146,7 +152,8 @@ final class SymbolicLinks {
     }
     // The directory is on the file system of the leases. Unless their export is known, an unknown
     // file server may export any part of that file system.
-    return isExported(leases) || (file.startsWith(directory) && isSameFileSystem(directory, file));
+    return LocalDisks.isInListedExport(leases, facts)
+        || (file.startsWith(directory) && isSameFileSystem(directory, file));
   }
 
   private static Path directoryOf(Path link) {
@@ -176,11 +183,14 @@ final class SymbolicLinks {
     return endOf(file, isShare).filter(isShare).isPresent();
   }
 
-  /** Whether two files lie in one directory that this host exports. */
-  static boolean areInOneExport(String file, String other) {
-    Predicate<Path> isExported = place -> !LocalDisks.exportsOf(place, new DiskFacts()).isEmpty();
-    Optional<Path> export = endOf(file, isExported).filter(isExported);
-    return export.isPresent() && export.equals(endOf(other, isExported));
+  /**
+   * Whether this host exports an image, and each of those exports has a file too. The writer of an
+   * inner export may have no access to the outer one.
+   */
+  static boolean isInExportsOf(String file, String image, DiskFacts facts) {
+    Set<Path> exports = LocalDisks.exportsOf(pathOf(image), facts);
+    Predicate<Path> isInAll = place -> LocalDisks.exportsOf(place, facts).containsAll(exports);
+    return !exports.isEmpty() && endOf(file, isInAll).filter(isInAll).isPresent();
   }
 
   private boolean isExported(Path place) {
@@ -191,8 +201,8 @@ final class SymbolicLinks {
    * Follows a path to its file, or to its first foreign directory. Nothing below that directory is
    * looked at, because a file server can show Leasehold a link that libvirt does not see.
    *
-   * @return empty if ".." leaves that directory again, or if the path leads through /proc, which
-   *     differs for each process
+   * @return empty if ".." leaves that directory again, if a part of the path cannot be examined, or
+   *     if the path leads through /proc, which differs for each process
    */
   private static Optional<Path> endOf(String file, Predicate<Path> isForeign) {
     List<Path> rest = namesOf(pathOf(file));
@@ -203,7 +213,7 @@ final class SymbolicLinks {
         if (!file.startsWith("/") || next.startsWith("/proc") || followed > MOST_LINKS) {
           return Optional.empty();
         }
-        if (Files.isSymbolicLink(next)) {
+        if (isLink(next)) {
           Path target = Files.readSymbolicLink(next);
           rest.addAll(0, namesOf(target));
           reached = target.isAbsolute() ? ROOT : reached;
@@ -218,6 +228,16 @@ final class SymbolicLinks {
       return Optional.of(reached);
     } catch (IOException e) {
       return Optional.empty();
+    }
+  }
+
+  /** Unlike {@link Files#isSymbolicLink}, fails if the daemon cannot tell. */
+  private static boolean isLink(Path path) throws IOException {
+    try {
+      return Files.readAttributes(path, BasicFileAttributes.class, LinkOption.NOFOLLOW_LINKS)
+          .isSymbolicLink();
+    } catch (NoSuchFileException e) {
+      return false;
     }
   }
 
@@ -269,6 +289,9 @@ final class SymbolicLinks {
           rest.addAll(0, namesOf(target));
           reached = target.isAbsolute() ? ROOT : reached;
           followed++;
+        } else if (next.toString().getBytes(StandardCharsets.UTF_8).length >= PATH_MAX
+            && followed > 0) {
+          throw new IOException("the kernel may follow a link that is too deep to be named");
         } else if (Files.notExists(next)) {
           break; // The kernel stops here too, however long the rest of the path is.
         } else {

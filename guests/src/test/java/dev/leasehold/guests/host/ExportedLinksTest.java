@@ -114,4 +114,51 @@ class ExportedLinksTest {
     export(leases);
     assertThat(refusalOfLinkTo(file("data/web"))).isEmpty();
   }
+
+  @Test
+  void aForgedBrickDoesNotMakeTheExportOfTheLeasesKnown() throws IOException {
+    leases = Files.createDirectory(export.resolve("leases"));
+    Files.createDirectory(leases.resolve(".glusterfs"));
+    assertThat(refusalOfLinkTo(file("secret"))).isPresent();
+  }
+
+  /** The kernel follows a link whose real path is longer than any that a program may name. */
+  @Test
+  void aLinkThatIsTooDeepToBeSeenIsRefused() throws IOException {
+    export(export);
+    Path secret = file("host/secret");
+    file("srv/export/secret");
+    String half = ("d".repeat(250) + "/").repeat(9);
+    Path upper = Files.createDirectories(export.resolve(half));
+    Files.createSymbolicLink(
+        Files.createDirectories(export.resolve("lower/" + half)).resolve("out"),
+        Files.createDirectories(root.resolve("host/" + "d/".repeat(20))));
+    Path shortcut = Files.createSymbolicLink(export.resolve("shortcut"), upper);
+    Path lower = Files.move(export.resolve("lower"), upper.resolve("lower"));
+    try {
+      Optional<String> refusal =
+          refusalOfLinkTo(shortcut.resolve("lower/" + half + "out/" + "../".repeat(20) + "secret"));
+      assertThat(Files.isSameFile(disk, secret)).isTrue();
+      assertThat(refusal).isPresent();
+
+      // Here the only links that can be seen are the host's own.
+      disk = file("own/web");
+      Path own = Files.createSymbolicLink(root.resolve("own/images"), upper);
+      assertThat(refusalOfLinkTo(own.resolve("lower/" + half + "out"))).isPresent();
+    } finally {
+      Files.move(lower, export.resolve("lower")); // JUnit cannot delete so long a path.
+    }
+  }
+
+  @Test
+  void aBackingFileMustLieInEachExportOfItsImage() throws IOException {
+    export(root.resolve("srv"), export);
+    assertThat(mayBeBasedOn(file("srv/export/pool/base"))).isTrue();
+    assertThat(mayBeBasedOn(file("srv/secret"))).isFalse();
+    assertThat(mayBeBasedOn(export.resolve("../secret"))).isFalse();
+  }
+
+  private boolean mayBeBasedOn(Path base) {
+    return SymbolicLinks.isInExportsOf(base.toString(), disk.toString(), new DiskFacts(root));
+  }
 }
