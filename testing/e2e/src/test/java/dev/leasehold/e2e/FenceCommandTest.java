@@ -75,7 +75,7 @@ class FenceCommandTest {
       Path asked = box.newFile("asked");
       // The power switch of that machine, which fails at the first try.
       String off =
-          "echo $LEASEHOLD_HOST >>%s; test $(wc -l <%s) = 2 && kill -9 %d %d"
+          "echo TOKEN; echo $LEASEHOLD_HOST >>%s; test $(wc -l <%s) = 2 && kill -9 %d %d"
               .formatted(asked, asked, victim.pid(), guest.pid());
       Sandbox two = box.otherMachine("two");
       Sandbox three = box.otherMachine("three");
@@ -95,6 +95,9 @@ class FenceCommandTest {
       assertThat(second.err() + third.err())
           .contains("fence_command for host kvm7 (host id 7) failed: exit code 1")
           .contains("host kvm7 (host id 7) was fenced by fence_command");
+      assertThat((second.err() + third.err()).lines().filter(line -> line.contains("TOKEN")))
+          .isNotEmpty()
+          .noneMatch(line -> line.contains("event="));
       // Long before anybody may take it by time.
       Waiting.until(
           "one of them to have the disk",

@@ -409,7 +409,10 @@ public final class FencingService implements Service, LeaseListener {
           return true;
         }
         if (!result.succeeded()) {
-          failed(seen, "fence_command for host " + who + " failed: " + result.failure());
+          String words = "fence_command for host " + who + " failed";
+          warn(words + ": " + result.failure());
+          // The output may quote a secret, and the status page shows events to everybody.
+          failed(seen, words + "; the daemon's log says why");
           return false;
         }
         if (closed) {
