@@ -133,6 +133,9 @@ final class DaemonCommand implements Command {
     if (OwnDirectory.isRoot()) {
       options.put(DaemonOption.UNAME, "root");
     }
+    if ("1".equals(System.getenv("LEASEHOLD_HIGH_PRIORITY"))) {
+      options.put(DaemonOption.HIGH_PRIORITY, 1);
+    }
     if (arguments.value("config").isPresent()) {
       SanlockConf.readNamed(sanlock, options);
     } else {

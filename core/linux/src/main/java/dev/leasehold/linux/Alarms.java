@@ -113,6 +113,7 @@ public final class Alarms {
   private static void scan() {
     while (true) {
       try {
+        RealTime.enter();
         planned = false; // An alarm that this scan misses wakes this thread again.
         VarHandle.fullFence();
         // Read the clock first, because this thread may have to wait for a processor.

@@ -3,7 +3,6 @@ package dev.leasehold.linux;
 
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.ProcessCalls;
-import java.io.File;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -48,17 +47,19 @@ public final class HostLimits {
                 + " locked memory (ulimit -l, LimitMEMLOCK=infinity in the systemd unit)");
   }
 
-  /** Gives all existing threads, and those that they start, this real-time priority. */
+  /**
+   * Gives this real-time priority to all vital tasks that start from now on, and to the threads
+   * that they wait for ({@link RealTime}). Call it once, early.
+   */
   public static List<String> highPriority(int priority) {
-    List<String> refused = new ArrayList<>();
-    String[] threads = new File("/proc/self/task").list();
-    for (String thread : threads == null ? new String[0] : threads) {
-      int result = ProcessCalls.roundRobin(Integer.parseInt(thread), priority);
-      if (result < 0 && refused.isEmpty()) {
-        refused.add("no real-time priority: " + Errno.describe(-result));
-      }
-    }
-    return refused;
+    int result = RealTime.enable(priority);
+    return result == 0
+        ? List.of()
+        : List.of(
+            "the daemon runs without real-time priority ("
+                + Errno.describe(-result)
+                + "), so a renewal may be late on an overloaded host; if the kernel has"
+                + " RT_GROUP_SCHED, boot it with rt_group_sched=0 (Linux 6.16 and later)");
   }
 
   /** Leaves the terminal's session, so that closing the terminal does not end the daemon. */

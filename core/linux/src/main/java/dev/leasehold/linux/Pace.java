@@ -4,8 +4,8 @@ package dev.leasehold.linux;
 import java.util.function.LongSupplier;
 
 /**
- * A rate limit for the requests of untrusted users. The daemon serves them at its real-time
- * priority, so without a limit they could starve its renewals of CPU time. Thread-safe.
+ * A rate limit for the requests of untrusted users. Without a limit they could use up the daemon's
+ * CPU time. Thread-safe.
  */
 public final class Pace {
   private static final long SECOND = 1_000_000_000L;

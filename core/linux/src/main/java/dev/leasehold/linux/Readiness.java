@@ -105,6 +105,7 @@ public final class Readiness implements AutoCloseable {
     private static void run() {
       long[] keys = new long[EVENTS];
       while (true) {
+        RealTime.enter();
         int count = PollCalls.epollWait(EPOLL, keys);
         if (count != -Errno.EINTR) {
           checked(count);

@@ -13,6 +13,16 @@ public final class Threads {
     return Thread.ofPlatform().daemon().name(name).start(body);
   }
 
+  /** Like {@link #start}, for work that keeps leases and so needs {@link RealTime} priority. */
+  public static Thread startVital(String name, Runnable body) {
+    return start(
+        name,
+        () -> {
+          RealTime.enter();
+          body.run();
+        });
+  }
+
   /** Like {@link #start}, for work that has a result. */
   public static <T> CompletableFuture<T> supply(String name, Supplier<T> work) {
     return CompletableFuture.supplyAsync(work, task -> start(name, task));

@@ -58,13 +58,15 @@ public record VirtualTasks(
   @Override
   public Task startVital(String name, Runnable body) {
     try {
-      return start(name, body, work -> VITAL.execute(() -> runAs(name, work)));
+      return start(
+          name, body, work -> RealTime.inherit(() -> VITAL.execute(() -> runAs(name, work))));
     } catch (OutOfMemoryError e) { // The system gives no further thread.
       return start(name, body);
     }
   }
 
   private static void runAs(String name, Runnable work) {
+    RealTime.enter();
     Thread.currentThread().setName(name);
     work.run();
     Thread.currentThread().setName("leasehold-vital");

@@ -149,8 +149,8 @@ final class HttpListener implements AutoCloseable {
         limit.enter(connection);
         executor.execute(() -> serve(connection));
       } catch (IOException | RuntimeException e) {
-        // The server is closed, or out of descriptors, which would recur at once. This runs at
-        // real-time priority, so it must not spin.
+        // The server is closed, or out of descriptors, which would recur at once. This loop must
+        // not spin.
         Threads.sleep(PAUSE.toMillis());
       }
     }

@@ -175,7 +175,7 @@ public final class WitnessSocket implements PromiseNetwork, AutoCloseable {
     // A send to a path whose buffer is full must not hold up the questions on the other paths.
     opened.configureBlocking(false);
     channel = Optional.of(opened);
-    Threads.start("leasehold-witness", () -> serve(opened, receiver));
+    Threads.startVital("leasehold-witness", () -> serve(opened, receiver));
   }
 
   private void serve(DatagramChannel open, Receiver receiver) {

@@ -19,9 +19,9 @@ public interface Tasks {
 
   /**
    * Like {@link #start}, for a task that keeps leases or stops their holders. Such a task runs even
-   * while all other tasks hang in system calls. It costs a thread of the kernel, so use this for a
-   * lockspace or a holder, and never for each lease. The default suits a scheduler whose tasks make
-   * no system calls.
+   * while all other tasks hang in system calls, and may have real-time priority, so it must never
+   * spin. It costs a thread of the kernel, so use this for a lockspace or a holder, and never for
+   * each lease. The default suits a scheduler whose tasks make no system calls.
    */
   default Task startVital(String name, Runnable body) {
     return start(name, body);

@@ -344,7 +344,7 @@ record ResumeCommand(
     }
     context.table().takeOrphans(resource::equals).forEach(releaser::later);
     for (Token token : holders) {
-      context.tasks().start("stop " + token.holder, () -> kill(resource, token.holder));
+      context.tasks().startVital("stop " + token.holder, () -> kill(resource, token.holder));
     }
   }
 

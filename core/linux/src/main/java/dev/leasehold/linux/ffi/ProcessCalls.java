@@ -49,7 +49,9 @@ public final class ProcessCalls {
   public static final int REALTIME_PRIORITY = 14;
 
   private static final long INFINITY = -1;
+  private static final int SCHED_FIFO = 1;
   private static final int SCHED_RR = 2;
+  private static final int SCHED_RESET_ON_FORK = 0x40000000;
   private static final int MCL_CURRENT = 1;
   private static final int MCL_ONFAULT = 4;
   private static final int LOG_PID_CONS_NDELAY = 1;
@@ -66,13 +68,29 @@ public final class ProcessCalls {
   }
 
   /**
-   * sched_setscheduler(2): round robin, before everything that is not real-time.
+   * sched_setscheduler(2): round robin, before everything that is not real-time. Threads and
+   * processes that the thread starts do not inherit this.
    *
-   * @param thread its kernel id
+   * @param thread its kernel id, or 0 for the current thread
    * @param priority 1 to 99
    */
   public static int roundRobin(int thread, int priority) {
-    return callInt("sched_setscheduler", thread, SCHED_RR, new int[] {priority});
+    return callInt(
+        "sched_setscheduler", thread, SCHED_RR | SCHED_RESET_ON_FORK, new int[] {priority});
+  }
+
+  /** Like {@link #roundRobin} for the current thread, but new threads and processes inherit it. */
+  public static int inheritedRoundRobin(int priority) {
+    return callInt("sched_setscheduler", 0, SCHED_RR, new int[] {priority});
+  }
+
+  /**
+   * sched_getscheduler(2): whether the current thread has a real-time policy that new threads
+   * inherit.
+   */
+  public static boolean isRealTime() {
+    int policy = callInt("sched_getscheduler", 0);
+    return policy == SCHED_FIFO || policy == SCHED_RR;
   }
 
   /**

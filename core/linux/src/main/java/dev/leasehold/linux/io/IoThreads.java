@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.linux.io;
 
+import dev.leasehold.linux.RealTime;
 import java.time.Duration;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.ThreadFactory;
@@ -27,8 +28,11 @@ class IoThreads {
   private final ThreadFactory threads =
       Thread.ofPlatform().daemon().name("leasehold-io-", 1).stackSize(STACK_BYTES).factory();
 
-  /** The idle workers. Whoever takes one from here must give it a job. */
-  private final ConcurrentLinkedDeque<Worker> idle = new ConcurrentLinkedDeque<>();
+  /** The idle workers of ordinary callers. Whoever takes one from here must give it a job. */
+  private final ConcurrentLinkedDeque<Worker> idleOrdinary = new ConcurrentLinkedDeque<>();
+
+  /** The idle workers of callers with {@link RealTime} priority, which these workers have too. */
+  private final ConcurrentLinkedDeque<Worker> idleRealTime = new ConcurrentLinkedDeque<>();
 
   private final AtomicInteger live = new AtomicInteger();
 
@@ -60,7 +64,8 @@ class IoThreads {
    * @return false if the system gives no further thread: the job will not run
    */
   boolean start(Job job) {
-    Worker worker = idle.pollFirst();
+    boolean realTime = RealTime.isEntered();
+    Worker worker = idle(realTime).pollFirst();
     if (worker != null) {
       worker.job = job;
       LockSupport.unpark(worker.thread);
@@ -68,12 +73,16 @@ class IoThreads {
     }
     live.incrementAndGet();
     try {
-      new Worker(job).thread.start();
+      RealTime.inherit(new Worker(job, realTime).thread::start);
       return true;
     } catch (OutOfMemoryError e) { // "unable to create native thread"
       ended();
       return false;
     }
+  }
+
+  private ConcurrentLinkedDeque<Worker> idle(boolean realTime) {
+    return realTime ? idleRealTime : idleOrdinary;
   }
 
   /** How many threads there are. */
@@ -94,17 +103,23 @@ class IoThreads {
     /** Written by whoever took this worker from {@link #idle}, cleared by its thread. */
     volatile @Nullable Job job;
 
-    Worker(Job first) {
+    private final boolean realTime;
+
+    Worker(Job first, boolean realTime) {
+      this.realTime = realTime;
       job = first;
     }
 
     @Override
     public void run() {
       try {
+        if (realTime) {
+          RealTime.enter();
+        }
         for (Job next = job; next != null; next = awaitJob()) {
           job = null;
           next.run();
-          idle.addFirst(this);
+          idle(realTime).addFirst(this);
           next.publish();
         }
       } finally {
@@ -123,7 +138,7 @@ class IoThreads {
           LockSupport.park(this);
         } else if (left > 0) {
           LockSupport.parkNanos(this, left);
-        } else if (idle.remove(this)) {
+        } else if (idle(realTime).remove(this)) {
           return null;
         } else {
           taken = true;

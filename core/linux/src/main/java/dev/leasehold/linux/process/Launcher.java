@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.linux.process;
 
+import dev.leasehold.linux.Alarms;
 import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.linux.Threads;
 import java.io.IOException;
@@ -11,6 +12,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 
 /** Starts programs, which the JDK reaps. Thread-safe. */
@@ -56,8 +58,11 @@ final class Launcher {
     Optional<CompletableFuture<Boolean>> late = Optional.ofNullable(overdue.get(key));
     CompletableFuture<Boolean> started =
         late.orElseGet(() -> Threads.supply(THREAD, () -> starter.test(key)));
-    boolean _ =
-        started.copy().completeOnTimeout(false, PATIENCE.toMillis(), TimeUnit.MILLISECONDS).join();
+    // A future's own timeout would make the stop of holders wait for a thread of ordinary priority.
+    Thread waiter = Thread.currentThread();
+    var _ = started.whenComplete((_, _) -> LockSupport.unpark(waiter));
+    long end = System.nanoTime() + PATIENCE.toNanos();
+    boolean _ = Alarms.park(this, () -> end - System.nanoTime(), started::isDone);
     if (!started.isDone()) {
       var _ = overdue.putIfAbsent(key, started);
       return false;

@@ -173,7 +173,7 @@ public final class DirectWatchdog implements Watchdog {
   private void ensureRunning() {
     if (!running) {
       running = true;
-      Threads.start("leasehold-watchdog", this::run);
+      Threads.startVital("leasehold-watchdog", this::run);
     }
   }
 
