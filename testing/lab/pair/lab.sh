@@ -340,7 +340,7 @@ define() { # define HOST NAME DISK...
             "$(case $d in /dev/*) echo block;; *) echo file;; esac)" \
             "$(case $d in *.qcow2) echo qcow2;; *) echo raw;; esac)" \
             "$(case $d in /dev/*) echo dev;; *) echo file;; esac)" "$d" \
-            "$(printf "\\$(printf %03o $((97+i)))")" \
+            "$(printf %b "\\0$(printf %03o $((97+i)))")" \
             "$(case $opt in ro) echo '<readonly/>';; shared) echo '<shareable/>';; esac)"
         i=$((i+1))
     done
@@ -458,7 +458,7 @@ test-refuse|test-migrate|test-reboot)
     if [ -z "${LAB_INNER:-}" ]; then
         export LAB_INNER=1
         timeout -k 20 "${LAB_LIMIT:-600}" "$0" "$c" "$@"; rc=$?
-        [ $rc = 124 ] && { echo "RESULT: FAIL ($c: over LAB_LIMIT)"; LAB_INNER= "$0" down; }
+        [ $rc = 124 ] && { echo "RESULT: FAIL ($c: over LAB_LIMIT)"; LAB_INNER='' "$0" down; }
         exit $rc
     fi
     run_test "${c/-/_}" "${1:?mode}" ;;

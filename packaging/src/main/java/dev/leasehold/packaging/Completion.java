@@ -59,7 +59,7 @@ public record Completion(List<CommandSpec> specs, Path scripts) {
   public String bash() throws IOException {
     return Files.readString(scripts.resolve("bash"))
         .replace("@NAMES@", all(spec -> spec.name() + " ").strip())
-        .replace("@COMMANDS@", all(Completion::bash));
+        .replace("    # @COMMANDS@\n", all(Completion::bash));
   }
 
   private static String bash(CommandSpec spec) {
@@ -70,22 +70,13 @@ public record Completion(List<CommandSpec> specs, Path scripts) {
       if (option.value().isPresent()) {
         String offer = values(option.value().get()).bash();
         values.append(
-            "        --%s) _leasehold_offer %s; return ;;\n".formatted(option.name(), offer));
+            "    '%s --%s') _leasehold_offer %s ;;\n".formatted(spec.name(), option.name(), offer));
       }
     }
-    return """
-        %s)
-          case $prev in
-    %s      esac
-          if [[ ${COMP_WORDS[COMP_CWORD]} == -* ]]; then
-            _leasehold_offer -W '%s--help%s'
-          else
-            _leasehold_offer %s
-          fi
-          ;;
-    """
-        .formatted(
-            spec.name(), values, names, spec.rest().isPresent() ? " --" : "", operand(spec).bash());
+    names.append(spec.rest().isPresent() ? "--help --" : "--help");
+    return values
+        + "    '%s '*) _leasehold_option_or '%s' %s ;;\n"
+            .formatted(spec.name(), names, operand(spec).bash());
   }
 
   /** Returns the completion script for zsh. */

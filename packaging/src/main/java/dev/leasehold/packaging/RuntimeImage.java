@@ -4,9 +4,11 @@ package dev.leasehold.packaging;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.spi.ToolProvider;
+import java.util.stream.Stream;
 
 /** The Java of the package leasehold-runtime: only the modules that the product uses, stripped. */
 final class RuntimeImage {
@@ -36,14 +38,6 @@ final class RuntimeImage {
           "lib/security/cacerts",
           "lib/security/public_suffix_list.dat",
           "bin/keytool");
-
-  /** A script that strips the symbol tables, which saves five megabytes. */
-  private static final String STRIP =
-      """
-      command -v strip >/dev/null || exit 0
-      find "$0" -type f '(' -name '*.so' -o -name jspawnhelper -o -path '*/bin/*' ')' \
-        -exec strip --strip-unneeded --remove-section=.comment {} +
-      """;
 
   /**
    * The excluded classes of TLS and keytool. The product uses no TLS and makes no certificates. The
@@ -92,7 +86,27 @@ final class RuntimeImage {
     }
     Path settings = image.resolve("conf/security/java.security");
     Files.writeString(settings, withoutTls(Files.readString(settings)));
-    if (new ProcessBuilder("sh", "-c", STRIP, "" + image).inheritIO().start().waitFor() != 0) {
+    strip(image);
+  }
+
+  /** Removes the symbol tables if strip is installed, which saves five megabytes. */
+  private static void strip(Path image) throws IOException, InterruptedException {
+    List<String> line =
+        new ArrayList<>(List.of("strip", "--strip-unneeded", "--remove-section=.comment"));
+    try (Stream<Path> files =
+        Files.find(image, Integer.MAX_VALUE, (_, file) -> file.isRegularFile())) {
+      files
+          .filter(
+              file -> image.relativize(file).toString().matches("bin/.*|.*[.]so|.*/jspawnhelper"))
+          .forEach(file -> line.add(file.toString()));
+    }
+    Process strip;
+    try {
+      strip = new ProcessBuilder(line).inheritIO().start();
+    } catch (IOException notInstalled) {
+      return;
+    }
+    if (strip.waitFor() != 0) {
       throw new IOException("strip has failed");
     }
   }

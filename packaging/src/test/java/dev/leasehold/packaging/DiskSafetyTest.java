@@ -6,6 +6,7 @@ import static dev.leasehold.packaging.PatternGuest.PLAIN;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.TestScripts;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterAll;
@@ -185,25 +186,7 @@ class DiskSafetyTest {
   void qemusUserGetsNoProgramRunByForgingLibvirtsFiles() throws Exception {
     hosts.configure("restart_guests", "all");
     PatternGuest guest = PatternGuest.runningOnKvm1(hosts, "forged", PLAIN);
-    kvm1.ok(
-        """
-        set -e; qemu-img create -q -f qcow2 %1$s/plugged.qcow2 1M
-        virsh attach-disk forged %1$s/plugged.qcow2 vdb --subdriver qcow2 --live
-        virsh snapshot-create-as forged first
-        printf '#!/bin/sh\\nid >>/root/marker\\nexec /usr/bin/qemu-system-x86_64 "$@"\\n' >%1$s/evil
-        chmod 755 %1$s/evil
-        printf '#!/bin/sh\\n! [ "$1 $2" = "forged prepare" ]\\n' >/root/refusing-hook
-        systemctl stop libvirtd
-        for file in /run/libvirt/qemu/forged.xml /var/lib/libvirt/qemu/snapshot/forged/first.xml; do
-          sed -i "s|<emulator>.*<|<emulator>%1$s/evil<|; s|</uuid>|&<title>forgery</title>|
-            s|<seclabel type='dynamic' model='dac' relabel='yes'|<seclabel type='static' model='dac' relabel='no'|
-            s|label>+[0-9]*:+[0-9]*<|label>+0:+0<|" $file
-        done
-        install -D -m 755 /root/refusing-hook /etc/libvirt/hooks/qemu
-        systemctl start libvirtd; virsh dumpxml forged | grep evil
-        rm -f /root/marker # libvirt itself has probed the forged emulator.
-        """
-            .formatted(HostPair.IMAGES));
+    kvm1.ok(TestScripts.command(DiskSafetyTest.class, "forge-status.sh", HostPair.IMAGES));
     String recorded = kvm2.until("leasehold guests forged --xml | grep -z forgery");
     assertThat(recorded).doesNotContain("evil", "+0:+0");
 

@@ -2,6 +2,7 @@
 package dev.leasehold.packaging;
 
 import dev.leasehold.testkit.Needs;
+import dev.leasehold.testkit.TestScripts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -78,16 +79,7 @@ record HostPair(Path directory, DebianHost kvm1, DebianHost kvm2) implements Aut
   /** Sets a key of {@code leasehold.conf} on both hosts, and restarts the daemons if it is new. */
   void configure(String key, String value) throws Exception {
     for (DebianHost host : List.of(kvm1, kvm2)) {
-      host.ok(
-          """
-          set -e; conf=/etc/leasehold/leasehold.conf; line='%s = "%s"'
-          grep -qxF "$line" $conf && exit
-          sed -i '/^%s /d' $conf; echo "$line" >>$conf
-          systemctl reset-failed leasehold; systemctl restart leasehold
-          # Wait until the host has joined the lockspace again.
-          timeout 300 sh -c 'until sanlock client gets | grep -x "s [^ ]* *"; do sleep 0.5; done'
-          """
-              .formatted(key, value, key));
+      host.ok(TestScripts.command(HostPair.class, "configure.sh", key, value));
     }
   }
 

@@ -9,6 +9,7 @@ import static dev.leasehold.packaging.PatternGuest.PLAIN;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.TestScripts;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -110,19 +111,7 @@ class LibvirtServiceRuns {
   @Test
   @Order(4) // This test removes libvirtd's units from kvm1.
   void aVirtqemudThatRootHasStoppedStaysStopped() throws Exception {
-    kvm1.ok(
-        """
-        set -e; cd /usr/lib/systemd/system; units='libvirtd.service libvirtd.socket libvirtd-ro.socket libvirtd-admin.socket'
-        systemctl stop $units; rm -f /run/libvirt/libvirt*sock*; cp /usr/sbin/libvirtd /usr/sbin/virtqemud
-        for unit in $units; do
-          # libvirtd recognizes its sockets by the names of its own units.
-          sed "s/libvirtd/virtqemud/g; s|/libvirt-\\(.*sock\\)|/virtqemud-\\1|; s|^ExecStart=.*|& --pid-file /run/virtqemud.pid|
-            s/^ListenStream.*/&\\nFileDescriptorName=$unit/" $unit >/etc/systemd/system/virtqemud${unit#libvirtd}
-        done
-        systemctl mask $units
-        printf '%s\\n' 'remote_mode = "direct"' 'uri_default = "qemu:///system"' >>/etc/libvirt/libvirt.conf
-        systemctl start virtqemud; virsh uri
-        """);
+    kvm1.ok(TestScripts.command(LibvirtServiceRuns.class, "become-virtqemud.sh"));
 
     LibvirtService.staysStoppedThroughACrash(hosts, "virtqemud");
   }

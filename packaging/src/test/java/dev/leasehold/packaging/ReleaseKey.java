@@ -2,18 +2,13 @@
 package dev.leasehold.packaging;
 
 import dev.leasehold.cli.Version;
+import dev.leasehold.linux.Scripts;
 import dev.leasehold.testkit.Needs;
 import java.nio.file.Path;
 
 /** {@code build/release} with a key that is made for it, and thrown away. */
 final class ReleaseKey {
-  private static final String SCRIPT =
-      """
-      export GNUPGHOME=$(mktemp -d) KEY=test@leasehold.invalid
-      trap 'gpgconf --kill all; rm -rf "$GNUPGHOME"' EXIT
-      gpg --quiet --batch --passphrase '' --quick-generate-key $KEY rsa3072 sign &&
-        env "$@" && gpg --armor --export $KEY
-      """;
+  private static final String SCRIPT = Scripts.text(ReleaseKey.class, "with-release-key.sh");
 
   private ReleaseKey() {}
 

@@ -3,6 +3,7 @@ package dev.leasehold.packaging;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.linux.Scripts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,18 +18,7 @@ class RetryMountsTest {
       Tool.SOURCES.resolve("packaging/src/main/files/bin/retry-mounts").toAbsolutePath();
 
   /** The file of a unit has its states, one line for each round. */
-  private static final String SYSTEMCTL =
-      """
-      for unit; do :; done
-      case $* in
-        is-system-running) cat system ;;
-        *libvirtd*) ;;
-        *iscsi*) echo inactive ;;
-        show*) cat "$unit.worked" 2>/dev/null || echo 0 ;;
-        *is-active*) head -n 1 "$unit" && sed -i 1d "$unit" ;;
-        *) printf '%s\\n' "$*" ;;
-      esac
-      """;
+  private static final String SYSTEMCTL = Scripts.text(RetryMountsTest.class, "fake-systemctl.sh");
 
   @TempDir private Path directory;
 

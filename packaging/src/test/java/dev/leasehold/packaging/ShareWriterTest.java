@@ -4,6 +4,7 @@ package dev.leasehold.packaging;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.TestScripts;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,21 +29,7 @@ class ShareWriterTest {
   void neitherTheStartAfterAnOutageNorTheOneAtBootOpensThatFile() throws Exception {
     Path directory = DebianHost.directory("share-writer", "");
     try (DebianHost host = DebianHost.boot(directory, "kvm1", "trixie")) {
-      host.ok(
-          """
-          set -e; dpkg -i /mnt/share/leasehold*.deb; install -d -m 777 /mnt/share/images
-          printf '%s\\n' 'io_timeout = 3' 'watchdog_fire_timeout = 10' 'outage_tolerance = 1' \\
-            'host_id = 1' >>/etc/leasehold/leasehold.conf
-          (umask 077; truncate -s 1M /etc/secret)
-          qemu-img create -q -f qcow2 -b /etc/secret -F raw /root/forged.qcow2
-          cd /mnt/share/images; qemu-img create -q -f qcow2 base.qcow2 1M; cp base.qcow2 linked.qcow2; install -m 600 base.qcow2 /etc/secret.qcow2
-          qemu-img create -q -f qcow2 -b base.qcow2 -F qcow2 stopped.qcow2
-          qemu-img create -q -f qcow2 -o data_file=$PWD/split.raw split.qcow2 1M
-          cp /root/forged.qcow2 booted.qcow2
-          # XML does not allow this character, so libvirt writes a status file that cannot be parsed.
-          spoiler=$(printf '\\357\\277\\277'); mkdir $spoiler
-          qemu-img create -q -f qcow2 -b $PWD/$spoiler/../../../../etc/secret -F raw spoilt.qcow2
-          """);
+      host.ok(TestScripts.command(ShareWriterTest.class, "forge-images.sh"));
       host.until(
           "leasehold setup --yes --no-ha --accept shared --accept watchdog /mnt/share/leases");
       new PatternGuest("stopped", IMAGES + "stopped.qcow2").define(host, "");

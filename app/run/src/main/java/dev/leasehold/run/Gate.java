@@ -7,6 +7,7 @@ import dev.leasehold.engine.port.Processes;
 import dev.leasehold.engine.port.Processes.Handle;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.linux.ProcFile;
+import dev.leasehold.linux.Scripts;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.process.ChildProgram;
 import dev.leasehold.linux.process.Subreaper;
@@ -50,10 +51,11 @@ final class Gate implements AutoCloseable {
    */
   Gate(String mark, List<String> words, Map<Integer, Integer> descriptors, Processes processes)
       throws Failure {
-    List<String> line = new ArrayList<>(List.of("/bin/sh", "-c", Scripts.text("gate.sh"), "sh"));
+    List<String> line =
+        new ArrayList<>(List.of("/bin/sh", "-c", Scripts.text(Gate.class, "gate.sh"), "sh"));
     line.addAll(words);
     List<String> keeperLine =
-        List.of("/bin/sh", "-c", Scripts.text("keeper.sh"), "leasehold-keeper");
+        List.of("/bin/sh", "-c", Scripts.text(Gate.class, "keeper.sh"), "leasehold-keeper");
     try {
       this.keeper =
           Subreaper.start(

@@ -5,6 +5,7 @@ import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.linux.Scripts;
 import dev.leasehold.linux.process.GuardProcess;
 import dev.leasehold.run.local.MarkedProcesses;
 import dev.leasehold.run.local.RunRecord.Peer;
@@ -44,7 +45,7 @@ final class Guard {
             ProgramSearch.find("bash")
                 .map(bash -> List.of(bash.toString(), "--norc"))
                 .orElse(List.of("/bin/sh")));
-    line.addAll(List.of("-c", Scripts.text("guard.sh")));
+    line.addAll(List.of("-c", Scripts.text(Guard.class, "guard.sh")));
     // The guard gets its own session, so that the terminal's signals do not reach it.
     ProgramSearch.find("setsid").ifPresent(setsid -> line.addFirst(setsid.toString()));
     line.add("leasehold-guard");

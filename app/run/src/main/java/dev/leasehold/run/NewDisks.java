@@ -2,6 +2,7 @@
 package dev.leasehold.run;
 
 import dev.leasehold.console.disk.Disk;
+import dev.leasehold.linux.Scripts;
 import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.linux.process.InheritedLock;
 import java.io.IOException;
@@ -32,7 +33,8 @@ final class NewDisks {
       return;
     }
     List<String> line = new ArrayList<>(List.of("/bin/sh", "-c", "sh -c \"$@\" &", "sh"));
-    line.addAll(List.of(Scripts.text("disks.sh"), "disks.sh", run.file().toString()));
+    line.addAll(
+        List.of(Scripts.text(NewDisks.class, "disks.sh"), "disks.sh", run.file().toString()));
     line.add(Long.toString(pid));
     line.addAll(missing);
     try {

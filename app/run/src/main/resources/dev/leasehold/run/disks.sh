@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=sh
 # disks.sh FILE PID DISK...: waits until process PID has created each DISK, and appends its device and
 # inode to the run record FILE. Other runs identify the disk by them, even after it is renamed.
 file=$1 pid=$2

@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=sh
 # gate.sh COMMAND [ARG...]: starts a process that executes COMMAND when the word "go" arrives on
 # descriptor 3. Until then the process exists, so that leases can be acquired in its name, but has not
 # touched any disk. It exits at end of file, which means that the supervisor gave up or died. Two
@@ -13,6 +14,7 @@ exec 4>&2 2>/dev/null
 read -r leasehold_word <&5 || exit 125
 (
   exec 2>&4 4>&- 5>&-
+  # shellcheck disable=SC2034 # "_" would change the environment of COMMAND
   IFS=' ' read -r leasehold_word leasehold_rest </proc/self/stat
   echo "$leasehold_word" >&3
   IFS= read -r leasehold_word <&3 || exit 125

@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=sh
 # guard.sh KEPT COMMAND [ARG...]: ensures that no process of a run outlives the run's leases. COMMAND
 # is the cleanup program (Reap.java), not the user's command. KEPT is "kept" if descriptor 3 is a copy
 # of a connection that must stay open until the run's processes have ended: to wdmd, or to the daemon

@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=sh
 # keeper.sh: the ancestor of all processes of a run. This shell is a subreaper, so the kernel makes it
 # the parent of every orphan among them. It exits with 0 when the last of them has ended. Until then it
 # holds the lock of the run (descriptor 31) and the connection to the daemon, which it has inherited.
@@ -12,7 +13,7 @@ printf lease-keeper >/proc/$$/comm
 # is in a subshell, because a shell that waits for a subshell also reaps the orphans that end
 # meanwhile.
 echo ready >&4
-(read -r line <&4)
+(read -r _ <&4)
 
 pause=0.02 rounds=0
 while :; do

@@ -4,6 +4,7 @@ package dev.leasehold.run;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.linux.ProcFile;
+import dev.leasehold.linux.Scripts;
 import dev.leasehold.run.local.MarkedProcesses;
 import java.io.BufferedReader;
 import java.io.Writer;
@@ -25,7 +26,7 @@ class GuardScriptTest {
   @ParameterizedTest
   @ValueSource(strings = {"sh", "bash"})
   void theJobIsHandedOnAlthoughSupervisorAndCommandHang(String shell) throws Exception {
-    String script = HANGING + Scripts.text("guard.sh");
+    String script = HANGING + Scripts.text(GuardScriptTest.class, "guard.sh");
     String reap = "echo \"$LEASEHOLD_GUARD_TOLD\" >&6";
     ProcessBuilder builder =
         new ProcessBuilder(

@@ -2,6 +2,7 @@
 package dev.leasehold.sanlockcommand;
 
 import dev.leasehold.console.Terminal;
+import dev.leasehold.linux.Scripts;
 import dev.leasehold.linux.process.ChildProgram;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.ShellWord;
@@ -17,6 +18,7 @@ import dev.leasehold.sanlock.wire.WireResource;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 
@@ -161,26 +163,14 @@ record HolderActions(Line line, SafeOutput out, Caller caller) {
       out.println("spawn requires at least one -c command");
       return EINVAL;
     }
-    return executeWithLeases(List.of("/bin/sh", "-c", script(line.programs())), out);
-  }
-
-  /**
-   * The shell script for {@code spawn}. The leases are released when the shell has exited and the
-   * connection is closed.
-   */
-  static String script(List<List<String>> programs) {
-    StringBuilder script = new StringBuilder();
-    for (List<String> program : programs) {
-      List<String> words = program.stream().map(ShellWord::quoted).toList();
-      script
-          .append("echo 'spawn: '")
-          .append(words.getFirst())
-          .append('\n')
-          .append(String.join(" ", words))
-          .append("\nresult=$?; echo \"spawn done $result\"\n")
-          .append("[ $result = 0 ] || { echo release; exit 1; }\n");
+    List<String> shell =
+        new ArrayList<>(
+            List.of("/bin/sh", "-c", Scripts.text(HolderActions.class, "spawn.sh"), "/bin/sh"));
+    for (List<String> program : line.programs()) {
+      shell.add(program.getFirst());
+      shell.add(String.join(" ", program.stream().map(ShellWord::quoted).toList()));
     }
-    return script.append("echo release\n").toString();
+    return executeWithLeases(shell, out);
   }
 
   /**

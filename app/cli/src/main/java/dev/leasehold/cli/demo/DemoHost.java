@@ -28,6 +28,7 @@ import dev.leasehold.guests.record.GuestArchive;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.lease.HoldMode;
+import dev.leasehold.linux.Scripts;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -74,15 +75,7 @@ final class DemoHost implements AutoCloseable {
   private static final long POLL_MILLIS = 100;
 
   /** The guest's script: QEMU where it is installed, else a shell loop that writes to the disk. */
-  private static final String GUEST_PROGRAM =
-      """
-      read -r go || exit
-      for qemu in qemu-system-x86_64 qemu-system-aarch64; do
-        command -v $qemu && exec $qemu -name "$0" -machine none -nodefaults -display none -S \
-          -drive "if=none,format=raw,file=$1"
-      done
-      while :; do echo "$0 was here" >>"$1"; sleep 1; done
-      """;
+  private static final String GUEST_PROGRAM = Scripts.text(DemoHost.class, "guest.sh");
 
   private final Path directory;
   private final String name;

@@ -12,6 +12,7 @@ import dev.leasehold.engine.resource.AcquireResult;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
 import dev.leasehold.lease.HoldMode;
+import dev.leasehold.linux.Scripts;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.LeaseException;
 import java.io.BufferedReader;
@@ -46,33 +47,7 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
    * read the arguments of a process, and the environment of a unit.
    */
   private static final String SCRIPT =
-      """
-      unit=$1.service
-      shift
-      exec 3<&0
-      read -r most || exit 0
-      said=$(mktemp) || exit 0
-      end() { systemctl stop "$unit" 2>/dev/null; kill "$child" "$watch"; rm -f "$said"; exit 0; }
-      trap end TERM
-      text=$(mktemp) && printf %s "$LEASEHOLD_COMMAND" >"$text" && exec 4<"$text" && rm -f "$text" || end
-      shell='(eval "$(cat)"); code=$?; echo; echo "leasehold-code $code"'
-      if [ -d /run/systemd/system ] && command -v systemd-run >/dev/null; then
-        systemd-run --quiet --collect --pipe --wait --unit="$unit" --property=RuntimeMaxSec="$most" \
-          "$@" /bin/sh -c "$shell" >"$said" 2>&1 <&4 3<&- 4<&- &
-      else
-        timeout -k 5 "$most" /bin/sh -c "$shell" >"$said" 2>&1 <&4 3<&- 4<&- &
-      fi
-      child=$!
-      { while read -r line <&3; do :; done; kill $$; } >/dev/null 2>&1 &
-      watch=$!
-      wait "$child"
-      code=$(sed -n 's/^leasehold-code \\([0-9]*\\)$/\\1/p' "$said" | tail -n 1)
-      echo "$code"
-      { grep -v '^leasehold-code [0-9]*$' "$said"; echo; } | grep . | tail -n 1 | tail -c 300
-      echo
-      rm -f "$said"
-      wait "$watch"
-      """;
+      Scripts.text(ConfiguredCommand.class, "configured-command.sh");
 
   private static final int STOP_SECONDS = 5;
 

@@ -6,6 +6,7 @@ import dev.leasehold.daemon.config.BadOption;
 import dev.leasehold.daemon.config.Environment;
 import dev.leasehold.daemon.journal.NotedHolders;
 import dev.leasehold.linux.Account;
+import dev.leasehold.linux.Scripts;
 import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.linux.Threads;
 import java.util.ArrayList;
@@ -27,13 +28,7 @@ final class AccountChange {
    * A shell script that prints the first file that the account cannot read and write. The path of a
    * lease on a block device is DEVICE/NAME, so the script checks the device in that case.
    */
-  private static final String SCRIPT =
-      """
-      for file; do
-        [ ! -b "${file%/*}" ] || file=${file%/*}
-        [ -r "$file" ] && [ -w "$file" ] || { printf '%s\\n' "$file"; break; }
-      done
-      """;
+  private static final String SCRIPT = Scripts.text(AccountChange.class, "first-inaccessible.sh");
 
   private AccountChange() {}
 

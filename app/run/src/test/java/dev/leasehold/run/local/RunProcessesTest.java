@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.engine.port.Processes.Handle;
 import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.linux.Scripts;
 import java.io.BufferedReader;
 import java.util.List;
 import java.util.Set;
@@ -14,18 +15,7 @@ import org.junit.jupiter.api.Test;
 /** Which processes count as those of a run. */
 class RunProcessesTest {
   /** Prints a role and a pid for each process; all of them end with their standard input. */
-  private static final String FAMILY =
-      """
-      exec 3<&0
-      stay='echo "$0 $$"; read -r line <&3'
-      env -i setsid sh -c "$stay" listed &
-      sh -c 'sh -c "$0" listed; :' "$stay" &
-      echo "listed $!"
-      sh -c 'printf lease-guard >/proc/$$/comm; sh -c "$0" hidden; :' "$stay" &
-      setsid sh -c 'printf lease-keeper >/proc/$$/comm
-        setsid sh -c "$0" listed & sh -c "$0" hidden; :' "$stay" &
-      wait
-      """;
+  private static final String FAMILY = Scripts.text(RunProcessesTest.class, "family.sh");
 
   @Test
   void descendantsAreListedExceptForKeepersGuardsAndTheirHelpers() throws Exception {

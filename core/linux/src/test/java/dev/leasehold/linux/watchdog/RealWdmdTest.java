@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.linux.LinuxClock;
+import dev.leasehold.linux.Scripts;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.NeedsRoot;
@@ -21,13 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** The real wdmd, with a device that writes down what is done to it. */
 class RealWdmdTest {
-  private static final String SCRIPT =
-      """
-      mount -t tmpfs none /run || exit 1
-      mount -t tmpfs none /dev/shm || exit 1
-      mkdir /run/wdmd && cp -a /dev/null /run/watchdog || exit 1
-      exec env LD_PRELOAD="$1" WD_LOG="$2" wdmd -D -w /run/watchdog
-      """;
+  private static final String SCRIPT = Scripts.text(RealWdmdTest.class, "private-wdmd.sh");
 
   @TempDir Path dir;
 

@@ -5,6 +5,7 @@ import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.TestScripts;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
@@ -245,13 +246,8 @@ class DrainRuns {
           // The power fails at the moment at which the guest has shut down.
           lab.sh(
               "a",
-              """
-              qemu=$(cat /run/libvirt/qemu/web.pid)
-              %s drain --cold >/run/drain.out 2>&1 </dev/null &
-              while [ -d /proc/$qemu ] && [ -d /proc/$! ]; do sleep 0.01; done
-              kill -KILL $(cat /run/lab-virtlockd.pid) $! || { cat /run/drain.out; exit 1; }
-              """
-                  .formatted(lab.leasehold()));
+              TestScripts.command(
+                  DrainRuns.class, "kill-during-drain.sh", lab.leasehold().toString()));
           runsOnceAfterPowerCut(lab, "a", "b");
           drain(lab, "a", "--end").succeeded();
 
@@ -324,13 +320,12 @@ class DrainRuns {
     if (hasVariables) {
       lab.sh(
           "a",
-          """
-          echo boot order >%1$s; truncate -s 128K %1$s
-          cp /usr/share/seabios/bios-256k.bin %2$s
-          virsh dumpxml %3$s | sed "s|</os>|<loader readonly='yes' type='pflash'>%2$s</loader><nvram>%1$s</nvram>&|" |
-            virsh define /dev/stdin
-          """
-              .formatted(VARIABLES, "/var/lib/libvirt/images/firmware.fd", name));
+          TestScripts.command(
+              DrainRuns.class,
+              "add-firmware.sh",
+              VARIABLES,
+              "/var/lib/libvirt/images/firmware.fd",
+              name));
     }
     virsh(lab, "a", "start %1$s; snapshot-create-as %1$s one --disk-only".formatted(name));
     lab.run("wait-boot", "a", name).succeeded();
@@ -445,18 +440,7 @@ class DrainRuns {
   /** Stops the services of host a in the order of systemd, and switches the host off. */
   private static void shutDown(LibvirtLab lab, String onShutdown) {
     running(lab, "a").forEach(guest -> lab.run("wait-boot", "a", guest).succeeded());
-    lab.sh(
-        "a",
-        """
-        printf '#!/bin/sh\\necho stopping\\n' >/run/systemctl; chmod +x /run/systemctl
-        mount --bind /run/systemctl "$(command -v systemctl)"
-        mount -t tmpfs tmpfs /etc/default
-        echo ON_SHUTDOWN=%s >/etc/default/libvirt-guests
-        rm -f /var/lib/libvirt/libvirt-guests
-        /usr/lib/libvirt/libvirt-guests.sh stop
-        kill $(cat /run/lab-libvirtd.pid /run/lab-virtlockd.pid)
-        """
-            .formatted(onShutdown));
+    lab.sh("a", TestScripts.command(DrainRuns.class, "shut-down-host.sh", onShutdown));
     await(
         "the daemon has ended",
         () -> lab.on("a", "sh", "-c", "test -d /proc/$(cat /run/lab-virtlockd.pid)").code() != 0);

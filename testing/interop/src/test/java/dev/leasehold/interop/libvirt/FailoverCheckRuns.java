@@ -5,6 +5,7 @@ import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.TestScripts;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -103,18 +104,7 @@ class FailoverCheckRuns {
     lab.sh("b", "cd " + OWN + "; sed s/x86_64/i386/ qemu-lab >qemu-odd; chmod +x qemu-odd");
     lab.sh(
         "a",
-        """
-        cd %s; mkdir -m 777 logs; ip link add br7 type bridge
-        cp qemu-lab qemu-odd; sed s/qemu-lab/qemu-odd/ odd.xml >new.xml
-        virsh undefine odd; virsh define new.xml
-        echo '<secret><uuid>%2$s</uuid></secret>' | virsh secret-define /dev/stdin
-        virsh secret-set-value %2$s YWJj
-        qemu-img create -f luks --object secret,id=s,data=abc -o key-secret=s,iter-time=10 images/luks 1M
-        most=$(awk '/MemAvailable/ { print int($2 * 0.6 / 1024) }' /proc/meminfo)M
-        for guest in big1 big2; do virsh setmaxmem $guest $most --config; done
-        for guest in $(virsh list --all --name); do virsh start $guest; done
-        """
-            .formatted(OWN, SECRET));
+        TestScripts.command(FailoverCheckRuns.class, "start-demanding-guests.sh", OWN, SECRET));
   }
 
   private static void startNetwork(LibvirtLab lab, String host) {

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.run;
+package dev.leasehold.linux;
 
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 
-/** Loads the shell scripts that are resources of this package. */
-final class Scripts {
+/** Loads shell scripts. They are resources and not Java strings, so that ShellCheck reads them. */
+public final class Scripts {
   private Scripts() {}
 
-  /** The text of a script. */
-  static String text(String name) {
-    try (InputStream stream = Scripts.class.getResourceAsStream(name)) {
+  /** Returns the text of a script in the package of {@code owner}. */
+  public static String text(Class<?> owner, String name) {
+    try (InputStream stream = owner.getResourceAsStream(name)) {
       if (stream == null) {
         throw new IllegalStateException("the script " + name + " is missing in this build");
       }
