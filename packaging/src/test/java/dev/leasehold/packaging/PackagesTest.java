@@ -357,7 +357,7 @@ class PackagesTest {
               .findFirst()
               .orElseThrow()
               .getValue();
-      assertThat(bash).contains("    " + spec.name() + ")");
+      assertThat(bash).contains("    '" + spec.name() + " '*)");
       assertThat(zsh).contains("    " + spec.name() + ")");
       for (var option : spec.options()) {
         assertThat(page).contains("\\-\\-" + option.name().replace("-", "\\-"));
