@@ -32,6 +32,11 @@
     </dependency>
     <dependency>
       <groupId>dev.leasehold</groupId>
+      <artifactId>leasehold-daemon</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>dev.leasehold</groupId>
       <artifactId>leasehold-guests</artifactId>
       <scope>test</scope>
     </dependency>

@@ -30,7 +30,7 @@ while not any(0 < at <= time.monotonic() - fire + 1 for at in expiry.values()):
                 (pid,) = struct.unpack("i", ready.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 4))
                 names[ready] = b"%s pid %d" % (message[48:].rstrip(b"\0"), pid)
             elif command == DUMP_DEBUG:
-                ready.sendall(b"".join(b"client 2 name %s fd 8 expire %d\n" % (name, expiry.get(client, 0)) for client, name in names.items()))
+                ready.sendall(b"".join(b"client 2 name %s fd %d expire %d\n" % (name, client.fileno(), expiry.get(client, 0)) for client, name in names.items()))
             elif command == STATUS:
                 struct.pack_into("I", message, 20, fire)
                 ready.sendall(message)

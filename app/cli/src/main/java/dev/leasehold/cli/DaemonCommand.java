@@ -127,7 +127,7 @@ final class DaemonCommand implements Command {
 
   private static DaemonOptions options(
       Arguments arguments, Terminal terminal, ConfigFiles leases, Path sanlock) throws BadOption {
-    DaemonOptions options = new DaemonOptions();
+    DaemonOptions.Builder options = new DaemonOptions.Builder();
     // Guests are other users' processes, and the lease directory belongs to root. So, unlike
     // "sanlock daemon", this daemon runs as root unless it is configured otherwise.
     if (OwnDirectory.isRoot()) {
@@ -149,7 +149,7 @@ final class DaemonCommand implements Command {
     if (arguments.flag("no-watchdog")) {
       options.put(DaemonOption.WATCHDOG_OFF, "--no-watchdog");
     }
-    return options;
+    return options.build();
   }
 
   private static ConfigFiles leases(Arguments arguments, UnaryOperator<Path> place)

@@ -16,10 +16,11 @@ import dev.leasehold.daemon.config.DaemonOptions;
 final class LeaseOptions {
   private LeaseOptions() {}
 
-  static void apply(ConfigFiles files, DaemonOptions options) {
+  static void apply(ConfigFiles files, DaemonOptions.Builder options) {
     LeaseholdConfig leases = files.config();
-    options.put(DaemonOption.UNPUBLISHED_FIRE_TIMEOUT, unpublishedFireTimeout(files, options));
-    options.put(DaemonOption.FILES_FIRE_TIMEOUT, filesFireTimeout(files, options));
+    options.put(
+        DaemonOption.UNPUBLISHED_FIRE_TIMEOUT, unpublishedFireTimeout(files, options.build()));
+    options.put(DaemonOption.FILES_FIRE_TIMEOUT, filesFireTimeout(files, options.build()));
     if (files.place(Key.WATCHDOG_FIRE_TIMEOUT).isPresent()) {
       options.put(DaemonOption.WATCHDOG_FIRE_TIMEOUT, leases.watchdogFireTimeout());
     }
@@ -35,7 +36,7 @@ final class LeaseOptions {
     switch (leases.watchdog()) {
       case AUTO -> {
         // Keep the choice of sanlock.conf: its device, or no watchdog at all.
-        if (options.text(DaemonOption.WATCHDOG_DEVICE).isEmpty()) {
+        if (options.build().text(DaemonOption.WATCHDOG_DEVICE).isEmpty()) {
           options.put(DaemonOption.WATCHDOG_DEVICE, leases.watchdogDevice());
           options.put(DaemonOption.AUTO_WATCHDOG, 1);
         }

@@ -22,13 +22,13 @@ import org.junit.jupiter.api.io.TempDir;
 /** The keys of leasehold.conf that are about the daemon as a whole have their effect. */
 class LeaseOptionsTest {
   private static DaemonOptions options(String leasehold) throws Exception {
-    return options(leasehold, new DaemonOptions());
+    return options(leasehold, new DaemonOptions.Builder());
   }
 
-  private static DaemonOptions options(String leasehold, DaemonOptions sanlockConf)
+  private static DaemonOptions options(String leasehold, DaemonOptions.Builder sanlockConf)
       throws Exception {
     LeaseOptions.apply(files(leasehold), sanlockConf);
-    return sanlockConf;
+    return sanlockConf.build();
   }
 
   private static ConfigFiles files(String text) throws ConfException {
@@ -36,8 +36,8 @@ class LeaseOptionsTest {
         ConfFile.parse("l.conf", text.getBytes(StandardCharsets.UTF_8)), ConfFile.empty("q.conf"));
   }
 
-  private static DaemonOptions sanlockConf() {
-    DaemonOptions builder = new DaemonOptions();
+  private static DaemonOptions.Builder sanlockConf() {
+    DaemonOptions.Builder builder = new DaemonOptions.Builder();
     builder.put(DaemonOption.WATCHDOG_FIRE_TIMEOUT, 30);
     builder.put(DaemonOption.KILL_GRACE_SECONDS, 12);
     builder.put(DaemonOption.OUR_HOST_NAME, "of-sanlock-conf");
@@ -48,7 +48,7 @@ class LeaseOptionsTest {
   void aKeyThatIsNotSetLeavesWhatSanlockConfSays() throws Exception {
     DaemonOptions options = options("", sanlockConf());
     assertThat(options.watchdogFireTimeout()).isEqualTo(30);
-    assertThat(options.grace()).isEqualTo(12);
+    assertThat(options.grace(options.watchdogFireTimeout())).isEqualTo(12);
     assertThat(options.text(DaemonOption.OUR_HOST_NAME)).hasValue("of-sanlock-conf");
     assertThat(options.useWatchdog()).isTrue();
   }
@@ -60,7 +60,9 @@ class LeaseOptionsTest {
             "watchdog_fire_timeout = 120\ngrace_period = 100\nhost_name = \"kvm3\"\n",
             sanlockConf());
     assertThat(options.watchdogFireTimeout()).isEqualTo(120);
-    assertThat(options.grace()).as("more than sanlock.conf could say").isEqualTo(100);
+    assertThat(options.grace(options.watchdogFireTimeout()))
+        .as("more than sanlock.conf could say")
+        .isEqualTo(100);
     assertThat(options.text(DaemonOption.OUR_HOST_NAME)).hasValue("kvm3");
   }
 
@@ -72,18 +74,18 @@ class LeaseOptionsTest {
     assertThat(auto.is(DaemonOption.AUTO_WATCHDOG)).isTrue();
     assertThat(auto.text(DaemonOption.WATCHDOG_DEVICE)).hasValue("/dev/w1");
     assertThat(options("watchdog = \"none\"\n").useWatchdog()).isFalse();
-    DaemonOptions named = new DaemonOptions();
+    DaemonOptions.Builder named = new DaemonOptions.Builder();
     named.put(DaemonOption.WATCHDOG_DEVICE, "/dev/other");
     assertThat(options(device, named).is(DaemonOption.AUTO_WATCHDOG))
         .as("sanlock.conf names one")
         .isFalse();
-    DaemonOptions other = new DaemonOptions();
+    DaemonOptions.Builder other = new DaemonOptions.Builder();
     other.put(DaemonOption.WATCHDOG_OFF, "use_watchdog = 0");
     other.put(DaemonOption.WATCHDOG_DEVICE, "/dev/other");
     DaemonOptions wdmd = options("watchdog = \"wdmd\"\n", other);
     assertThat(wdmd.useWatchdog()).isTrue();
     assertThat(wdmd.text(DaemonOption.WATCHDOG_DEVICE)).isEmpty();
-    DaemonOptions without = new DaemonOptions();
+    DaemonOptions.Builder without = new DaemonOptions.Builder();
     without.put(DaemonOption.WATCHDOG_OFF, "use_watchdog = 0");
     DaemonOptions own = options("watchdog = \"device\"\n" + device, without);
     assertThat(own.useWatchdog()).isTrue();
@@ -108,7 +110,9 @@ class LeaseOptionsTest {
     DaemonOption unpublished = DaemonOption.UNPUBLISHED_FIRE_TIMEOUT;
     assertThat(options("", sanlockConf()).number(unpublished)).isEqualTo(60);
     assertThat(options("watchdog_fire_timeout = 4\n").number(unpublished)).isEqualTo(60);
-    assertThat(sanlockConf().number(unpublished)).as("without leasehold.conf").isEqualTo(60);
+    assertThat(sanlockConf().build().number(unpublished))
+        .as("without leasehold.conf")
+        .isEqualTo(60);
     assertThat(options("watchdog_fire_timeout = 15\nfast_failover = 1\n").number(unpublished))
         .isEqualTo(60);
 
@@ -116,8 +120,9 @@ class LeaseOptionsTest {
     Records memory = RecordDirectory.readableByAll(state);
     new ClusterSettings(Map.of(Key.WATCHDOG_FIRE_TIMEOUT, "15"))
         .remember(memory, files.config().diskLeaseDir());
-    DaemonOptions options = sanlockConf();
-    LeaseOptions.apply(files.withClusterSettings(memory), options);
+    DaemonOptions.Builder builder = sanlockConf();
+    LeaseOptions.apply(files.withClusterSettings(memory), builder);
+    DaemonOptions options = builder.build();
     assertThat(options.watchdogFireTimeout()).isEqualTo(15);
     assertThat(options.number(unpublished)).isEqualTo(120);
   }

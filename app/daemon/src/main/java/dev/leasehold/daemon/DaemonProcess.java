@@ -4,14 +4,18 @@ package dev.leasehold.daemon;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.leasehold.daemon.config.BadOption;
+import dev.leasehold.daemon.config.DaemonAccount;
 import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
+import dev.leasehold.daemon.journal.Recovery;
 import dev.leasehold.daemon.log.DaemonLog;
 import dev.leasehold.daemon.log.LogLine;
 import dev.leasehold.daemon.log.WhyNot;
+import dev.leasehold.daemon.restart.SuccessorCheck;
 import dev.leasehold.daemon.startup.Background;
 import dev.leasehold.daemon.startup.ConfigurationFiles;
 import dev.leasehold.daemon.startup.Settings;
+import dev.leasehold.linux.Account;
 import dev.leasehold.linux.HostLimits;
 import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.SystemLog;
@@ -52,6 +56,9 @@ public final class DaemonProcess {
    * @throws BadOption if there is a mistake in the files, and no guest needs this daemon
    */
   public static int run(Settings.Source source, List<Path> files) throws BadOption {
+    if (System.getenv().containsKey(SuccessorCheck.DRY_RUN)) {
+      return dryRun(ConfigurationFiles.read(source, files).settings());
+    }
     int seen = ConfigurationFiles.content(files);
     BooleanSupplier changed = () -> ConfigurationFiles.content(files) != seen;
     ConfigurationFiles configuration;
@@ -87,6 +94,17 @@ public final class DaemonProcess {
       return CANNOT_START;
     } finally {
       log.flush(LAST_WORDS);
+    }
+  }
+
+  /** Checks what a start needs besides the settings, and changes nothing. */
+  private static int dryRun(Settings settings) throws BadOption {
+    try {
+      Account _ = DaemonAccount.of(settings.options());
+      Recovery.requireReadableJournal(settings.environment().runDirectory());
+      return 0;
+    } catch (IOException e) {
+      throw new BadOption(WhyNot.words(e));
     }
   }
 

@@ -119,7 +119,7 @@ record RefusingDaemon(String why, DaemonLog log, LinuxPorts ports) {
     @Override
     public Map<String, String> options() {
       Account account = Account.current();
-      return new DaemonOptions().shown(account.uid(), account.gid());
+      return DaemonOptions.DEFAULT.shown(account.uid(), account.gid());
     }
 
     @Override

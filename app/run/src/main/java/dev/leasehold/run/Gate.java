@@ -10,6 +10,7 @@ import dev.leasehold.linux.ProcFile;
 import dev.leasehold.linux.Scripts;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.process.ChildProgram;
+import dev.leasehold.linux.process.HelperJvm;
 import dev.leasehold.linux.process.Subreaper;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.run.local.MarkedProcesses;

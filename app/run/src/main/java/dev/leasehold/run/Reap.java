@@ -14,6 +14,7 @@ import dev.leasehold.engine.port.Watchdog.WatchdogException;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.process.ChildProgram;
+import dev.leasehold.linux.process.HelperJvm;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.linux.watchdog.Wdmd;

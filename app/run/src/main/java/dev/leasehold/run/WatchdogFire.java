@@ -89,9 +89,9 @@ public final class WatchdogFire {
 
   private static DaemonOptions daemon(Path sanlock) throws Failure {
     try {
-      DaemonOptions options = new DaemonOptions();
+      DaemonOptions.Builder options = new DaemonOptions.Builder();
       SanlockConf.read(sanlock, options);
-      return options;
+      return options.build();
     } catch (BadOption e) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, e.words(), e);
     }

@@ -29,14 +29,17 @@ final class DaemonAction {
     try {
       return DaemonProcess.run(
           place -> {
-            DaemonOptions options = new DaemonOptions();
+            DaemonOptions.Builder options = new DaemonOptions.Builder();
             SanlockConf.read(place.apply(file), options);
             options.put(DaemonOption.FOREGROUND, line.debug() ? 1 : 0);
             for (char letter : line.letters()) {
               take(line, letter, options);
             }
             return new Settings(
-                options, Environment.of(environment), EVERYTHING, List.of(SanlockService::new));
+                options.build(),
+                Environment.of(environment),
+                EVERYTHING,
+                List.of(SanlockService::new));
           },
           List.of(file));
     } catch (BadOption e) {
@@ -49,7 +52,7 @@ final class DaemonAction {
    * Applies a command-line option to {@code options}. An option that the daemon does not have is
    * ignored.
    */
-  static void take(Line line, char letter, DaemonOptions options) throws BadOption {
+  static void take(Line line, char letter, DaemonOptions.Builder options) throws BadOption {
     Optional<DaemonOption> option = DaemonOption.ofLetter(letter);
     if (option.isPresent()) {
       options.set(option.get(), "-" + letter, line.text(letter).orElse(""));

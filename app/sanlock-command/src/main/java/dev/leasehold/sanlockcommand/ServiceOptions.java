@@ -39,7 +39,7 @@ public final class ServiceOptions {
    *
    * @return a sentence for each option that has no effect, or a limited one
    */
-  public static List<String> take(Map<String, String> environment, DaemonOptions options) {
+  public static List<String> take(Map<String, String> environment, DaemonOptions.Builder options) {
     List<String> remarks = new ArrayList<>();
     for (String variable : List.of(DEBIAN, RPM)) {
       String text = environment.getOrDefault(variable, "").strip();
@@ -51,7 +51,7 @@ public final class ServiceOptions {
   }
 
   private static void take(
-      String variable, String text, DaemonOptions options, List<String> remarks) {
+      String variable, String text, DaemonOptions.Builder options, List<String> remarks) {
     List<String> words = new ArrayList<>(List.of("daemon"));
     words.addAll(Arrays.asList(text.split("\\s+")));
     try {

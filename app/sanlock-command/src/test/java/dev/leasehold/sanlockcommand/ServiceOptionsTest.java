@@ -10,7 +10,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class ServiceOptionsTest {
-  private final DaemonOptions options = new DaemonOptions();
+  private final DaemonOptions.Builder options = new DaemonOptions.Builder();
 
   private List<String> take(String variable, String text) {
     return ServiceOptions.take(Map.of(variable, text, "enabled", "1"), options);
@@ -19,10 +19,10 @@ class ServiceOptionsTest {
   @Test
   void whatCounts() {
     assertThat(take("SANLOCKOPTS", " -G disk  -e kvm3 -g 15 -w 0 ")).isEmpty();
-    assertThat(options.text(DaemonOption.GNAME)).hasValue("disk");
-    assertThat(options.text(DaemonOption.OUR_HOST_NAME)).hasValue("kvm3");
-    assertThat(options.grace()).isEqualTo(15);
-    assertThat(options.useWatchdog()).isFalse();
+    assertThat(options.build().text(DaemonOption.GNAME)).hasValue("disk");
+    assertThat(options.build().text(DaemonOption.OUR_HOST_NAME)).hasValue("kvm3");
+    assertThat(options.build().grace(60)).isEqualTo(15);
+    assertThat(options.build().useWatchdog()).isFalse();
   }
 
   @Test
@@ -31,7 +31,7 @@ class ServiceOptionsTest {
         .singleElement()
         .asString()
         .startsWith("sanlock_opts: -w does not count: it is Debian's default");
-    assertThat(options.useWatchdog()).isTrue();
+    assertThat(options.build().useWatchdog()).isTrue();
   }
 
   @Test
@@ -43,8 +43,8 @@ class ServiceOptionsTest {
                 + " as another user than root",
             "SANLOCKOPTS: -o counts for lockspaces that clients add; for libvirt's disks set"
                 + " io_timeout in leasehold.conf");
-    assertThat(options.number(DaemonOption.IO_TIMEOUT)).isEqualTo(5);
-    assertThat(options.text(DaemonOption.UNAME)).isEmpty();
+    assertThat(options.build().number(DaemonOption.IO_TIMEOUT)).isEqualTo(5);
+    assertThat(options.build().text(DaemonOption.UNAME)).isEmpty();
     assertThat(take("SANLOCKOPTS", "--new 1")).singleElement().asString().contains("--new");
     assertThat(take("SANLOCKOPTS", "-o five"))
         .containsExactly("SANLOCKOPTS: -o is \"five\", expected a number; it does not count");

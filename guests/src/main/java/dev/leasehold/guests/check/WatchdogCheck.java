@@ -5,28 +5,26 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.WatchdogChoice;
 import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.linux.watchdog.KernelWatchdogs;
 import dev.leasehold.linux.watchdog.WatchdogFacts;
-import dev.leasehold.storage.Reason;
-import java.io.IOException;
-import java.nio.file.DirectoryIteratorException;
-import java.nio.file.DirectoryStream;
-import java.nio.file.Files;
-import java.nio.file.Path;
+import dev.leasehold.linux.watchdog.WatchdogUsers;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Optional;
 
 /**
  * Checks the watchdog, which resets this host when a guest that lost its leases cannot be killed.
  */
-public final class WatchdogCheck {
+final class WatchdogCheck {
   private static final String WDMD = "/run/wdmd/wdmd.sock";
-  private static final int TYPE = 0170000;
-  private static final int CHARACTER_DEVICE = 0020000;
+
   private static final String WITHOUT =
       ": a guest that lost its leases and hangs in the kernel may write later, when another host"
           + " has its disk";
+
+  private static final String LOAD_SOFTDOG =
+      "load the driver of a hardware watchdog, or softdog with: leasehold setup --watchdog"
+          + " DIRECTORY";
 
   private WatchdogCheck() {}
 
@@ -40,14 +38,16 @@ public final class WatchdogCheck {
     }
     boolean wdmd = choice != WatchdogChoice.DEVICE && host.listens(WDMD);
     String path = config.watchdogDevice();
+    KernelWatchdogs devices = new KernelWatchdogs(host.root());
     if (wdmd) {
-      return isStoppable(host, path)
+      return devices.facts(path).stoppable()
           ? Finding.ok(Topic.WATCHDOG, "wdmd runs")
-          : unstoppable("wdmd runs, but the watchdog " + path, config, "wdmd");
+          : unstoppable(path, config);
     }
-    boolean device = Files.exists(host.file(path));
+    List<String> candidates = devices.candidates(path);
+    boolean device = !candidates.isEmpty();
     if (choice != WatchdogChoice.WDMD && device) {
-      return device(host, config, path);
+      return ofDevices(host, devices, candidates);
     }
     return Finding.unsafe(
         Topic.WATCHDOG,
@@ -55,117 +55,39 @@ public final class WatchdogCheck {
                 ? "there is no device " + path
                 : "wdmd does not run" + (device ? "" : ", and there is no watchdog device"))
             + WITHOUT,
-        "load a watchdog driver (softdog at least) and start wdmd");
+        choice == WatchdogChoice.WDMD
+            ? "load a watchdog driver (softdog at least) and start wdmd"
+            : LOAD_SOFTDOG);
   }
 
-  /** Checks the watchdog device without opening it, which would start the watchdog. */
-  private static Finding device(Surroundings host, LeaseholdConfig config, String path) {
-    int mode;
-    try {
-      mode = (int) Files.getAttribute(host.file(path), "unix:mode");
-    } catch (IOException | UnsupportedOperationException e) {
-      return Finding.warning(
-          Topic.WATCHDOG,
-          "the watchdog device " + path + " cannot be inspected: " + Reason.of(e),
-          "run this as root");
-    }
-    if ((mode & TYPE) != CHARACTER_DEVICE) {
-      return Finding.unsafe(
-          Topic.WATCHDOG,
-          "watchdog_device " + path + " is not a device" + WITHOUT,
-          "set watchdog_device to the watchdog's device, usually /dev/watchdog");
-    }
-    Optional<String> rival = otherUser(host.root(), path);
-    if (rival.isPresent()) {
-      return Finding.unsafe(
-          Topic.WATCHDOG,
-          "%s has the watchdog device %s open, so the daemon cannot use it%s"
-              .formatted(rival.get(), path, WITHOUT),
-          "make that program close the device (for systemd, set RuntimeWatchdogSec=0), or name"
-              + " another device as watchdog_device");
-    }
-    String found =
-        "wdmd does not run, and there is a device %s%s, which the daemon uses directly"
-            .formatted(path, identity(host, path));
-    return isStoppable(host, path)
-        ? Finding.ok(Topic.WATCHDOG, found)
-        : unstoppable(found + "; it", config, "the daemon");
-  }
-
-  /**
-   * Names the process, other than Leasehold's daemon, that has a watchdog device open. The kernel
-   * lets only one process open the device. Only root can find that process.
-   *
-   * @param root the parent of {@code /proc}
-   */
-  public static Optional<String> otherUser(Path root, String device) {
-    List<String> first = List.of("/dev/watchdog", "/dev/watchdog0");
-    List<String> names = first.contains(device) ? first : List.of(device);
-    Path proc = root.resolve("proc");
-    for (Path process : entries(proc, "[0-9]*")) {
-      try {
-        // /proc belongs to root. Other users can give any file that name in a mount namespace.
-        if (Files.getOwner(process).equals(Files.getOwner(proc))) {
-          List<String> files = openFiles(process);
-          boolean isDaemon = files.stream().anyMatch(file -> file.endsWith("/sanlock.pid"));
-          if (!isDaemon && !Collections.disjoint(files, names)) {
-            String program = Files.readString(process.resolve("comm")).strip();
-            return Optional.of("%s (pid %s)".formatted(program, process.getFileName()));
-          }
-        }
-      } catch (IOException e) {
-        // The process has exited.
+  /** Checks the devices without opening one, which would start its timer. */
+  private static Finding ofDevices(
+      Surroundings host, KernelWatchdogs devices, List<String> candidates) {
+    WatchdogUsers users = WatchdogUsers.of(host.root());
+    List<String> faults = new ArrayList<>();
+    for (String path : candidates) {
+      WatchdogFacts facts = devices.facts(path);
+      Optional<String> fault =
+          devices.isDevice(path)
+              ? users.whyUnusable(path, facts)
+              : Optional.of(path + " is not a device");
+      if (fault.isEmpty()) {
+        return Finding.ok(
+            Topic.WATCHDOG,
+            "wdmd does not run, and there is a device %s%s, which the daemon's guard feeds"
+                .formatted(path, facts.identity().isEmpty() ? "" : " (" + facts.identity() + ")"));
       }
+      faults.add(fault.get());
     }
-    return Optional.empty();
+    return Finding.unsafe(Topic.WATCHDOG, String.join("; ", faults) + WITHOUT, LOAD_SOFTDOG);
   }
 
-  private static List<String> openFiles(Path process) {
-    List<String> files = new ArrayList<>();
-    for (Path descriptor : entries(process.resolve("fd"), "*")) {
-      try {
-        files.add(Files.readSymbolicLink(descriptor).toString());
-      } catch (IOException e) {
-        // The process has closed that descriptor.
-      }
-    }
-    return files;
-  }
-
-  private static List<Path> entries(Path directory, String glob) {
-    List<Path> found = new ArrayList<>();
-    try (DirectoryStream<Path> entries = Files.newDirectoryStream(directory, glob)) {
-      entries.forEach(found::add);
-    } catch (IOException | DirectoryIteratorException e) {
-      // The process has exited, or this user may not inspect it.
-    }
-    return found;
-  }
-
-  private static boolean isStoppable(Surroundings host, String path) {
-    return WatchdogFacts.of(host.file(WatchdogFacts.WATCHDOGS.toString()), path).stoppable();
-  }
-
-  private static Finding unstoppable(String which, LeaseholdConfig config, String program) {
+  private static Finding unstoppable(String path, LeaseholdConfig config) {
     return Finding.warning(
         Topic.WATCHDOG,
-        ("%s cannot be stopped once it runs (nowayout): this host is reset %s s after %s ends, even"
-                + " after a clean exit, unless it is started again by then")
-            .formatted(which, config.watchdogFireTimeout(), program),
-        "load the watchdog's driver with nowayout=0, or end "
-            + program
-            + " only to start it again or to reboot");
-  }
-
-  private static String identity(Surroundings host, String path) {
-    String name = path.substring(path.lastIndexOf('/') + 1);
-    String numbered = name.equals("watchdog") ? "watchdog0" : name;
-    try {
-      String driver =
-          Files.readString(host.file("/sys/class/watchdog/" + numbered + "/identity")).strip();
-      return driver.isEmpty() ? "" : " (" + driver + ")";
-    } catch (IOException e) {
-      return "";
-    }
+        "wdmd runs, but the watchdog %s cannot be stopped once it runs (nowayout): this host is reset %s s after wdmd ends, even after a clean exit, unless it is started again by then"
+            .formatted(path, config.watchdogFireTimeout()),
+        "load the watchdog's driver with nowayout=0, or end wdmd only to start it again or to"
+            + " reboot");
   }
 }

@@ -302,7 +302,7 @@ class DoctorTest {
     Files.delete(root.resolve("dev/w"));
     Files.createSymbolicLink(root.resolve("dev/w"), Path.of("/dev/null"));
     write("sys/class/watchdog/w/identity", "Software Watchdog\n");
-    String used = "there is a device /dev/w (Software Watchdog), which the daemon uses directly";
+    String used = "there is a device /dev/w (Software Watchdog), which the daemon's guard feeds";
     assertFound(examine(device), Level.OK, Topic.WATCHDOG, used);
     assertFound(examine("watchdog = \"device\"\n" + device), Level.OK, Topic.WATCHDOG, used);
     write("proc/7/comm", "watchdog\n");
@@ -310,12 +310,14 @@ class DoctorTest {
     Files.createSymbolicLink(descriptors.resolve("3"), Path.of("/dev/w"));
     String rival = "watchdog (pid 7) has the watchdog device /dev/w open";
     assertFound(examine(device), Level.UNSAFE, Topic.WATCHDOG, rival);
-    // The process that has the lock file open is the daemon.
-    Files.createSymbolicLink(descriptors.resolve("4"), Path.of("/run/sanlock/sanlock.pid"));
+    write("proc/7/comm", "java\n");
+    write("proc/7/cmdline", "java\0leasehold-daemon-guard\0/run/sanlock\0");
     assertFound(examine(device), Level.OK, Topic.WATCHDOG, used);
-    write("sys/class/watchdog/w/nowayout", "1\n");
-    String reset = "this host is reset 60 s after the daemon ends";
-    assertFound(examine(device), Level.WARNING, Topic.WATCHDOG, reset);
+    Files.delete(descriptors.resolve("3"));
+    Files.createSymbolicLink(descriptors.resolve("4"), Path.of("/dev/null"));
+    assertFound(examine(device), Level.UNSAFE, Topic.WATCHDOG, "the daemon does not use /dev/w");
+    write("sys/class/watchdog/w/options", "0x8580\n");
+    assertFound(examine(device), Level.UNSAFE, Topic.WATCHDOG, "/dev/w only raises an alarm");
     assertFound(
         examine("watchdog = \"wdmd\"\n" + device),
         Level.UNSAFE,

@@ -157,7 +157,8 @@ class DaemonWatchdogTest {
 
   /**
    * A plain file stands in for the device: strace answers its ioctls in the kernel's place. The
-   * second daemon is configured without a watchdog, but must feed the device that runs.
+   * guard feeds it between two daemons. The second daemon is configured without a watchdog, but
+   * must keep the device that runs.
    */
   @Test
   void theDeviceItselfIsFedAndStoppedOnlyByLeavingInOrder() throws Exception {
@@ -188,10 +189,11 @@ class DaemonWatchdogTest {
           .orElseThrow()
           .children()
           .forEach(ProcessHandle::destroyForcibly);
-      first.code();
+      long fed = calls(trace, "WDIOC_KEEPALIVE");
+      first.await("being fed without a daemon", () -> calls(trace, "WDIOC_KEEPALIVE") > fed + 2);
 
       Files.writeString(box.sanlockConf(), "");
-      Cli daemon = box.daemonWithoutJoin(traced, "-w", "0");
+      Cli daemon = box.daemonWithoutJoin(List.of(), "-w", "0");
       assertThat(watchdog(box, "joined"))
           .containsEntry("protects", true)
           .containsEntry("armed", 1L);

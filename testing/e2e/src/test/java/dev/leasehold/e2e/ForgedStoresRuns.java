@@ -79,7 +79,6 @@ class ForgedStoresRuns {
     }
   }
 
-  /** A daemon that has exited is a failure even if its guard has started a substitute. */
   private static void assertUnharmed(Cli daemon) throws IOException {
     assertThat(daemon.isAlive()).as(daemon.out()).isTrue();
     // The JVM prints its options, and one of them ends with "OutOfMemoryError".

@@ -2,6 +2,7 @@
 package dev.leasehold.e2e;
 
 import dev.leasehold.testkit.Kill;
+import dev.leasehold.testkit.OurJvm;
 import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -77,15 +78,10 @@ final class Processes {
     return found.getFirst();
   }
 
-  /** Kills a daemon as a power cut does: its guard starts no other one. */
+  /** Kills a daemon and its guard, as a power cut does. */
   static void killWithGuard(long daemon) throws IOException {
     signal(daemon, "STOP"); // so that it starts no other guard
-    List<Long> guards = withCommandLine("leasehold-daemon-guard");
-    for (ProcessHandle child : ProcessHandle.of(daemon).orElseThrow().children().toList()) {
-      if (guards.contains(child.pid())) {
-        signal(child.pid(), "KILL");
-      }
-    }
+    OurJvm.guardOf(daemon).ifPresent(ProcessHandle::destroyForcibly);
     signal(daemon, "KILL");
   }
 

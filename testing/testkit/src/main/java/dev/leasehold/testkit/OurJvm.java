@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.testkit;
 
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Builds command lines that run our programs in a new JVM, with the Java and the class path of this
@@ -50,17 +54,39 @@ public final class OurJvm {
   }
 
   /**
-   * Kills a daemon and its guard, as a power cut does. A guard that survived would start a
-   * substitute daemon or else kill the holders of leases, which may include this JVM.
+   * Kills a daemon and its guard, as a power cut does. A guard that survived would kill the holders
+   * of leases, which may include this JVM.
    */
   public static void kill(Process daemon) {
     // List the descendants first: after the kill they are orphans.
-    List<ProcessHandle> beside = daemon.descendants().toList();
+    List<ProcessHandle> beside =
+        Stream.concat(daemon.descendants(), guardOf(daemon.pid()).stream()).toList();
     // Java finds descendants by the parent's pid alone. If the daemon has exited, a process of
     // another test may have that pid by now.
     if (daemon.isAlive()) {
       daemon.destroyForcibly();
       beside.forEach(ProcessHandle::destroyForcibly);
+    }
+  }
+
+  /** Finds the guard of a running daemon, which may be the child of an earlier daemon. */
+  public static Optional<ProcessHandle> guardOf(long daemon) {
+    String variable = "SANLOCK_RUN_DIR=";
+    return procFile(daemon, "environ").stream()
+        .filter(line -> line.startsWith(variable) && procFile(daemon, "cmdline").contains("daemon"))
+        .map(line -> List.of("leasehold-daemon-guard", line.substring(variable.length())))
+        .flatMap(
+            arguments ->
+                ProcessHandle.allProcesses()
+                    .filter(it -> procFile(it.pid(), "cmdline").containsAll(arguments)))
+        .findFirst();
+  }
+
+  private static List<String> procFile(long pid, String name) {
+    try {
+      return List.of(Files.readString(Path.of("/proc/" + pid, name)).split("\0", -1));
+    } catch (IOException e) {
+      return List.of();
     }
   }
 }

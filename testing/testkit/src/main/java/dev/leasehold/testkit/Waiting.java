@@ -54,8 +54,8 @@ public final class Waiting {
   /**
    * Waits for something that a program is to do, and fails at once when that program has ended.
    *
-   * <p>The program is known by its log, and not by its process, because a guard or a substitute
-   * daemon inherits the log and carries on the work of a process that a test has killed.
+   * <p>The program is known by its log, and not by its process, because a guard daemon inherits the
+   * log and carries on the work of a process that a test has killed.
    *
    * @param log the file to which the program's standard output or standard error is redirected
    */

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.demo;
 
-import dev.leasehold.daemon.journal.Restart;
 import dev.leasehold.guests.control.FirmwareChoice;
 import dev.leasehold.guests.control.FirmwareFiles;
 import dev.leasehold.guests.control.GuestNote;

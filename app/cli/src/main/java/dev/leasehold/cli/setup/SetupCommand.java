@@ -255,13 +255,13 @@ public final class SetupCommand implements Command {
 
   /** The user that {@code uname} in sanlock.conf names; empty if it names none. */
   private static OptionalInt daemonUser() throws Failure {
-    DaemonOptions options = new DaemonOptions();
+    DaemonOptions.Builder options = new DaemonOptions.Builder();
     try {
       SanlockConf.read(SanlockConf.DEFAULT, options);
     } catch (BadOption e) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, e.words(), e);
     }
-    return options.text(DaemonOption.UNAME).flatMap(Account::ofUser).stream()
+    return options.build().text(DaemonOption.UNAME).flatMap(Account::ofUser).stream()
         .mapToInt(Account::uid)
         .filter(uid -> uid != 0)
         .findFirst();

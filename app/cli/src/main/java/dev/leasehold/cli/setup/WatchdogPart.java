@@ -7,18 +7,23 @@ import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.guests.check.Surroundings;
-import dev.leasehold.guests.check.WatchdogCheck;
+import dev.leasehold.linux.watchdog.KernelWatchdogs;
+import dev.leasehold.linux.watchdog.WatchdogDevice;
+import dev.leasehold.linux.watchdog.WatchdogFacts;
+import dev.leasehold.linux.watchdog.WatchdogUsers;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
 /**
- * Plans the watchdog. A unit loads softdog unless udev has loaded the driver of a hardware
- * watchdog. An entry in modules-load.d could not do that: it would come before the hardware's
- * driver, and it is skipped where the distribution has blacklisted softdog.
+ * Plans the watchdog. Unless a device passes a trial, a unit loads softdog. An entry in
+ * modules-load.d could not do that: it would come before the hardware's driver, and it is skipped
+ * where the distribution has blacklisted softdog.
  */
 final class WatchdogPart {
   private static final String UNIT = "leasehold-watchdog@softdog.service";
@@ -29,31 +34,36 @@ final class WatchdogPart {
   static void addTo(Plan plan, Site site, Choices choices) throws Failure {
     SetupHost machine = site.machine();
     if (choices.watchdog() == Choices.Choice.OFF
-        || site.config().watchdog() == WatchdogChoice.NONE
-        || !site.config().watchdogDevice().equals(DEVICE)) {
+        || site.config().watchdog() == WatchdogChoice.NONE) {
       return;
     }
     boolean isWanted = choices.watchdog().isWanted(site);
-    boolean hasWdmd = Surroundings.listens(machine.file("/run/wdmd/wdmd.sock"));
-    if (Files.exists(machine.file(DEVICE))) {
-      if (!hasWdmd && !site.isConfigured()) {
-        requireFree(machine);
-      }
+    String configured = site.config().watchdogDevice();
+    if (Surroundings.listens(machine.file("/run/wdmd/wdmd.sock")) || hasUsableDevice(plan, site)) {
       // A softdog that somebody has loaded by hand would be missing after the next boot.
       if (isWanted
-          && Files.exists(machine.file("/sys/module/softdog/initstate"))
+          && configured.equals(DEVICE)
+          && isSoftdogLoaded(machine)
           && !isEnabled(machine)
           && !hasOtherDriver(machine)) {
         plan.step(
-            "softdog is loaded at boot, unless there is a hardware watchdog (" + UNIT + ")",
+            "softdog is loaded at boot (" + UNIT + ")",
             _ -> machine.programs().must("systemctl", "--quiet", "enable", UNIT));
       }
       return;
     }
-    if (hasWdmd) {
-      return;
+    Optional<String> obstacle =
+        configured.equals(DEVICE)
+            ? obstacle(machine)
+            : Optional.of("watchdog_device in " + machine.conf() + " names " + configured);
+    if (obstacle.isPresent()
+        && site.config().watchdog() == WatchdogChoice.DEVICE
+        && !site.isConfigured()) {
+      throw new Failure(
+          ExitCode.BAD_CONFIGURATION,
+          "no guest could start: %s has watchdog = \"device\", no device can be used, and softdog cannot help, because %s\nMend that, or set watchdog = \"auto\". Then run this again."
+              .formatted(machine.conf(), obstacle.get()));
     }
-    Optional<String> obstacle = obstacle(machine);
     if (obstacle.isPresent()) {
       plan.note(
           "this host has no watchdog, and softdog cannot be loaded, because "
@@ -61,10 +71,7 @@ final class WatchdogPart {
               + ". Its guests fail over only after it is fenced.");
     } else if (isWanted) {
       plan.step(
-          "softdog is loaded as the watchdog, now and at boot, unless there is a hardware watchdog"
-              + " ("
-              + UNIT
-              + ")",
+          "softdog is loaded as the watchdog, now and at boot (" + UNIT + ")",
           terminal -> load(machine, terminal));
     } else {
       plan.note("this host has no watchdog. To load softdog, add --watchdog.");
@@ -72,30 +79,55 @@ final class WatchdogPart {
   }
 
   /**
-   * Fails if another program uses the device. Only one program can open it, so the daemon would not
-   * join, and libvirt would start no guest after the setup.
+   * Returns whether the guard could use one of the host's devices. If it could not, the plan says
+   * why.
    */
-  private static void requireFree(SetupHost machine) throws Failure {
-    if (systemdUsesDevice(machine)) {
-      throw inUse(
-          "systemd",
-          "Set RuntimeWatchdogSec=0 in systemd's system.conf and run \"systemctl daemon-reexec\","
-              + " or name another device as watchdog_device in "
-              + machine.conf());
+  private static boolean hasUsableDevice(Plan plan, Site site) {
+    KernelWatchdogs devices = new KernelWatchdogs(site.machine().root());
+    WatchdogUsers users = WatchdogUsers.of(site.machine().root());
+    List<String> faults = new ArrayList<>();
+    for (String path : devices.candidates(site.config().watchdogDevice())) {
+      WatchdogFacts facts = devices.facts(path);
+      // A trial would call off a reset that is due, or start a timer that nobody can stop.
+      boolean mayTry =
+          devices.isDevice(path)
+              && facts.stoppable()
+              && !users.guardRuns()
+              && (facts.timer() == WatchdogFacts.Timer.STOPPED
+                  || (facts.timer() == WatchdogFacts.Timer.UNKNOWN && !site.isConfigured()));
+      Optional<String> fault =
+          users
+              .whyUnusable(path, facts)
+              .or(() -> mayTry ? trial(devices, path, site) : Optional.empty());
+      if (fault.isEmpty()) {
+        return true;
+      }
+      faults.add(fault.get());
     }
-    Optional<String> other = WatchdogCheck.otherUser(machine.root(), DEVICE);
-    if (other.isPresent()) {
-      throw inUse(
-          other.get(),
-          "Stop that program, or name another device as watchdog_device in " + machine.conf());
+    faults.forEach(fault -> plan.note("a watchdog is passed over: " + fault + "."));
+    return false;
+  }
+
+  /**
+   * Starts a device with the timeout of the host's files, stops it again, and returns what has
+   * failed.
+   */
+  private static Optional<String> trial(KernelWatchdogs devices, String path, Site site) {
+    try {
+      WatchdogDevice device = devices.open(path);
+      try {
+        device.setFireTimeout(site.files().withoutClusterSettings().config().watchdogFireTimeout());
+      } finally {
+        device.disarm();
+      }
+      return Optional.empty();
+    } catch (IOException e) {
+      return Optional.of(String.valueOf(e.getMessage()));
     }
   }
 
-  private static Failure inUse(String program, String remedy) {
-    return new Failure(
-        ExitCode.BAD_CONFIGURATION,
-        "%s uses the watchdog %s, so Leasehold's daemon could not open it, and no guest could start\n%s. Then run this again."
-            .formatted(program, DEVICE, remedy));
+  private static boolean isSoftdogLoaded(SetupHost machine) {
+    return Files.exists(machine.file("/sys/module/softdog/initstate"));
   }
 
   /** Whether systemd has the device open, or opens it as soon as it appears. */
@@ -123,8 +155,12 @@ final class WatchdogPart {
     if (machine.programs().succeeds("systemd-detect-virt", "--quiet", "--container")) {
       return Optional.of("this host is a container");
     }
-    if (systemdUsesDevice(machine)) {
+    if (systemdUsesDevice(machine)
+        && (isSoftdogLoaded(machine) || !Files.exists(machine.file(DEVICE)))) {
       return Optional.of("systemd would take it; set RuntimeWatchdogSec=0 in its system.conf");
+    }
+    if (isSoftdogLoaded(machine)) {
+      return Optional.of("it is loaded already");
     }
     return machine.programs().succeeds("modprobe", "--dry-run", "softdog")
         ? Optional.empty()

@@ -493,23 +493,26 @@ class SetupPlanTest {
     assertThat(kvm2.plan().text()).doesNotContain("softdog");
   }
 
-  /** Only one program can open a watchdog, and a daemon that cannot open it joins no store. */
   @Test
-  void aWatchdogThatAnotherProgramUsesIsFoundBeforeLibvirtNeedsTheDaemon() throws Exception {
+  void aWatchdogThatAnotherProgramUsesIsPassedOver() throws Exception {
     kvm1.answer("RuntimeWatchdogUSec", "30s\n");
     assertThat(kvm1.plan().text()).contains("systemd would take it").doesNotContain(UNIT);
     kvm1.write("/dev/watchdog", "");
-    assertThatThrownBy(() -> kvm1.plan()).hasMessageContaining("RuntimeWatchdogSec");
-    kvm1.answer("WatchdogDevice", "/dev/watchdog1\n");
+    kvm1.open(1, "systemd", "/dev/watchdog0");
+    assertThat(kvm1.plan().text()).contains("passed over: systemd (pid 1) has", UNIT);
+    kvm1.write("/dev/watchdog1", "");
     assertThat(kvm1.plan().text()).doesNotContain("watchdog");
+  }
 
-    kvm2.answer("RuntimeWatchdogUSec", "0\n");
-    kvm2.write("/dev/watchdog", "");
-    assertThat(kvm2.plan().text()).doesNotContain("watchdog");
-    kvm2.open(700, "sbd", "/dev/watchdog0");
-    assertThatThrownBy(() -> kvm2.plan()).hasMessageContaining("sbd (pid 700) uses");
-    kvm2.setUp("no-watchdog");
-    assertThat(kvm2.plan().isEmpty()).as("a host that is set up is not refused").isTrue();
+  /** The device of urandom refuses a timeout with EINVAL, as a watchdog does. */
+  @Test
+  void aWatchdogThatCannotDoTheJobIsPassedOver() throws Exception {
+    kvm1.write("/dev/watchdog1", "");
+    kvm1.write("/sys/class/watchdog/watchdog1/identity", "iamt_wdt\n");
+    Files.createSymbolicLink(kvm1.machine.file("/dev/watchdog"), Path.of("/dev/urandom"));
+    assertThat(kvm1.plan().text())
+        .contains(
+            "/dev/watchdog cannot be set to 60 s", "/dev/watchdog1 only raises an alarm", UNIT);
   }
 
   @Test

@@ -1,6 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.config;
 
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.WatchdogChoice;
+import dev.leasehold.daemon.watchdog.WatchdogSettings;
+import dev.leasehold.engine.EngineConfig;
+import dev.leasehold.engine.EngineConfig.Setting;
+import dev.leasehold.linux.HostName;
+import dev.leasehold.ondisk.LeaseFormat;
+import dev.leasehold.ondisk.Name;
+import java.time.ZoneId;
 import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -10,61 +19,78 @@ import java.util.stream.Stream;
 
 /**
  * The values of the daemon's options: the defaults, overridden by the configuration files and then
- * by the command line. Not thread-safe while it is filled; afterwards it is only read.
+ * by the command line. Immutable.
  */
 public final class DaemonOptions {
   private static final String NONE = "none";
 
-  private final Map<DaemonOption, String> values = new EnumMap<>(DaemonOption.class);
+  /** The defaults of sanlock's daemon. */
+  public static final DaemonOptions DEFAULT = new Builder().build();
 
-  /** Creates options with the defaults of sanlock's daemon. */
-  public DaemonOptions() {}
+  private final Map<DaemonOption, String> values;
 
-  /** Sets an option to a value that was checked already. */
-  public void put(DaemonOption option, String value) {
-    values.put(option, value);
+  private DaemonOptions(Map<DaemonOption, String> values) {
+    this.values = Map.copyOf(values);
   }
 
-  /** Sets an option to a number that was checked already. */
-  public void put(DaemonOption option, int value) {
-    put(option, Integer.toString(value));
-  }
+  /** Collects options while the files and the command line are read. Not thread-safe. */
+  public static final class Builder {
+    private final Map<DaemonOption, String> values = new EnumMap<>(DaemonOption.class);
 
-  /**
-   * Checks a value and sets the option.
-   *
-   * @param said the option as the user wrote it, for messages: a key, or an option of the command
-   *     line
-   * @throws BadOption if the option cannot have this value
-   */
-  public void set(DaemonOption option, String said, String value) throws BadOption {
-    String kept = option.checked(said, value);
-    switch (option) {
-      case USE_WATCHDOG -> {
-        String setting = said + (said.startsWith("-") ? " 0" : " = 0");
-        put(DaemonOption.WATCHDOG_OFF, Integer.parseInt(value) != 0 ? "" : setting);
-      }
-      case MAX_WORKER_THREADS -> put(option, Math.max(2, Integer.parseInt(value)));
-      case RENEWAL_HISTORY_SIZE -> put(option, Math.max(1, Integer.parseInt(value)));
-      case KILL_GRACE_SECONDS -> {
-        // A value out of range is ignored, as in sanlock's daemon.
-        int seconds = Integer.parseInt(value);
-        put(option, seconds >= 0 && seconds <= 60 ? seconds : number(option));
-      }
-      case OPERATOR -> add(option, value);
-      case ROOT_KILLPATH -> {
-        if (!value.startsWith("/") && !value.equals(NONE)) {
-          throw new BadOption(said + " is \"" + value + "\", expected an absolute path or none");
-        }
-        add(option, value);
-      }
-      default -> put(option, kept);
+    /** Creates a builder with the defaults. */
+    public Builder() {}
+
+    /** Sets an option to a value that was checked already. */
+    public void put(DaemonOption option, String value) {
+      values.put(option, value);
     }
-  }
 
-  /** Adds a value to a list option; "none" clears the list. */
-  private void add(DaemonOption option, String one) {
-    put(option, one.equals(NONE) ? "" : (values(option) + " " + one).strip());
+    /** Sets an option to a number that was checked already. */
+    public void put(DaemonOption option, int value) {
+      put(option, Integer.toString(value));
+    }
+
+    /**
+     * Checks a value and sets the option.
+     *
+     * @param said the option as the user wrote it, for messages: a key, or an option of the command
+     *     line
+     * @throws BadOption if the option cannot have this value
+     */
+    public void set(DaemonOption option, String said, String value) throws BadOption {
+      String kept = option.checked(said, value);
+      switch (option) {
+        case USE_WATCHDOG -> {
+          String setting = said + (said.startsWith("-") ? " 0" : " = 0");
+          put(DaemonOption.WATCHDOG_OFF, Integer.parseInt(value) != 0 ? "" : setting);
+        }
+        case MAX_WORKER_THREADS -> put(option, Math.max(2, Integer.parseInt(value)));
+        case RENEWAL_HISTORY_SIZE -> put(option, Math.max(1, Integer.parseInt(value)));
+        case KILL_GRACE_SECONDS -> {
+          // A value out of range is ignored, as in sanlock's daemon.
+          int seconds = Integer.parseInt(value);
+          put(option, seconds >= 0 && seconds <= 60 ? seconds : build().number(option));
+        }
+        case OPERATOR -> add(option, value);
+        case ROOT_KILLPATH -> {
+          if (!value.startsWith("/") && !value.equals(NONE)) {
+            throw new BadOption(said + " is \"" + value + "\", expected an absolute path or none");
+          }
+          add(option, value);
+        }
+        default -> put(option, kept);
+      }
+    }
+
+    /** Adds a value to a list option; "none" clears the list. */
+    private void add(DaemonOption option, String one) {
+      put(option, one.equals(NONE) ? "" : (build().values(option) + " " + one).strip());
+    }
+
+    /** Returns the options that have been collected so far. */
+    public DaemonOptions build() {
+      return new DaemonOptions(values);
+    }
   }
 
   private String values(DaemonOption option) {
@@ -96,6 +122,25 @@ public final class DaemonOptions {
     return watchdogOff().isEmpty();
   }
 
+  /** Returns all that is configured for the watchdog. */
+  public WatchdogSettings watchdog() {
+    return new WatchdogSettings(
+        watchdogChoice(),
+        text(DaemonOption.WATCHDOG_DEVICE).orElse(LeaseholdConfig.USUAL_WATCHDOG_DEVICE),
+        watchdogFireTimeout(),
+        filesFireTimeout());
+  }
+
+  private WatchdogChoice watchdogChoice() {
+    if (!useWatchdog()) {
+      return WatchdogChoice.NONE;
+    }
+    if (text(DaemonOption.WATCHDOG_DEVICE).isEmpty()) {
+      return WatchdogChoice.WDMD;
+    }
+    return is(DaemonOption.AUTO_WATCHDOG) ? WatchdogChoice.AUTO : WatchdogChoice.DEVICE;
+  }
+
   /**
    * Returns the setting that disables the watchdog, as the user has written it, if there is one.
    */
@@ -119,9 +164,10 @@ public final class DaemonOptions {
   /**
    * Returns the seconds that holders have to stop: as configured, else a time after which they are
    * dead before the watchdog fires (docs/spec/algorithms.md 1.1).
+   *
+   * @param fire the watchdog timeout in seconds that the daemon obeys
    */
-  public int grace() {
-    int fire = watchdogFireTimeout();
+  public int grace(int fire) {
     int suits = fire >= 60 ? 40 : fire >= 30 ? 15 : 0;
     return Stream.of(DaemonOption.GRACE_PERIOD, DaemonOption.KILL_GRACE_SECONDS)
         .map(this::number)
@@ -151,7 +197,7 @@ public final class DaemonOptions {
     words.put("max_sectors_kb_num", sectors.matches("[0-9]+") ? sectors : "0");
     show(words, DaemonOption.MAX_WORKER_THREADS, DaemonOption.WRITE_INIT_IO_TIMEOUT);
     show(words, DaemonOption.USE_AIO);
-    words.put("kill_grace_seconds", Integer.toString(grace()));
+    words.put("kill_grace_seconds", Integer.toString(grace(watchdogFireTimeout())));
     return words;
   }
 
@@ -159,5 +205,30 @@ public final class DaemonOptions {
     for (DaemonOption option : options) {
       words.put(option.key(), values(option));
     }
+  }
+
+  /**
+   * Returns the settings of the daemon's engine.
+   *
+   * @param former the owner name of the previous daemon, if its delta leases are to be resumed
+   * @param fireTimeout the watchdog timeout in seconds that the daemon obeys
+   */
+  public EngineConfig engineConfig(Optional<Name> former, int fireTimeout) {
+    return EngineConfig.of(former.orElseGet(() -> OwnName.of(text(DaemonOption.OUR_HOST_NAME))))
+        .withNodeName(HostName.current())
+        .withIoTimeout(number(DaemonOption.IO_TIMEOUT))
+        .withWatchdog(fireTimeout, grace(fireTimeout))
+        .with(Setting.UNPUBLISHED_FIRE_TIMEOUT, number(DaemonOption.UNPUBLISHED_FIRE_TIMEOUT))
+        .with(Setting.SET_BITMAP, number(DaemonOption.SET_BITMAP_SECONDS))
+        .with(Setting.RENEWAL_HISTORY_SIZE, number(DaemonOption.RENEWAL_HISTORY_SIZE))
+        .with(Setting.FORMAT_IO_TIMEOUT, number(DaemonOption.WRITE_INIT_IO_TIMEOUT))
+        .with(Setting.SHARED_RETRIES, number(DaemonOption.SH_RETRIES))
+        .withFormat(
+            is(DaemonOption.CREATE_NEW_DISK_VERSION)
+                ? LeaseFormat.SANLOCK_5
+                : LeaseFormat.SANLOCK_3)
+        .with(
+            Setting.RENEWAL_READ_EXTEND, Math.max(-1, number(DaemonOption.RENEWAL_READ_EXTEND_SEC)))
+        .withZone(ZoneId.systemDefault());
   }
 }

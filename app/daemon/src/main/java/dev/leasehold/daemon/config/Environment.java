@@ -2,7 +2,6 @@
 package dev.leasehold.daemon.config;
 
 import dev.leasehold.console.disk.StateDirectory;
-import dev.leasehold.daemon.guard.DaemonGuard;
 import java.nio.file.Path;
 import java.util.Map;
 
@@ -55,11 +54,6 @@ public record Environment(Path runDirectory, boolean privileged, Map<String, Str
     return runDirectory.equals(Path.of(DEFAULT_RUN_DIRECTORY))
         ? stateDirectory().resolve("daemon").resolve("events")
         : runDirectory.resolve("leasehold.events");
-  }
-
-  /** Whether this daemon replaces a daemon that was killed, see {@link DaemonGuard}. */
-  public boolean isSubstitute() {
-    return variables.containsKey(DaemonGuard.SUBSTITUTE);
   }
 
   /** Whether standard error is the journal of systemd. */

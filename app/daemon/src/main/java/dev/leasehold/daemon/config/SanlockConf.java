@@ -30,7 +30,7 @@ public final class SanlockConf {
    *
    * @throws BadOption naming file, line and what is expected
    */
-  public static void read(Path file, DaemonOptions options) throws BadOption {
+  public static void read(Path file, DaemonOptions.Builder options) throws BadOption {
     List<String> lines;
     try {
       lines = Files.readAllLines(file, StandardCharsets.ISO_8859_1);
@@ -58,14 +58,15 @@ public final class SanlockConf {
    * @throws BadOption as {@link #read}, and also if the file is missing, because settings such as
    *     the watchdog timeout would silently be lost
    */
-  public static void readNamed(Path file, DaemonOptions options) throws BadOption {
+  public static void readNamed(Path file, DaemonOptions.Builder options) throws BadOption {
     if (Files.notExists(file)) {
       throw new BadOption(file + ": there is no such file; name the one that is meant");
     }
     read(file, options);
   }
 
-  private static void take(String key, String value, DaemonOptions options) throws BadOption {
+  private static void take(String key, String value, DaemonOptions.Builder options)
+      throws BadOption {
     // Ignored keys: debug_io, debug_cmd, paxos_debug_all, names_log_priority, and later additions.
     Optional<DaemonOption> option = DaemonOption.ofKey(key);
     if (option.equals(Optional.of(DaemonOption.MAX_SECTORS_KB)) && !isSectors(value)) {

@@ -62,7 +62,7 @@ final class DaemonSite implements Ports.Site {
 
   @Override
   public int fireTimeout() {
-    return context.options().watchdogFireTimeout();
+    return context.watchdog().fireTimeout();
   }
 
   /**
@@ -84,7 +84,7 @@ final class DaemonSite implements Ports.Site {
 
   @Override
   public List<StoreLoss> losses() {
-    return context.restart().losses().stream()
+    return context.recovery().losses().stream()
         .map(
             it ->
                 new StoreLoss(

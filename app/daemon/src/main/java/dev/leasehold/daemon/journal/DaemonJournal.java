@@ -15,6 +15,7 @@ import dev.leasehold.engine.Resumption;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.lease.Member;
+import dev.leasehold.linux.FileRights;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
@@ -23,7 +24,9 @@ import java.util.HashSet;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
@@ -38,9 +41,10 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
    */
   private static final int LEAST = 1 << 20;
 
-  private final JournalFile file;
+  private final JournalStore file;
   private final ProcessId program;
-  private final InheritedWatchdog guards;
+  private final Supplier<ResetKind> protection;
+  private final Function<LockspaceSpec, Optional<FileRights>> rights;
   private final Consumer<String> warning;
   private final Set<Name> noted = new HashSet<>();
   private Optional<LeaseManager> followed = Optional.empty();
@@ -51,14 +55,20 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
 
   /**
    * @param program the process of this daemon
-   * @param guards knows which watchdog guards each lockspace
+   * @param protection tells which watchdog protects the host
+   * @param rights tells with which rights a lockspace was joined; empty for the daemon's own
    * @param warning takes important lines for the log
    */
   DaemonJournal(
-      JournalFile file, ProcessId program, InheritedWatchdog guards, Consumer<String> warning) {
+      JournalStore file,
+      ProcessId program,
+      Supplier<ResetKind> protection,
+      Function<LockspaceSpec, Optional<FileRights>> rights,
+      Consumer<String> warning) {
     this.file = file;
     this.program = program;
-    this.guards = guards;
+    this.protection = protection;
+    this.rights = rights;
     this.warning = warning;
   }
 
@@ -171,8 +181,8 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
     // If a lockspace is neither joined nor kept valid by promises, nobody has leases in it, and no
     // watchdog guards it.
     boolean isProlonged = space.goodUntil().isPresent() && !space.lost();
-    ResetKind guard = isMember || isProlonged ? guards.guard(space.spec()) : ResetKind.NONE;
-    return JournalText.lockspace(space, guard, guards.rights(space.spec()));
+    ResetKind guard = isMember || isProlonged ? protection.get() : ResetKind.NONE;
+    return JournalText.lockspace(space, guard, rights.apply(space.spec()));
   }
 
   // ---- lockspaces ----

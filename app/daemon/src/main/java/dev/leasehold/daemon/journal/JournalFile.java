@@ -17,7 +17,7 @@ import java.util.Optional;
  * A log of lines to which one daemon appends. It is flushed only on request: the journal of holders
  * need not outlive the host, because the holders end with it. Not thread-safe.
  */
-final class JournalFile {
+final class JournalFile implements JournalStore {
   private final Path path;
   private Optional<FileChannel> open = Optional.empty();
 
@@ -25,22 +25,21 @@ final class JournalFile {
     this.path = path;
   }
 
-  Path path() {
+  @Override
+  public Path path() {
     return path;
   }
 
-  /**
-   * Replaces the whole file atomically, so that readers find either the old lines or the new lines.
-   */
-  void replace(String lines) throws IOException {
+  @Override
+  public void replace(String lines) throws IOException {
     FileChannel made =
         AtomicFile.replaceWithoutFlush(path, lines.getBytes(StandardCharsets.UTF_8), 0600);
     close();
     open = Optional.of(made);
   }
 
-  /** Adds lines, all or none: half a line would make the next one useless. */
-  void add(String lines) throws IOException {
+  @Override
+  public void add(String lines) throws IOException {
     if (open.isEmpty()) {
       FileChannel found = FileChannel.open(path, StandardOpenOption.READ, StandardOpenOption.WRITE);
       found.truncate(text(path).lastIndexOf('\n') + 1L);
@@ -94,19 +93,30 @@ final class JournalFile {
     return new String(Files.readAllBytes(path), StandardCharsets.UTF_8);
   }
 
+  @Override
+  public Optional<String> lines() throws IOException {
+    try {
+      return Optional.of(text(path));
+    } catch (NoSuchFileException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** Reads this file as a journal, see {@link #read(JournalStore)}. */
+  Optional<JournalText.Content> read() throws IOException {
+    return read(this);
+  }
+
   /**
-   * Reads the journal; empty if there is none.
+   * Reads a journal; empty if there is none.
    *
    * @throws IOException if it cannot be read, or is malformed
    */
-  Optional<JournalText.Content> read() throws IOException {
+  static Optional<JournalText.Content> read(JournalStore store) throws IOException {
     try {
-      String text = text(path);
-      return isOldAndEmpty(text) ? Optional.empty() : Optional.of(JournalText.decode(text));
-    } catch (NoSuchFileException e) {
-      return Optional.empty();
+      return store.lines().filter(text -> !isOldAndEmpty(text)).map(JournalText::decode);
     } catch (IllegalArgumentException e) {
-      throw new IOException(path + " cannot be understood (" + e.getMessage() + ")", e);
+      throw new IOException(store.path() + " cannot be understood (" + e.getMessage() + ")", e);
     }
   }
 }

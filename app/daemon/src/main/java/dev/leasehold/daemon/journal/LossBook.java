@@ -3,7 +3,6 @@ package dev.leasehold.daemon.journal;
 
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
-import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.daemon.journal.LossReport.Stopped;
@@ -42,9 +41,8 @@ public final class LossBook implements LeaseListener {
 
   private static final int MOST = 20;
   private static final RecordKind KIND = new RecordKind("losses", 1);
-  private static final int MOST_BYTES = 64 << 20;
 
-  private final Path path;
+  private final Records directory;
   private final Processes processes;
   private final Clock clock;
   private final Consumer<String> warning;
@@ -69,12 +67,12 @@ public final class LossBook implements LeaseListener {
    *
    * @param warning takes lines for the log
    */
-  LossBook(Path path, Processes processes, Clock clock, Consumer<String> warning) {
-    this.path = path;
+  LossBook(Records directory, Processes processes, Clock clock, Consumer<String> warning) {
+    this.directory = directory;
     this.processes = processes;
     this.clock = clock;
     this.warning = warning;
-    this.losses = new ArrayList<>(of(path));
+    this.losses = new ArrayList<>(of(directory));
   }
 
   /** Notes a membership of the previous daemon, which may be lost before it is joined again. */
@@ -175,14 +173,10 @@ public final class LossBook implements LeaseListener {
   private void write() {
     Fields fields = new Fields().putItems("loss", losses.stream().map(LossBook::fields).toList());
     try {
-      directoryOf(path).replace(FILE, KIND.encode(fields));
+      directory.replace(FILE, KIND.encode(fields));
     } catch (IOException e) {
-      warning.accept(path + " cannot be written: " + WhyNot.words(e));
+      warning.accept(directory.describe(FILE) + " cannot be written: " + WhyNot.words(e));
     }
-  }
-
-  private static Records directoryOf(Path path) {
-    return RecordDirectory.runtime(path.resolveSibling("."), MOST_BYTES);
   }
 
   private static Fields fields(LossReport loss) {
@@ -222,13 +216,13 @@ public final class LossBook implements LeaseListener {
    * @param socket the daemon's sanlock socket, beside which the file lies
    */
   public static List<LossReport> read(Path socket) {
-    return of(socket.resolveSibling(FILE));
+    return of(Recovery.recordsIn(socket.resolveSibling(".")));
   }
 
-  private static List<LossReport> of(Path path) {
+  private static List<LossReport> of(Records directory) {
     List<LossReport> losses = new ArrayList<>();
     try {
-      for (Fields loss : directoryOf(path).read(FILE, KIND).orElseGet(Fields::new).items("loss")) {
+      for (Fields loss : directory.read(FILE, KIND).orElseGet(Fields::new).items("loss")) {
         losses.add(loss(loss));
       }
       return losses;

@@ -52,7 +52,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.function.BooleanSupplier;
 
 /**
  * Rebuilds the previous daemon's journal if it is missing or unreadable. Guests of that daemon may
@@ -90,13 +89,13 @@ public final class LostJournal {
    * Makes sure that there is a readable journal, if a daemon of this boot has left any leases.
    *
    * @param leases the rebuilder for this host's lease directory, if this daemon is in charge of it
-   * @param guarded whether the previous daemon's guard still runs, so that guests have leases
+   * @param guarded whether the guard knows of holders of the previous daemon
    * @return what was wrong with the journal, in words for an administrator
    * @throws IOException if guests may have leases and nothing tells which. Their guard ends them
    *     when the leases are lost, after which a start succeeds
    */
   public static Optional<String> restore(
-      Path journal, Optional<LostJournal> leases, String bootId, BooleanSupplier guarded)
+      Path journal, Optional<LostJournal> leases, String bootId, boolean guarded)
       throws IOException {
     JournalFile file = new JournalFile(journal);
     Optional<String> fault = Optional.empty();
@@ -112,12 +111,8 @@ public final class LostJournal {
     if (leases.isPresent() && (fault.isEmpty() || !tellsMore(journal))) {
       lines = leases.get().rebuilt();
     }
-    if (lines.isEmpty() && guarded.getAsBoolean()) {
-      throw new IOException(
-          why
-              + ", and guests have leases of the previous daemon. The guests are stopped when those"
-              + " leases expire, some minutes after that daemon has exited. Start the daemon again"
-              + " then, or stop the guests yourself");
+    if (lines.isEmpty() && guarded) {
+      throw Recovery.unknownHolders(why);
     }
     if (fault.isPresent()) {
       Path aside = journal.resolveSibling(journal.getFileName() + ".unreadable");

@@ -180,7 +180,7 @@ public final class LibvirtService implements Service {
     @Override
     public void removed(StoreAddress store) {
       Log.super.removed(store);
-      context.restart().removed(Name.of(store.lockspace()));
+      context.recovery().removed(Name.of(store.lockspace()));
     }
   }
 
@@ -394,7 +394,7 @@ public final class LibvirtService implements Service {
    * with which it was joined.
    */
   private void reportNotApplied(LockspaceView joined, Report.Builder report) {
-    boolean isResumed = context.restart().resumed().isPresent();
+    boolean isResumed = context.recovery().resumed().isPresent();
     int wanted = cluster.settings().ioTimeout().orElse(config.ioTimeout());
     // A client of the sanlock socket may have joined the store with values of its own.
     if (joined.ioTimeout() != wanted && (isResumed || wanted != config.ioTimeout())) {

@@ -15,16 +15,12 @@ import dev.leasehold.daemon.shutdown.HangingThreads;
 import dev.leasehold.daemon.shutdown.OrderlyEnd;
 import dev.leasehold.daemon.startup.ConfigurationFiles;
 import dev.leasehold.daemon.systemd.ServiceJob;
-import dev.leasehold.daemon.watchdog.ArmedWatchdog;
-import dev.leasehold.daemon.watchdog.FireTimeoutRules;
-import dev.leasehold.daemon.watchdog.ResetKind;
-import dev.leasehold.daemon.watchdog.Watchdogs;
+import dev.leasehold.daemon.watchdog.HostWatchdog;
 import dev.leasehold.engine.LockspaceState;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.Lockspaces;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.port.Watchdog.WatchdogException;
-import java.io.IOException;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Optional;
@@ -36,18 +32,13 @@ import java.util.function.Supplier;
  * Connects {@link SelfRestart} to the daemon's engine, services and watchdog. Only the task that
  * polls uses this class.
  */
-public final class RestartSite implements SelfRestart.Site {
-  /**
-   * How many io timeouts a lease must still be valid for a restart. A lease that is renewed in time
-   * always has 6 left.
-   */
-  private static final long IO_TIMEOUTS_FOR_A_RESTART = 5;
+final class RestartSite implements SelfRestart.Site {
 
   private final DaemonContext context;
   private final ConfigurationFiles files;
   private final OrderlyEnd end;
-  private final Watchdogs watchdogs;
-  private final ArmedWatchdog armed;
+  private final HostWatchdog watchdog;
+  private final SuccessorCheck successor;
   private final Supplier<List<Service>> services;
 
   /** The timeout in seconds that the watchdog device has refused; 0 for none. */
@@ -56,18 +47,16 @@ public final class RestartSite implements SelfRestart.Site {
   /**
    * @param services returns the open services, in the order in which they were started
    */
-  public RestartSite(
+  RestartSite(
       DaemonContext context,
       ConfigurationFiles files,
       OrderlyEnd end,
-      Watchdogs watchdogs,
-      ArmedWatchdog armed,
       Supplier<List<Service>> services) {
     this.context = context;
     this.files = files;
     this.end = end;
-    this.watchdogs = watchdogs;
-    this.armed = armed;
+    this.watchdog = context.watchdog();
+    this.successor = new SuccessorCheck(context);
     this.services = services;
   }
 
@@ -110,12 +99,7 @@ public final class RestartSite implements SelfRestart.Site {
     if (end.hasBegun()) {
       return Optional.of("it was told to end");
     }
-    return rules().whyNoRestart();
-  }
-
-  private FireTimeoutRules rules() {
-    ResetKind watchdog = watchdogs.usesWdmd() ? ResetKind.WDMD : watchdogs.guard();
-    return new FireTimeoutRules(watchdog, armed.seconds(), armed.ofFiles());
+    return Optional.empty();
   }
 
   @Override
@@ -123,6 +107,7 @@ public final class RestartSite implements SelfRestart.Site {
     return files
         .presentMistake()
         .map(mistake -> "the configuration has a mistake: " + mistake)
+        .or(successor::obstacle)
         .or(this::undecidedResumption)
         .or(
             () ->
@@ -140,7 +125,7 @@ public final class RestartSite implements SelfRestart.Site {
   }
 
   private Optional<String> undecidedResumption() {
-    return context.restart().isDecided()
+    return context.recovery().isDecided()
         ? Optional.empty()
         : Optional.of("the leases of the previous daemon are being resumed");
   }
@@ -185,13 +170,12 @@ public final class RestartSite implements SelfRestart.Site {
 
   @Override
   public void expectRestart(boolean isExpected) {
-    cluster().ifPresent(it -> it.expectRestart(isExpected));
+    cluster().ifPresent(it -> it.expectRestart(isExpected || end.isRestarting()));
   }
 
   @Override
   public boolean hasTimeToRestart() {
-    return lockspaces().stream()
-        .allMatch(it -> it.remaining().toSeconds() >= IO_TIMEOUTS_FOR_A_RESTART * it.ioTimeout());
+    return lockspaces().stream().allMatch(OrderlyEnd::hasTimeToRestart);
   }
 
   // ---- the watchdog's timeout ----
@@ -202,7 +186,9 @@ public final class RestartSite implements SelfRestart.Site {
 
   /** The timeout in seconds that the cluster's settings ask of this host. */
   private int wantedFireTimeout() {
-    return cluster().isEmpty() ? armed.seconds() : clusterFireTimeout().orElse(armed.ofFiles());
+    return cluster().isEmpty()
+        ? watchdog.fireTimeout()
+        : clusterFireTimeout().orElse(watchdog.rules().ofFiles());
   }
 
   /**
@@ -210,7 +196,7 @@ public final class RestartSite implements SelfRestart.Site {
    */
   private OptionalInt nextFireTimeout() {
     int wanted = wantedFireTimeout();
-    return wanted == armed.seconds() || whyKept(wanted).isPresent()
+    return wanted == watchdog.fireTimeout() || whyKept(wanted).isPresent()
         ? OptionalInt.empty()
         : OptionalInt.of(wanted);
   }
@@ -221,7 +207,8 @@ public final class RestartSite implements SelfRestart.Site {
       return Optional.of(
           "the watchdog device refuses " + wanted + " s; only another driver can change that");
     }
-    return rules()
+    return watchdog
+        .rules()
         .whyKept(wanted, this::doAllHostsReadRecords)
         .or(() -> whyOnlyByHand().map(why -> "the daemon does not restart itself, because " + why));
   }
@@ -236,15 +223,15 @@ public final class RestartSite implements SelfRestart.Site {
   }
 
   /** Returns a problem if the configured timeout takes effect only on a host without guests. */
-  public Optional<Problem> keptFireTimeout() {
+  Optional<Problem> keptFireTimeout() {
     int configured =
         cluster().isEmpty()
             ? context.options().filesFireTimeout()
             : clusterFireTimeout().orElse(context.options().filesFireTimeout());
-    if (configured == armed.seconds() || nextFireTimeout().isPresent()) {
+    if (configured == watchdog.fireTimeout() || nextFireTimeout().isPresent()) {
       return Optional.empty();
     }
-    Problem kept = Troubles.notApplied(Key.WATCHDOG_FIRE_TIMEOUT, armed.seconds());
+    Problem kept = Troubles.notApplied(Key.WATCHDOG_FIRE_TIMEOUT, watchdog.fireTimeout());
     Optional<String> cause =
         configured == wantedFireTimeout() ? whyKept(configured) : Optional.empty();
     return Optional.of(cause.map(kept::because).orElse(kept));
@@ -258,19 +245,19 @@ public final class RestartSite implements SelfRestart.Site {
     }
     int wanted = next.getAsInt();
     try {
-      if (armed.change(wanted, new OwnRecords(cluster().orElseThrow()), watchdogs::arm)) {
+      if (watchdog.changeFireTimeout(wanted, new OwnRecords(cluster().orElseThrow()))) {
         return Optional.empty();
       }
       refused = wanted;
       return whyKept(wanted);
     } catch (LeaseFailure e) {
       return Optional.of(e.words());
-    } catch (WatchdogException | IOException e) {
+    } catch (WatchdogException e) {
       return Optional.of(String.valueOf(e.getMessage()));
     }
   }
 
-  private record OwnRecords(Cluster cluster) implements ArmedWatchdog.Publication {
+  private record OwnRecords(Cluster cluster) implements HostWatchdog.Publication {
     @Override
     public void publish(int seconds) throws LeaseFailure {
       cluster.publishFireTimeout(seconds);

@@ -23,9 +23,9 @@ import java.util.stream.Collectors;
  * configuration file. The daemon exits and keeps all leases, and systemd starts the next one
  * (docs/reference/daemon.md). One task calls {@link #poll}.
  */
-public final class SelfRestart {
+final class SelfRestart {
   /** The advice for an administrator if the daemon does not restart itself. */
-  public static final String BY_HAND = "restart the daemon to apply that, and guests keep running";
+  static final String BY_HAND = "restart the daemon to apply that, and guests keep running";
 
   /**
    * The most restarts in a row. Whoever can write to the storage can change the settings at any
@@ -103,7 +103,7 @@ public final class SelfRestart {
    *
    * @param run the records in the daemon's run directory
    */
-  public SelfRestart(Site site, Records run) {
+  SelfRestart(Site site, Records run) {
     this.site = site;
     this.run = run;
     this.changedAt = site.nanos();
@@ -122,7 +122,7 @@ public final class SelfRestart {
    * Restarts the daemon if that is wanted and safe now, and returns a problem for each change that
    * waits for the restart.
    */
-  public List<Problem> poll() {
+  List<Problem> poll() {
     Set<Key> keys = EnumSet.noneOf(Key.class);
     keys.addAll(site.changedSettings());
     boolean isMended = site.areFilesMended();

@@ -180,7 +180,12 @@ public final class SanlockService implements Service {
   private final class Side implements DaemonSide {
     @Override
     public Map<String, String> options() {
-      return context.options().shown(context.account().uid(), context.account().gid());
+      Map<String, String> shown =
+          context.options().shown(context.account().uid(), context.account().gid());
+      // The watchdog of the previous daemon may still be in effect.
+      shown.put("use_watchdog", context.watchdogOff().isEmpty() ? "1" : "0");
+      shown.put("kill_grace_seconds", Integer.toString(context.grace()));
+      return shown;
     }
 
     @Override
@@ -191,7 +196,7 @@ public final class SanlockService implements Service {
       words.put("watchdog_armed", Integer.toString(watchdog.armed()));
       watchdog.resetComing().ifPresent(at -> words.put("watchdog_resets_at", Long.toString(at)));
       context
-          .restart()
+          .recovery()
           .resumed()
           .ifPresent(
               resumed -> {
@@ -199,7 +204,7 @@ public final class SanlockService implements Service {
                 words.put("resumed_after", Long.toString(resumed.away().toSeconds()));
               });
 
-      words.put("watchdog_fire_timeout", Integer.toString(context.options().watchdogFireTimeout()));
+      words.put("watchdog_fire_timeout", Integer.toString(context.watchdog().fireTimeout()));
       return words;
     }
 

@@ -5,12 +5,12 @@ import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.config.Environment;
 import dev.leasehold.daemon.events.EventLog;
-import dev.leasehold.daemon.journal.Restart;
+import dev.leasehold.daemon.journal.Recovery;
 import dev.leasehold.daemon.log.DaemonLog;
 import dev.leasehold.daemon.systemd.KeptSockets;
+import dev.leasehold.daemon.watchdog.HostWatchdog;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.port.Tasks;
-import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.LinuxPorts;
@@ -18,6 +18,7 @@ import dev.leasehold.linux.socket.LastingListener;
 import dev.leasehold.linux.socket.SocketFile;
 import dev.leasehold.linux.socket.UnixSockets;
 import java.io.IOException;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
 
@@ -28,11 +29,9 @@ import java.util.function.Supplier;
  * @param environment its run directory and its environment variables
  * @param account the user and group that the daemon runs as, and that own its sockets
  * @param operators the users who may do everything at the sanlock socket
- * @param manager the engine
  * @param ports the engine's ports on Linux
- * @param watchdog the watchdog that resets this host
  * @param kept the sockets that systemd has handed over, or keeps for the next daemon
- * @param restart the leases and watchdog tests that the previous daemon has left to be resumed
+ * @param recovery the engine, and what it has resumed of the previous daemon
  * @param log the daemon's log
  * @param events the daemon's events
  * @param report makes the current report, see {@link Service#report}
@@ -43,15 +42,36 @@ public record DaemonContext(
     Environment environment,
     Account account,
     Set<Integer> operators,
-    LeaseManager manager,
     LinuxPorts ports,
-    Watchdog watchdog,
     KeptSockets kept,
-    Restart restart,
+    Recovery recovery,
     DaemonLog log,
     EventLog events,
     Supplier<Report> report,
     Runnable end) {
+
+  /** Returns the engine. */
+  public LeaseManager manager() {
+    return recovery.manager();
+  }
+
+  /** Returns the watchdog that resets this host. */
+  public HostWatchdog watchdog() {
+    return recovery.watchdog();
+  }
+
+  /**
+   * Returns the setting that disables the watchdog, as the user has written it, if that setting is
+   * in effect.
+   */
+  public Optional<String> watchdogOff() {
+    return options.watchdogOff().filter(_ -> !watchdog().protects());
+  }
+
+  /** Returns the seconds that holders have to stop. */
+  public int grace() {
+    return options.grace(watchdog().fireTimeout());
+  }
 
   /** Returns the daemon's clock. */
   public Clock clock() {

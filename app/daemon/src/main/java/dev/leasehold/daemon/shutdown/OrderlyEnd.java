@@ -22,6 +22,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -42,6 +43,15 @@ public final class OrderlyEnd {
   /** A renewal that has not ended after this many seconds may hang. */
   private static final long SLOW_SECONDS = 2;
 
+  /**
+   * How many io timeouts a lease must still be valid for a restart. A lease that is renewed in time
+   * always has 6 left, except with fast failover.
+   */
+  private static final long IO_TIMEOUTS_FOR_A_RESTART = 5;
+
+  /** How often a restart polls for the renewal that ends a fast failover. */
+  private static final int RESTART_POLLS = 20;
+
   private static final int SIGINT = 2;
 
   private final DaemonContext context;
@@ -49,7 +59,8 @@ public final class OrderlyEnd {
   private final ServiceManager service;
   private final Troubles troubles;
   private final Runnable retireServices;
-  private boolean begun;
+  private volatile boolean begun;
+  private volatile boolean isRestarting;
 
   /**
    * @param directory the run directory, which another daemon may want
@@ -85,7 +96,7 @@ public final class OrderlyEnd {
    *
    * @param why the reason, as the end of a sentence about the daemon
    */
-  public synchronized void begin(String why) {
+  private void begin(String why) {
     begun = true;
     context.tasks().start("end", () -> finish(why));
   }
@@ -94,7 +105,7 @@ public final class OrderlyEnd {
    * Whether the daemon was told to end, in which case systemd does not start a new daemon by
    * itself.
    */
-  public synchronized boolean hasBegun() {
+  public boolean hasBegun() {
     return begun;
   }
 
@@ -106,9 +117,7 @@ public final class OrderlyEnd {
             .with(Field.SINCE, context.clock().wallTime());
     HostShutdown shutdown =
         new HostShutdown(
-            context.ports().processes(),
-            Duration.ofSeconds(context.options().grace()),
-            context.log()::warn);
+            context.ports().processes(), Duration.ofSeconds(context.grace()), context.log()::warn);
     String told = "";
     directory.offer().ifPresent(context.log()::warn);
     while (true) {
@@ -166,11 +175,44 @@ public final class OrderlyEnd {
 
   /** Whether this process would be gone at once, so that a successor can start. */
   private boolean canExit() {
+    awaitTimeToRestart();
     if (HangingThreads.exist(context.tasks())) {
       service.status("postpones its restart, because a storage does not answer; bring it back");
       return false;
     }
     return !mustOutlastOutage();
+  }
+
+  /** Whether a successor waits for the end of this daemon. The fast failover is then suspended. */
+  public boolean isRestarting() {
+    return isRestarting;
+  }
+
+  /**
+   * Whether the leases in a lockspace are valid for long enough, so that the next daemon has time
+   * to start.
+   */
+  public static boolean hasTimeToRestart(LockspaceView space) {
+    return space.remaining().toSeconds() >= IO_TIMEOUTS_FOR_A_RESTART * space.ioTimeout();
+  }
+
+  /**
+   * Waits until the short leases of a fast failover have been renewed for the usual time, unless
+   * their renewals fail.
+   */
+  private void awaitTimeToRestart() {
+    isRestarting = true;
+    Predicate<LockspaceView> isShort =
+        space ->
+            space.goodUntil().isPresent()
+                && !space.dead()
+                && space.lastResult().isEmpty()
+                && !hasTimeToRestart(space);
+    for (int i = 0;
+        i < RESTART_POLLS && context.manager().lockspaces().all().stream().anyMatch(isShort);
+        i++) {
+      context.tasks().sleep(POLL_INTERVAL);
+    }
   }
 
   /**
@@ -241,7 +283,7 @@ public final class OrderlyEnd {
     if (!holders.isEmpty()) {
       return Optional.of(holders.words());
     }
-    return context.restart().isDecided()
+    return context.recovery().isDecided()
         ? Optional.empty()
         : Optional.of("guests of the previous daemon");
   }

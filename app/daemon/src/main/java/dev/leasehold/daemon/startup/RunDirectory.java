@@ -3,7 +3,7 @@ package dev.leasehold.daemon.startup;
 
 import static java.util.stream.Collectors.joining;
 
-import dev.leasehold.daemon.guard.DaemonGuard;
+import dev.leasehold.daemon.guard.GuardClient;
 import dev.leasehold.daemon.log.WhyNot;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.ffi.FileSystemCalls;
@@ -23,6 +23,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
@@ -85,13 +86,13 @@ public final class RunDirectory implements AutoCloseable {
     }
     closeToOthers(file);
     if (Files.notExists(file)) {
-      Optional<ProcessHandle> other = DaemonGuard.daemon(path);
+      OptionalInt other = GuardClient.daemonOf(path);
       if (other.isPresent()) {
         throw new IOException(
             "another daemon runs on "
                 + path
                 + ", process "
-                + other.get().pid()
+                + other.getAsInt()
                 + ", though somebody has removed its files there. Guests may have leases of it:"
                 + " restart that daemon, which keeps them (systemctl restart leasehold)");
       }

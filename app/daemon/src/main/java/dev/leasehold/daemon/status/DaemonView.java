@@ -103,7 +103,7 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
         watchdog(state, spaces),
         spaces,
         context
-            .restart()
+            .recovery()
             .resumed()
             .map(it -> DaemonReport.resumedWords(it.at(), it.away().toSeconds()))
             .orElse(""),
@@ -127,7 +127,7 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
         isReadStuck || facts.here().filter(DaemonSpace::isRenewalOverdue).isPresent(),
         facts.askedPath(),
         joined -> holders(state, joined),
-        context.restart().losses(),
+        context.recovery().losses(),
         new StopOutcomes(
             context.ports().processes()::lives,
             id ->
@@ -137,11 +137,11 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
 
   private DaemonWatchdog watchdog(EngineSnapshot state, List<DaemonSpace> spaces) {
     return new DaemonWatchdog(
-        context.options().watchdogOff(),
+        context.watchdogOff(),
         state.watchdogProtects(),
         Optional.of((long) state.watchdogArmed()),
         spaces.stream().filter(DaemonSpace::needsWatchdog).count(),
-        context.options().watchdogFireTimeout(),
+        context.watchdog().fireTimeout(),
         context.watchdog().resetComing().stream()
             .mapToObj(at -> Duration.ofSeconds(Math.max(0, at - clock().monotonicSeconds())))
             .findFirst());

@@ -73,7 +73,7 @@ public final class HostStatus {
     this.daemon = daemon;
     this.state = daemon.manager().state();
     this.facts = daemon.facts(state, report);
-    this.losses = daemon.context().restart().losses();
+    this.losses = daemon.context().recovery().losses();
     this.now = daemon.clock().wallTime();
     scanners.forEach((address, scanner) -> stores.add(storeOf(address, scanner)));
     this.standing = daemon.standing(state, facts, stores.getFirst().hangs());

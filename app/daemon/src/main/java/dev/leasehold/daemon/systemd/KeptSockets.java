@@ -58,13 +58,13 @@ public record KeptSockets(
   }
 
   /** A connection that systemd has kept, with the name under which it was kept. */
-  public record Kept(String name, StreamConnection connection) {}
+  record Kept(String name, StreamConnection connection) {}
 
   /**
    * Takes the previous daemon's connection to wdmd for a watchdog test. If there are several, it
    * takes the newest and closes the others.
    */
-  public Optional<Kept> takeTest(String test) {
+  Optional<Kept> takeTest(String test) {
     String name = nameOf(test);
     return handedOver.takeAll(name).stream()
         .sorted(

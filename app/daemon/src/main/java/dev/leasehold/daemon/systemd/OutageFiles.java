@@ -3,39 +3,72 @@ package dev.leasehold.daemon.systemd;
 
 import dev.leasehold.daemon.log.WhyNot;
 import dev.leasehold.engine.LeaseListener;
+import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.writes.KeptFiles;
 import dev.leasehold.ondisk.Name;
 import java.io.IOException;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Consumer;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * Lets the daemon's guard keep the daemon's NFS files open during an outage. Otherwise a daemon
- * that is killed could not exit before the server is back, so no other daemon could start, and the
- * guests of all hosts would be stopped because this host would no longer promise to wait for them
- * (docs/internals/outage-design.md). Thread-safe.
+ * Has systemd keep the daemon's NFS files open during an outage and across a restart. The last
+ * close of such a file waits for its server. So a daemon could otherwise not exit before the server
+ * is back, and no successor could start (docs/spec/late-writes.md 8). Thread-safe.
  */
 public final class OutageFiles implements LeaseListener {
-  private final KeptFiles files;
-  private final Consumer<String> warning;
+  private static final String ENTRANCE = "files-entrance";
+  private static final String EXIT = "files-exit";
 
-  /** The lockspaces whose leases were prolonged by promises since their last renewal. */
-  private final Set<Name> away = ConcurrentHashMap.newKeySet();
+  private final KeptSockets systemd;
+  private final LeaseManager manager;
+  private final KeptFiles files;
 
   /**
-   * @param files keeps files open by passing them to a socket that the guard has inherited
+   * The lockspaces whose storage may not answer: they were prolonged or resumed, and have not been
+   * renewed since.
    */
-  public OutageFiles(KeptFiles files, Consumer<String> warning) {
-    this.files = files;
-    this.warning = warning;
+  private final Set<Name> away = ConcurrentHashMap.newKeySet();
+
+  /** Whether the socket has the files of this process. */
+  private final AtomicBoolean hasOwn = new AtomicBoolean();
+
+  private volatile boolean isExiting;
+
+  /** Takes over the files that systemd has kept for the previous daemon, and follows an engine. */
+  public OutageFiles(KeptSockets systemd, LeaseManager manager) throws IOException {
+    this.systemd = systemd;
+    this.manager = manager;
+    Optional<Integer> entrance = systemd.handedOver().take(ENTRANCE);
+    Optional<Integer> exit = systemd.handedOver().take(EXIT);
+    this.files =
+        entrance.isPresent() && exit.isPresent()
+            ? new KeptFiles(entrance.get(), exit.get())
+            : KeptFiles.create();
+    manager.addListener(this);
+    manager.lockspaces().all().forEach(space -> away.add(space.spec().name()));
+    if (away.isEmpty()) {
+      Threads.start("leasehold-outage-files", this::release);
+    }
+  }
+
+  /**
+   * Keeps the files until the next daemon has reached its storage. This never waits for a server.
+   */
+  public void keepForSuccessor() {
+    isExiting = true;
+    if (!manager.lockspaces().all().isEmpty()) {
+      keep();
+    }
   }
 
   @Override
   public void prolonged(Name lockspace) {
-    if (away.add(lockspace)) {
-      Threads.start("leasehold-outage-files", this::update);
+    boolean isFirst = !hasOwn.getAndSet(true);
+    if (away.add(lockspace) || isFirst) {
+      Threads.start("leasehold-outage-files", this::keep);
     }
   }
 
@@ -47,25 +80,31 @@ public final class OutageFiles implements LeaseListener {
   @Override
   public void gone(Name lockspace) {
     if (away.remove(lockspace) && away.isEmpty()) {
-      Threads.start("leasehold-outage-files", this::update);
+      Threads.start("leasehold-outage-files", this::release);
     }
   }
 
-  /**
-   * Updates the kept files. This runs on a thread of its own, because the last close of a file may
-   * hang.
-   */
-  private synchronized void update() {
+  private void keep() {
     try {
-      if (away.isEmpty()) {
-        files.release();
-      } else {
-        files.keepOwn();
-      }
+      // systemd ignores a descriptor that it has already. It drops a socket unless it has both
+      // ends.
+      systemd.service().keep(ENTRANCE, files.entrance());
+      systemd.service().keep(EXIT, files.descriptor());
+      files.keepOwn();
     } catch (IOException e) {
-      warning.accept(
-          "if this daemon is killed during the outage, the next one may come too late: "
-              + WhyNot.words(e));
+      systemd
+          .warning()
+          .accept(
+              "if this daemon ends while its storage hangs, the next one may come too late: "
+                  + WhyNot.words(e));
+    }
+  }
+
+  /** Closes the kept files, which may hang. */
+  private void release() {
+    if (!isExiting) {
+      files.release();
+      hasOwn.set(false);
     }
   }
 }

@@ -73,6 +73,24 @@ public enum ServiceJob {
         .isPresent();
   }
 
+  /** Says why systemd would not start this service again after an orderly exit, as a clause. */
+  public static Optional<String> whyNotRestarted(Map<String, String> variables) {
+    return unit(variables)
+        .filter(unit -> !isRestarted(unit))
+        .map(
+            unit ->
+                "systemd would start no successor; "
+                    + unit
+                    + " must have Restart=always, and must not be masked");
+  }
+
+  private static boolean isRestarted(String unit) {
+    return SystemProgram.within(10)
+        .run("systemctl", "show", "--property=LoadState,Restart", unit)
+        .filter(lines -> lines.containsAll(List.of("LoadState=loaded", "Restart=always")))
+        .isPresent();
+  }
+
   /** The systemd unit of this process, taken from its control group. */
   private static Optional<String> unit(Map<String, String> variables) {
     try {

@@ -15,14 +15,10 @@ import java.util.function.BooleanSupplier;
  * @param ofFiles the timeout that this host's own files had when it joined
  */
 public record FireTimeoutRules(ResetKind watchdog, int armed, int ofFiles) {
-  /** Nobody feeds a watchdog device during a restart, so its timeout must be at least this long. */
-  private static final int SHORTEST_FOR_A_RESTART = OutageSettings.FAST_FIRE_TIMEOUT;
-
-  /** Says why a restart of the daemon might reset this host, as a clause. */
-  public Optional<String> whyNoRestart() {
-    return Optional.of("its watchdog fires after only " + armed + " s")
-        .filter(_ -> isTooShort(armed));
-  }
+  /**
+   * Nobody feeds the device while a guard is replaced, so its timeout must be at least this long.
+   */
+  private static final int MIN_DEVICE_TIMEOUT = OutageSettings.FAST_FIRE_TIMEOUT;
 
   /**
    * Says why the watchdog must keep its timeout, as a clause.
@@ -36,17 +32,13 @@ public record FireTimeoutRules(ResetKind watchdog, int armed, int ofFiles) {
           "wdmd keeps its timeout while it guards a lease; the wdmd of sanlock 3.8.5 never changes"
               + " it, so a host with that version must use the watchdog device without wdmd");
     }
-    if (isTooShort(wanted)) {
-      return Optional.of(wanted + " s are too short for a restart of the daemon");
+    if (watchdog == ResetKind.DEVICE && wanted < MIN_DEVICE_TIMEOUT) {
+      return Optional.of(wanted + " s are too short for a restart of the guard");
     }
     int assumed = Math.min(ofFiles, Timing.DEFAULT.watchdogFire());
     if (wanted > Math.max(armed, assumed) && !doAllHostsReadRecords.getAsBoolean()) {
       return Optional.of("some hosts would not learn that they must wait for " + wanted + " s");
     }
     return Optional.empty();
-  }
-
-  private boolean isTooShort(int timeout) {
-    return watchdog == ResetKind.DEVICE && timeout < SHORTEST_FOR_A_RESTART;
   }
 }

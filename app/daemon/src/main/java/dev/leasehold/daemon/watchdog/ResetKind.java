@@ -7,6 +7,6 @@ public enum ResetKind {
   NONE,
   /** wdmd, through the connection of the lockspace's test. */
   WDMD,
-  /** The watchdog device, which this daemon has opened itself. */
+  /** The watchdog device, which the guard has opened. */
   DEVICE
 }

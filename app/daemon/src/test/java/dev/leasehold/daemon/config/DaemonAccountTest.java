@@ -11,7 +11,7 @@ class DaemonAccountTest {
   /** The default is no mistake on a host without VDSM. */
   @Test
   void anOperatorWhoIsNobodyIsSaid() throws Exception {
-    DaemonOptions options = new DaemonOptions();
+    DaemonOptions.Builder options = new DaemonOptions.Builder();
     options.set(DaemonOption.OPERATOR, "operator", "root");
     options.set(
         DaemonOption.OPERATOR,
@@ -19,7 +19,7 @@ class DaemonAccountTest {
         "60001"); // as the log names a user who is not in /etc/passwd
     options.set(DaemonOption.OPERATOR, "operator", "nobody-of-that-name");
     List<String> said = new ArrayList<>();
-    assertThat(DaemonAccount.operators(options, said::add)).contains(0, 60_001);
+    assertThat(DaemonAccount.operators(options.build(), said::add)).contains(0, 60_001);
     assertThat(said).singleElement().asString().contains("operator = nobody-of-that-name");
   }
 }

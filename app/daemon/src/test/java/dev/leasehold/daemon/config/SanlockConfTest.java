@@ -18,9 +18,9 @@ class SanlockConfTest {
   @TempDir Path dir;
 
   private DaemonOptions read(String text) throws IOException, BadOption {
-    DaemonOptions options = new DaemonOptions();
-    SanlockConf.read(Files.writeString(dir.resolve("conf"), text), options);
-    return options;
+    DaemonOptions.Builder builder = new DaemonOptions.Builder();
+    SanlockConf.read(Files.writeString(dir.resolve("conf"), text), builder);
+    return builder.build();
   }
 
   private static List<String> shown(DaemonOptions options) {
@@ -29,10 +29,11 @@ class SanlockConfTest {
 
   @Test
   void aMissingFileLeavesTheDefaults() throws BadOption {
-    DaemonOptions options = new DaemonOptions();
-    SanlockConf.read(dir.resolve("none"), options);
+    DaemonOptions.Builder builder = new DaemonOptions.Builder();
+    SanlockConf.read(dir.resolve("none"), builder);
+    DaemonOptions options = builder.build();
     assertThat(options.useWatchdog()).isTrue();
-    assertThat(options.grace()).isEqualTo(40);
+    assertThat(grace(options)).isEqualTo(40);
     assertThat(String.join(" ", shown(options)))
         .isEqualTo(
             "use_watchdog=1 high_priority=0 mlock_level=1 quiet_fail=1 debug_renew=0"
@@ -44,12 +45,12 @@ class SanlockConfTest {
 
   @Test
   void aFileThatIsNamedMustBeThere() throws Exception {
-    DaemonOptions options = new DaemonOptions();
-    assertThatThrownBy(() -> SanlockConf.readNamed(dir.resolve("none"), options))
+    DaemonOptions.Builder builder = new DaemonOptions.Builder();
+    assertThatThrownBy(() -> SanlockConf.readNamed(dir.resolve("none"), builder))
         .isInstanceOf(BadOption.class);
     Path file = Files.writeString(dir.resolve("conf"), "watchdog_fire_timeout = 90\n");
-    SanlockConf.readNamed(file, options);
-    assertThat(options.watchdogFireTimeout()).isEqualTo(90);
+    SanlockConf.readNamed(file, builder);
+    assertThat(builder.build().watchdogFireTimeout()).isEqualTo(90);
   }
 
   @Test
@@ -72,15 +73,15 @@ class SanlockConfTest {
     assertThat(options.text(DaemonOption.OUR_HOST_NAME)).contains("kvm1");
     assertThat(options.text(DaemonOption.UNAME)).contains("nobody");
     assertThat(options.number(DaemonOption.RENEWAL_READ_EXTEND_SEC)).isZero();
-    assertThat(options.grace()).isEqualTo(40);
+    assertThat(grace(options)).isEqualTo(40);
     assertThat(shown(options)).contains("max_sectors_kb_ignore=1");
   }
 
   @Test
   void theGracePeriodSuitsTheWatchdog() throws Exception {
-    assertThat(read("watchdog_fire_timeout = 30").grace()).isEqualTo(15);
-    assertThat(read("watchdog_fire_timeout = 10").grace()).isZero();
-    assertThat(read("watchdog_fire_timeout = 10\nkill_grace_seconds = 20").grace()).isEqualTo(10);
+    assertThat(grace(read("watchdog_fire_timeout = 30"))).isEqualTo(15);
+    assertThat(grace(read("watchdog_fire_timeout = 10"))).isZero();
+    assertThat(grace(read("watchdog_fire_timeout = 10\nkill_grace_seconds = 20"))).isEqualTo(10);
   }
 
   @ParameterizedTest
@@ -97,5 +98,9 @@ class SanlockConfTest {
     assertThatThrownBy(() -> read("\n" + line))
         .isInstanceOf(BadOption.class)
         .hasMessageContaining("conf line 2: " + line.substring(0, line.indexOf(' ')));
+  }
+
+  private static int grace(DaemonOptions options) {
+    return options.grace(options.watchdogFireTimeout());
   }
 }

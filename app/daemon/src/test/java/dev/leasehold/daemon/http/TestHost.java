@@ -6,19 +6,20 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.cluster.HostFacts;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.WatchdogChoice;
 import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.report.Report;
-import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.config.Environment;
 import dev.leasehold.daemon.events.EventLog;
-import dev.leasehold.daemon.journal.Restart;
+import dev.leasehold.daemon.journal.Recovery;
+import dev.leasehold.daemon.journal.TestRecovery;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.status.DaemonView;
 import dev.leasehold.daemon.status.GuestSource;
 import dev.leasehold.daemon.status.StatusMaker;
-import dev.leasehold.daemon.watchdog.ResetKind;
+import dev.leasehold.daemon.watchdog.WatchdogSettings;
 import dev.leasehold.engine.Engine;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.EnginePorts;
@@ -29,7 +30,6 @@ import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.Lifetime;
-import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.engine.resource.AcquireOptions;
 import dev.leasehold.engine.resource.AcquireRequest;
 import dev.leasehold.engine.resource.AcquireResult;
@@ -85,53 +85,36 @@ final class TestHost implements AutoCloseable {
     storage = new FreezableStorage(ports.storage());
     Path run = Files.createTempDirectory(leases, "run-");
     EventLog events = new EventLog(ports.clock(), (level, line) -> {});
-    Restart restart = new Restart(run.resolve(Restart.JOURNAL), ports, events, line -> {});
-    Restart.FormerTests none =
-        answering(
-            Restart.FormerTests.class, Map.of("guard", ResetKind.NONE, "ofWdmd", Optional.empty()));
-    Watchdog.Test test = answering(Watchdog.Test.class, Map.of());
-    Watchdog watchdog =
-        restart.gate(
-            answering(
-                Watchdog.class,
-                Map.of(
-                    "protects",
-                    guarded,
-                    "armed",
-                    guarded ? 1 : 0,
-                    "open",
-                    test,
-                    "description",
-                    "")),
-            none,
-            FIRE_TIMEOUT);
-    manager =
-        Engine.start(
-            new EnginePorts(
-                ports.clock(),
-                ports.tasks(),
-                storage.port(),
-                ports.processes(),
-                watchdog,
-                new Random()),
-            config.withWatchdog(FIRE_TIMEOUT, 1),
-            restart.journal());
+    WatchdogChoice choice = guarded ? WatchdogChoice.WDMD : WatchdogChoice.NONE;
+    Recovery recovery =
+        TestRecovery.start(
+            run.resolve(Recovery.JOURNAL),
+            ports,
+            new WatchdogSettings(choice, "/none", FIRE_TIMEOUT, FIRE_TIMEOUT),
+            events,
+            (_, watchdog, journal) ->
+                Engine.start(
+                    new EnginePorts(
+                        ports.clock(),
+                        ports.tasks(),
+                        storage.port(),
+                        ports.processes(),
+                        watchdog,
+                        new Random()),
+                    config.withWatchdog(FIRE_TIMEOUT, 1),
+                    journal));
+    manager = recovery.manager();
     events.follow(manager);
-    restart.recover(manager);
-    DaemonOptions options = new DaemonOptions();
-    options.put(DaemonOption.WATCHDOG_FIRE_TIMEOUT, FIRE_TIMEOUT);
     context =
         new DaemonContext(
-            options,
+            DaemonOptions.DEFAULT,
             Environment.of(Map.of("LEASEHOLD_STATE_DIR", run.toAbsolutePath().toString())),
             null,
             Set.of(),
-            manager,
             new LinuxPorts(
                 storage.port(), ports.counts(), ports.clock(), ports.tasks(), ports.processes()),
-            watchdog,
             null,
-            restart,
+            recovery,
             null,
             events,
             this::report,

@@ -9,8 +9,6 @@ import dev.leasehold.console.ClockTime;
 import dev.leasehold.daemon.events.DaemonEvent;
 import dev.leasehold.daemon.events.EventName;
 import dev.leasehold.daemon.verdict.HostStanding;
-import dev.leasehold.daemon.watchdog.ArmedWatchdog;
-import dev.leasehold.lease.Timing;
 import dev.leasehold.testkit.Fuzzer;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -78,23 +76,6 @@ class BooksFuzzTest {
           for (LossReport read : LossBook.read(write(LossBook.FILE, input))) {
             var _ = ClockTime.withDate(read.at().plus(HostStanding.NEWS));
           }
-        });
-  }
-
-  @Test
-  void armedTimeout() throws IOException {
-    String name = "leasehold.watchdog";
-    assertThat(ArmedWatchdog.choose(directory, () -> 30, 30, false, _ -> {}).seconds())
-        .isEqualTo(30);
-    Fuzzer.record(
-        "armed timeout",
-        ROUNDS,
-        Files.readAllBytes(directory.resolve(name)),
-        input -> {
-          write(name, input);
-          var _ =
-              new Timing(10, ArmedWatchdog.choose(directory, () -> 60, 60, true, _ -> {}).seconds())
-                  .deadFrom(0, 0);
         });
   }
 }

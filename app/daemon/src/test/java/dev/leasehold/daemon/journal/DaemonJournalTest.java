@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -36,8 +37,8 @@ class DaemonJournalTest {
         new DaemonJournal(
             file,
             ports.processes().self(),
-            new InheritedWatchdog(
-                new NoWatchdog(), () -> ResetKind.NONE, ports.clock(), (_, _) -> {}),
+            () -> ResetKind.NONE,
+            _ -> Optional.empty(),
             faults::add);
     try (LeaseManager manager =
         ports.engine(EngineConfig.of(Name.of("kvm1")), new NoWatchdog(), journal)) {

@@ -29,7 +29,7 @@ class LossBookTest {
 
   private LossBook book() {
     return new LossBook(
-        directory.resolve(LossBook.FILE), ports.processes(), ports.clock(), faults::add);
+        Recovery.recordsIn(directory), ports.processes(), ports.clock(), faults::add);
   }
 
   private List<LossReport> read() {

@@ -37,8 +37,6 @@ class LibvirtReachTest {
             null,
             null,
             null,
-            null,
-            null,
             new EventLog(HostPorts.clock(), (_, _) -> {}),
             null,
             null);

@@ -89,7 +89,7 @@ class OtherWatchdogClientsTest {
   @Test
   void theDaemonItselfIsNoOtherClient() {
     String store = joinStore("/mnt/share/leases", true);
-    site.armed.add(new ArmedClient(site.joined.getFirst().watchdogTest(), 7));
+    site.armed.add(new ArmedClient(site.joined.getFirst().watchdogTest(), 7, false, 100));
 
     assertThat(obstacleAfterPoll(store)).isEmpty();
     assertThat(clients.noteOn(store)).isEmpty();
@@ -98,8 +98,8 @@ class OtherWatchdogClientsTest {
   @Test
   void aRunWithItsOwnEngineAndAnyOtherClientOfWdmdAreNamed() {
     String store = joinStore("/mnt/share/leases", true);
-    site.armed.add(new ArmedClient("leasehold_kvm1.0123456789ab", 41));
-    site.armed.add(new ArmedClient("fence", 42));
+    site.armed.add(new ArmedClient("leasehold_kvm1.0123456789ab", 41, false, 100));
+    site.armed.add(new ArmedClient("fence", 42, false, 100));
 
     assertThat(obstacleAfterPoll(store).orElseThrow())
         .contains("\"leasehold run\" (pid 41), wdmd's client fence (pid 42)");
@@ -141,7 +141,7 @@ class OtherWatchdogClientsTest {
   @Test
   void aLateAnswerOfWdmdChangesNothing() {
     String store = joinStore("/mnt/share/leases", true);
-    site.armed.add(new ArmedClient("fence", 42));
+    site.armed.add(new ArmedClient("fence", 42, false, 100));
     site.faultOfWdmd = Optional.of(new SocketTimeoutException());
     clients.poll(stores);
     assertThat(clients.areKnown()).isFalse();

@@ -26,15 +26,6 @@ class FireTimeoutRulesTest {
     assertThat(new FireTimeoutRules(ResetKind.NONE, 60, 60).whyKept(14, () -> true)).isEmpty();
   }
 
-  /** wdmd feeds the device during a restart of the daemon. */
-  @ParameterizedTest
-  @CsvSource({"DEVICE, 14, false", "DEVICE, 15, true", "WDMD, 14, true", "NONE, 14, true"})
-  void aDaemonWhoseDeviceFiresSoonDoesNotRestartItself(
-      ResetKind watchdog, int armed, boolean restarts) {
-    assertThat(new FireTimeoutRules(watchdog, armed, 60).whyNoRestart().isEmpty())
-        .isEqualTo(restarts);
-  }
-
   /** A host with sanlock waits for the timeout of its own files, which may be the default. */
   @ParameterizedTest
   @CsvSource({

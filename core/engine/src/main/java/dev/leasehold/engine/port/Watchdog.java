@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.engine.port;
 
-import java.util.Optional;
 import java.util.OptionalLong;
 
 /**
@@ -22,16 +21,6 @@ public interface Watchdog {
   /** For how many lockspaces a reset is armed now. */
   default int armed() {
     return 0;
-  }
-
-  /**
-   * Stops what this object has started. Called at a clean exit. An armed test keeps running, for
-   * the next process to resume.
-   *
-   * @return what an administrator must know; empty if nothing happens to the host
-   */
-  default Optional<String> end() {
-    return Optional.empty();
   }
 
   /**

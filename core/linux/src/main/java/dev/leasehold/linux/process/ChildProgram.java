@@ -55,11 +55,24 @@ public final class ChildProgram {
   public static ChildProgram start(
       List<String> argv, Map<String, String> environment, List<Integer> inherited)
       throws IOException {
-    List<byte[]> lines =
-        environment.entrySet().stream().map(e -> bytes(e.getKey() + "=" + e.getValue())).toList();
     Map<Integer, Integer> numbers = new TreeMap<>();
     inherited.forEach(descriptor -> numbers.put(INHERITED + numbers.size(), descriptor));
-    return spawn(argv, lines, numbers);
+    return spawn(argv, lines(environment), numbers);
+  }
+
+  /**
+   * Like {@link #start}, but the program does not inherit the standard output of this process, for
+   * whose end another process may wait. Its output goes to standard error.
+   */
+  public static ChildProgram startWithoutOutput(List<String> argv, Map<String, String> environment)
+      throws IOException {
+    return spawn(argv, lines(environment), Map.of(1, 2));
+  }
+
+  private static List<byte[]> lines(Map<String, String> environment) {
+    return environment.entrySet().stream()
+        .map(e -> bytes(e.getKey() + "=" + e.getValue()))
+        .toList();
   }
 
   /** As {@link #start}, with the environment as lines, and the descriptors by their new numbers. */

@@ -26,14 +26,17 @@ public record KernelWatchdog(String path, int fd, boolean stoppable) implements 
     if (fd < 0) {
       throw new IOException(path + " cannot be opened: " + Errno.describe(-fd));
     }
-    return new KernelWatchdog(
-        path, fd, WatchdogFacts.of(WatchdogFacts.WATCHDOGS, path).stoppable());
+    return new KernelWatchdog(path, fd, KernelWatchdogs.HOST.facts(path).stoppable());
   }
 
   @Override
-  public int fireTimeout(int seconds) throws IOException {
-    succeeded(FileSystemCalls.ioctlInt(fd, WDIOC_SETTIMEOUT, seconds), "set");
-    return succeeded(FileSystemCalls.ioctlInt(fd, WDIOC_GETTIMEOUT, 0), "asked");
+  public void setFireTimeout(int seconds) throws IOException {
+    succeeded(FileSystemCalls.ioctlInt(fd, WDIOC_SETTIMEOUT, seconds), "set to " + seconds + " s");
+    int taken = succeeded(FileSystemCalls.ioctlInt(fd, WDIOC_GETTIMEOUT, 0), "asked");
+    if (taken != seconds) {
+      throw new IOException(
+          "%s cannot be set to %d s: it has taken %d s".formatted(path, seconds, taken));
+    }
   }
 
   @Override

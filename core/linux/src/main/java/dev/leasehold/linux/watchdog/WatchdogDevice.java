@@ -10,11 +10,11 @@ import java.io.IOException;
 public interface WatchdogDevice {
 
   /**
-   * Sets the fire timeout.
+   * Sets the fire timeout, which also starts the timer anew.
    *
-   * @return the timeout that is now in effect, in seconds
+   * @throws IOException if the device refuses that timeout, or has taken another one
    */
-  int fireTimeout(int seconds) throws IOException;
+  void setFireTimeout(int seconds) throws IOException;
 
   /** Starts the timer anew. */
   void ping() throws IOException;
@@ -27,11 +27,4 @@ public interface WatchdogDevice {
 
   /** Closes the device and leaves the timer running, which restarts it one last time. */
   void abandon();
-
-  /** Opens a watchdog device. */
-  @FunctionalInterface
-  interface Opener {
-    /** Returns the open device, with its timer running. */
-    WatchdogDevice open() throws IOException;
-  }
 }

@@ -39,15 +39,18 @@ public final class Wdmd implements Watchdog {
 
   /** Matches a line in wdmd's list of its clients, if that client's test is armed. */
   private static final Pattern ARMED_CLIENT =
-      Pattern.compile("(?m)^client \\d+ name (.*) pid (\\d{1,9}) fd .* expire [1-9]\\d*\\b");
+      Pattern.compile(
+          "(?m)^client \\d+ name (.*) pid (\\d{1,9}) fd (-?\\d+) .*expire ([1-9]\\d{0,17})\\b");
 
   /**
    * A client of wdmd whose test is armed.
    *
    * @param name the name that the client has chosen for its test
    * @param pid the process that has connected, which may have passed the connection on
+   * @param isDead whether the connection is closed, so that nobody can renew or clear the test
+   * @param expiry when the test expires, in seconds of CLOCK_MONOTONIC
    */
-  public record ArmedClient(String name, int pid) {}
+  public record ArmedClient(String name, int pid, boolean isDead, long expiry) {}
 
   private final UnixSockets sockets;
   private final Path socket;
@@ -161,7 +164,13 @@ public final class Wdmd implements Watchdog {
     return ARMED_CLIENT
         .matcher(text.toString(StandardCharsets.UTF_8))
         .results()
-        .map(line -> new ArmedClient(line.group(1), Integer.parseInt(line.group(2))))
+        .map(
+            line ->
+                new ArmedClient(
+                    line.group(1),
+                    Integer.parseInt(line.group(2)),
+                    line.group(3).equals("-1"),
+                    Long.parseLong(line.group(4))))
         .toList();
   }
 

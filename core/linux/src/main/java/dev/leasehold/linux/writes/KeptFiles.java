@@ -21,17 +21,24 @@ public final class KeptFiles implements AutoCloseable {
   private final Descriptor exit;
 
   /** Creates the socket, with no files in it yet. */
-  public KeptFiles() throws IOException {
+  public static KeptFiles create() throws IOException {
     int[] ends = new int[2];
-    int result = SocketCalls.socketPair(ends);
-    if (result < 0) {
-      throw new IOException(Errno.describe(-result));
-    }
-    this.entrance = new Descriptor(ends[0], FileSystemCalls::close);
-    this.exit = new Descriptor(ends[1], FileSystemCalls::close);
+    Errno.check(SocketCalls.socketPair(ends), "a socket cannot be created");
+    return new KeptFiles(ends[0], ends[1]);
   }
 
-  /** The socket, to be inherited. */
+  /** Takes over both ends of a socket, with the files that are in it. */
+  public KeptFiles(int entrance, int exit) {
+    this.entrance = new Descriptor(entrance, FileSystemCalls::close);
+    this.exit = new Descriptor(exit, FileSystemCalls::close);
+  }
+
+  /** The end of the socket through which files are put in. */
+  public int entrance() {
+    return entrance.number();
+  }
+
+  /** The end of the socket at which the files wait. */
   public int descriptor() {
     return exit.number();
   }

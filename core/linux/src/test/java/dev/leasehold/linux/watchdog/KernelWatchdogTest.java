@@ -30,7 +30,7 @@ class KernelWatchdogTest {
 
     public static void main(String[] args) throws IOException {
       WatchdogDevice device = KernelWatchdog.open(args[0]);
-      System.out.println("in force " + device.fireTimeout(60));
+      device.setFireTimeout(60);
       device.ping();
       device.disarm();
       device = KernelWatchdog.open(args[0]);
@@ -105,7 +105,7 @@ class KernelWatchdogTest {
             opened,
             "ioctl WDIOC_KEEPALIVE",
             "close");
-    assertThat(Files.readString(dir.resolve("out"))).isEqualTo("in force 60\n");
+    assertThat(Files.readString(dir.resolve("out"))).isEmpty();
     assertThat(Files.readString(device)).isEqualTo("V");
   }
 
@@ -115,6 +115,6 @@ class KernelWatchdogTest {
     Path device = device();
     calls(device, "error=ENOTTY");
     assertThat(Files.readString(dir.resolve("out")))
-        .contains("IOException: " + device + " cannot be set: ");
+        .contains("IOException: " + device + " cannot be set to 60 s: ");
   }
 }

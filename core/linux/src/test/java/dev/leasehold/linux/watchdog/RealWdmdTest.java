@@ -9,11 +9,13 @@ import dev.leasehold.linux.Scripts;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Predicate;
@@ -95,7 +97,8 @@ class RealWdmdTest {
       await("the device to be opened again", lines -> lines.lastIndexOf("open") > 0);
       assertThat(Wdmd.armedClients(sockets, socket))
           .containsExactly(
-              new Wdmd.ArmedClient("sanlock_LS:1", (int) ProcessHandle.current().pid()));
+              new Wdmd.ArmedClient(
+                  "sanlock_LS:1", (int) ProcessHandle.current().pid(), false, now + 80));
       assertThat(Wdmd.fireTimeout(sockets, socket)).hasValue(60);
       test.clear();
       assertThat(Wdmd.armedClients(sockets, socket)).isEmpty();
@@ -104,6 +107,13 @@ class RealWdmdTest {
       await("the end of the test", lines -> wdmdSaid(said));
       // A client that is not armed is forgotten when it goes: nothing will fail for it.
       await("the end of the client", lines -> wdmdSaid("client_pid_dead ci 2"));
+      try (Watchdog.Test abandoned = new Wdmd(sockets, socket, 60).open("sanlock_LS:2")) {
+        abandoned.live(now, now + 80);
+      }
+      Waiting.until(
+          "a dead client",
+          Duration.ofMinutes(1),
+          () -> Wdmd.armedClients(sockets, socket).stream().anyMatch(Wdmd.ArmedClient::isDead));
     } finally {
       wdmd.destroyForcibly().waitFor();
     }

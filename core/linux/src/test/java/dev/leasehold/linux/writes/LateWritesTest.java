@@ -70,7 +70,7 @@ class LateWritesTest {
     assertThat(SocketCalls.socketPair(ends)).isNotNegative();
     byte[] probe = new byte[1];
     int brokenPipe = 32; // EPIPE
-    try (KeptFiles files = new KeptFiles()) {
+    try (KeptFiles files = KeptFiles.create()) {
       // More than one message carries, and one descriptor that is not open.
       files.keepAll(IntStream.range(0, 300).map(i -> i == 299 ? 1 << 20 : ends[0]).toArray());
       FileSystemCalls.close(ends[0]);

@@ -12,6 +12,7 @@ import dev.leasehold.sanlock.client.RegisteredProcess;
 import dev.leasehold.sanlock.client.SanlockClient;
 import dev.leasehold.sanlock.wire.WireDisk;
 import dev.leasehold.sanlock.wire.WireResource;
+import dev.leasehold.testkit.OurJvm;
 import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -198,17 +199,19 @@ class SanlockDaemonTest {
   }
 
   @Test
-  void nobodyStartsAKilledDaemonAgainAndItsHolderKeepsTheLease() throws Exception {
+  void theGuardStopsTheHolderOfAKilledDaemonThatNobodyStartsAgain() throws Exception {
     try (TestDaemon killed = TestDaemon.start(dir)) {
-      join(killed, "10"); // the substitute has 40 s to start, also on a busy machine
+      join(killed, "3");
       Process holder = holder(killed);
+      // The guard that replaces a killed one must be told of the holder, too.
+      OurJvm.guardOf(killed.process().pid()).orElseThrow().destroyForcibly();
+      killed.await("a new guard", () -> killed.log().contains("a new one has replaced it"));
+      ProcessHandle guard = OurJvm.guardOf(killed.process().pid()).orElseThrow();
       killed.signal("KILL");
       killed.code();
-      killed.await("a substitute", () -> killed.log().contains("replaced it"));
-      assertThat(killed.log()).contains("event=lockspace_resumed").doesNotContain("lease_lost");
-      assertThat(status(killed)).contains(" p " + holder.pid());
-      holder.destroyForcibly().waitFor();
-      killed.await("its end", () -> killed.log().contains("and nobody has leases"));
+      assertThat(holder.waitFor(TestDaemon.PATIENCE)).isTrue();
+      assertThat(holder.exitValue()).isEqualTo(128 + 15);
+      Waiting.until("the guard's end", TestDaemon.PATIENCE, () -> !guard.isAlive());
     }
   }
 

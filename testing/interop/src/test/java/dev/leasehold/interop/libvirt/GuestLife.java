@@ -359,7 +359,7 @@ final class GuestLife {
             home,
             "sh",
             "-c",
-            // The guard first: it would start another daemon.
+            // The guard dies too, as in a power cut.
             "pkill -KILL -f leasehold-daemon-[g]uard; kill -KILL $(cat /run/lab-%s.pid) && kill -KILL $(cat /run/libvirt/qemu/%s.pid)"
                 .formatted(homeKind.service(), name("dead")))
         .succeeded();

@@ -70,9 +70,9 @@ final class OurDaemon implements AutoCloseable, DaemonSide {
 
   @Override
   public Map<String, String> options() {
-    DaemonOptions options = new DaemonOptions();
+    DaemonOptions.Builder options = new DaemonOptions.Builder();
     options.put(DaemonOption.WATCHDOG_OFF, "a test");
-    return options.shown(0, 0);
+    return options.build().shown(0, 0);
   }
 
   @Override

@@ -14,11 +14,11 @@ import java.util.SortedMap;
  * @param files the content of the directory; other hosts may have the same map
  * @param access how a call reaches the directory
  */
-record MemoryRecords(String directory, SortedMap<String, byte[]> files, Access access)
+public record MemoryRecords(String directory, SortedMap<String, byte[]> files, Access access)
     implements Records {
   /** Carries out one call, which may be slow, fail, or fail and take effect all the same. */
   @FunctionalInterface
-  interface Access {
+  public interface Access {
     void call(Runnable effect) throws IOException;
   }
 

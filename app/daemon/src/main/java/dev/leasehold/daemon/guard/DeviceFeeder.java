@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.guard;
+
+import dev.leasehold.lease.Clock;
+import dev.leasehold.linux.watchdog.WatchdogDevice;
+import dev.leasehold.linux.watchdog.WatchdogDevices;
+import dev.leasehold.linux.watchdog.WatchdogFacts;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+
+/**
+ * Feeds the watchdog device by the daemon's last {@link Orders}, whether or not that daemon still
+ * runs. <b>The timer is never started anew at or after a deadline</b>, so the host is reset within
+ * the fire timeout of that deadline (docs/spec/algorithms.md 1.3). An open, a new timeout and a
+ * close all start the timer anew, as a ping does. Thread-safe.
+ */
+public final class DeviceFeeder {
+  /** The time between two calls of {@link #feed}. */
+  public static final Duration INTERVAL = Duration.ofSeconds(1);
+
+  private final WatchdogDevices devices;
+  private final Clock clock;
+  private final Consumer<String> log;
+
+  /**
+   * The messages of the timeouts that devices have refused, so that no device is started again and
+   * again in vain.
+   */
+  private final Map<Attempt, String> refusals = new HashMap<>();
+
+  /**
+   * The devices that have refused their timeout and cannot be stopped, by path. They are pinged for
+   * ever.
+   */
+  private final Map<String, WatchdogDevice> unstoppable = new TreeMap<>();
+
+  private Orders orders = Orders.NONE;
+  private DeviceState state = DeviceState.NONE;
+
+  /** The device of {@link #state}; empty also while that device is left to fire. */
+  private Optional<WatchdogDevice> open = Optional.empty();
+
+  private record Attempt(String path, int fireTimeout) {}
+
+  /**
+   * Creates a feeder without orders.
+   *
+   * @param log takes urgent messages, and must not block
+   */
+  public DeviceFeeder(WatchdogDevices devices, Clock clock, Consumer<String> log) {
+    this.devices = devices;
+    this.clock = clock;
+    this.log = log;
+  }
+
+  /** Returns the last orders. */
+  public synchronized Orders orders() {
+    return orders;
+  }
+
+  /** Returns the result of the last {@link #feed}. */
+  public synchronized DeviceState state() {
+    return state;
+  }
+
+  /** Takes new orders, and carries them out at once. */
+  public synchronized DeviceState obey(Orders next) {
+    orders = next;
+    feed();
+    return state;
+  }
+
+  /** Pings the device unless a deadline is near, and opens or stops a device as the orders say. */
+  public synchronized void feed() {
+    unstoppable.values().forEach(this::ping);
+    if (orders.isExpiring(clock.monotonicSeconds())) {
+      starve();
+      return;
+    }
+    if (open.isEmpty() && state.path().isPresent()) {
+      log.accept("no lease is about to expire any more, so the watchdog is fed again");
+      openOneOf(List.of(state.path().get()));
+    }
+    if (state.path().filter(orders.devices()::contains).isEmpty()) {
+      stop();
+    }
+    if (open.isEmpty()) {
+      openOneOf(orders.devices());
+    }
+    open.ifPresent(this::adjustTimeout);
+    // The clock is read again, because this process may have been paused.
+    if (!orders.isExpired(clock.monotonicSeconds())) {
+      open.ifPresent(this::ping);
+    }
+  }
+
+  /**
+   * Lets the device fire. It is closed before the deadline, because the close of a guard that is
+   * killed later would delay the reset.
+   */
+  private void starve() {
+    if (state.path().isEmpty() && orders.devices().stream().allMatch(this::isStopped)) {
+      openOneOf(orders.devices()); // No reset is due yet that this could delay.
+    } else if (orders.isExpired(clock.monotonicSeconds())) {
+      return;
+    }
+    if (open.isPresent()) {
+      open.get().abandon();
+      open = Optional.empty();
+      log.accept(
+          "leases are about to expire, so the watchdog is not fed any more: it resets this host in %d s, unless the daemon renews them or finds that their holders have ended"
+              .formatted(state.fireTimeout()));
+    }
+  }
+
+  private boolean isStopped(String path) {
+    return devices.facts(path).timer() == WatchdogFacts.Timer.STOPPED;
+  }
+
+  private void openOneOf(List<String> paths) {
+    List<String> faults = new ArrayList<>();
+    for (String path : paths) {
+      try {
+        open = Optional.of(start(path));
+        state = new DeviceState(Optional.of(path), orders.fireTimeout(), faults);
+        return;
+      } catch (IOException e) {
+        faults.add(String.valueOf(e.getMessage()));
+      }
+    }
+    state = new DeviceState(Optional.empty(), 0, faults);
+  }
+
+  /** Opens a device, and gives it the timeout of the orders. */
+  private WatchdogDevice start(String path) throws IOException {
+    Attempt attempt = new Attempt(path, orders.fireTimeout());
+    Optional<String> fault =
+        Optional.ofNullable(refusals.get(attempt))
+            .or(() -> devices.facts(path).flaw().map(flaw -> path + " " + flaw));
+    if (fault.isPresent()) {
+      throw new IOException(fault.get());
+    }
+    WatchdogDevice kept = unstoppable.remove(path);
+    WatchdogDevice device = kept != null ? kept : devices.open(path);
+    if (accepts(device, attempt)) {
+      return device;
+    }
+    if (device.stoppable()) {
+      device.disarm();
+    } else {
+      unstoppable.put(path, device);
+    }
+    throw new IOException(refusals.get(attempt));
+  }
+
+  private boolean accepts(WatchdogDevice device, Attempt attempt) {
+    try {
+      device.setFireTimeout(attempt.fireTimeout());
+      return true;
+    } catch (IOException e) {
+      refusals.put(attempt, String.valueOf(e.getMessage()));
+      return false;
+    }
+  }
+
+  /**
+   * Gives the open device a new timeout of the orders. A device that refuses it gets its former
+   * timeout back.
+   */
+  private void adjustTimeout(WatchdogDevice device) {
+    Attempt wanted = new Attempt(state.path().orElseThrow(), orders.fireTimeout());
+    if (wanted.fireTimeout() == state.fireTimeout() || refusals.containsKey(wanted)) {
+      return;
+    }
+    if (accepts(device, wanted)) {
+      state = new DeviceState(state.path(), wanted.fireTimeout(), state.faults());
+    } else if (!accepts(device, new Attempt(wanted.path(), state.fireTimeout()))) {
+      state = new DeviceState(state.path(), 0, List.of(wanted.path() + " has lost its timeout"));
+    }
+  }
+
+  private void ping(WatchdogDevice device) {
+    try {
+      device.ping();
+    } catch (IOException e) {
+      log.accept("the watchdog may reset this host, because " + e.getMessage());
+    }
+  }
+
+  /** Stops the open device. A device that cannot be stopped stays in use. */
+  private void stop() {
+    if (open.filter(WatchdogDevice::stoppable).isPresent()) {
+      open.get().disarm();
+      open = Optional.empty();
+      state = DeviceState.NONE;
+    }
+  }
+
+  /**
+   * Stops the device if it guards no lockspace. Call this while no daemon is connected.
+   *
+   * @return whether no device needs this process any more
+   */
+  public synchronized boolean retire() {
+    if (orders.deadlines().isEmpty()) {
+      orders = new Orders(List.of(), orders.fireTimeout(), Map.of());
+      feed();
+    }
+    return state.path().isEmpty() && unstoppable.isEmpty();
+  }
+}

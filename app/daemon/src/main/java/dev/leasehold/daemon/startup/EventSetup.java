@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.startup;
+
+import dev.leasehold.daemon.config.DaemonOption;
+import dev.leasehold.daemon.config.Environment;
+import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.events.Notifier;
+import dev.leasehold.daemon.journal.EventBook;
+import dev.leasehold.daemon.log.DaemonLog;
+import dev.leasehold.daemon.log.SlowQueue;
+import dev.leasehold.daemon.log.WhyNot;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.linux.HostName;
+import dev.leasehold.linux.Threads;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/**
+ * Connects a daemon's events to their file and to {@code notify_command}. A disk that hangs must
+ * not delay the start, because nobody renews the leases until this daemon does.
+ */
+public record EventSetup(Settings settings, DaemonLog log) {
+  private static final Duration DISK_TIMEOUT = Duration.ofSeconds(2);
+
+  /** The most events that may wait for the disk, or for {@code notify_command}. */
+  private static final int MAX_EVENTS = 1000;
+
+  /** Returns the daemon's event log, which continues that of the previous daemon. */
+  public EventLog open(Clock clock) {
+    EventLog events = new EventLog(clock, log::say);
+    CompletableFuture<EventBook> book = Threads.supply("leasehold-own-disk", this::openBook);
+    try {
+      events.resume(book.get(DISK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS).events());
+    } catch (TimeoutException e) {
+      log.warn(
+          "the disk of "
+              + settings.environment().events()
+              + " hangs: events are kept when it answers");
+    } catch (ExecutionException | InterruptedException e) {
+      log.warn("events are not kept: " + e.getMessage());
+    }
+    events.handTo(
+        new SlowQueue<>(
+            "leasehold-events",
+            MAX_EVENTS,
+            _ -> true,
+            (event, leftOut) -> book.join().keep(event, leftOut)));
+    Optional<String> command = settings.options().text(DaemonOption.NOTIFY_COMMAND);
+    if (command.isPresent()) {
+      String host =
+          settings.options().text(DaemonOption.OUR_HOST_NAME).orElseGet(HostName::current);
+      Notifier notifier = new Notifier(command.get(), host, clock, log::warn);
+      events.handTo(
+          new SlowQueue<>("leasehold-notify", MAX_EVENTS, event -> event.name().wakes(), notifier));
+    }
+    return events;
+  }
+
+  private EventBook openBook() {
+    Environment environment = settings.environment();
+    Path directory = environment.events().getParent();
+    if (directory != null && !directory.equals(environment.runDirectory())) {
+      try {
+        Files.createDirectories(directory.resolveSibling("."));
+        RunDirectory.provide(directory).ifPresent(log::warn);
+      } catch (IOException e) {
+        log.warn("events are not kept: " + WhyNot.words(e));
+      }
+    }
+    return new EventBook(environment.events(), log::warn);
+  }
+}

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.watchdog;
+
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordKind;
+import java.io.IOException;
+import java.util.Optional;
+
+/**
+ * What a daemon leaves in the run directory about the watchdog, for the case that the next daemon
+ * finds no guard.
+ *
+ * @param fireTimeout the timeout in seconds that the next daemon obeys if it resumes a lockspace
+ * @param filesFireTimeout the timeout in seconds that the host's own files had when it joined
+ * @param device the watchdog device. Version 0.3.0 noted the configured device even if it did not
+ *     use it
+ * @param isRunning whether the timer of that device runs
+ */
+record WatchdogNote(
+    int fireTimeout, int filesFireTimeout, Optional<String> device, boolean isRunning) {
+  private static final String FILE = "leasehold.watchdog";
+  private static final RecordKind KIND = new RecordKind("armed-timeout", 1);
+
+  /** Reads the note; empty if it is missing or damaged. */
+  static Optional<WatchdogNote> read(WatchdogPorts ports) {
+    try {
+      Optional<Fields> found = ports.runDirectory().read(FILE, KIND);
+      if (found.isEmpty()) {
+        return Optional.empty();
+      }
+      Fields fields = found.get();
+      int seconds = fields.get("seconds", WatchdogNote::timeout);
+      return Optional.of(
+          new WatchdogNote(
+              seconds,
+              fields.find("of_files", WatchdogNote::timeout).orElse(seconds),
+              fields.find("device"),
+              fields.find("running", Boolean::parseBoolean).orElse(false)));
+    } catch (IOException e) {
+      warn(ports, e);
+      return Optional.empty();
+    }
+  }
+
+  private static int timeout(String text) {
+    int seconds = Integer.parseInt(text);
+    if (seconds <= 0) {
+      throw new IllegalArgumentException(text);
+    }
+    return seconds;
+  }
+
+  /** Replaces the note. If that fails, the outdated note is removed. */
+  void write(WatchdogPorts ports) {
+    Fields fields =
+        new Fields()
+            .put("seconds", fireTimeout)
+            .put("of_files", filesFireTimeout)
+            .put("running", isRunning);
+    device.ifPresent(path -> fields.put("device", path));
+    try {
+      ports.runDirectory().replace(FILE, KIND.encode(fields));
+    } catch (IOException e) {
+      warn(ports, e);
+      try {
+        ports.runDirectory().remove(FILE);
+      } catch (IOException again) {
+        // The warning covers this, too.
+      }
+    }
+  }
+
+  private static void warn(WatchdogPorts ports, IOException cause) {
+    ports
+        .warning()
+        .accept(
+            "%s cannot be used: %s; do not change the settings of the watchdog while this host has guests"
+                .formatted(ports.runDirectory().describe(FILE), cause.getMessage()));
+  }
+}

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.watchdog;
+
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.daemon.guard.GuardLink;
+import dev.leasehold.engine.port.Tasks;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.linux.watchdog.WatchdogDevices;
+import java.util.function.Consumer;
+
+/**
+ * The ports through which {@link HostWatchdog} reaches its host.
+ *
+ * @param devices is only asked for facts, because the guard alone opens a device
+ * @param runDirectory the records in the daemon's run directory
+ * @param warning takes lines for the log
+ */
+public record WatchdogPorts(
+    GuardLink guard,
+    WdmdLink wdmd,
+    WatchdogDevices devices,
+    Records runDirectory,
+    Clock clock,
+    Tasks tasks,
+    Consumer<String> warning) {}

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.linux.watchdog;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * The watchdog devices of the kernel (Documentation/ABI/testing/sysfs-class-watchdog).
+ *
+ * @param root the parent of {@code /dev} and {@code /sys}
+ */
+public record KernelWatchdogs(Path root) implements WatchdogDevices {
+  /** The devices of this host. */
+  public static final KernelWatchdogs HOST = new KernelWatchdogs(Path.of("/"));
+
+  /** The first device, whose other name is {@code /dev/watchdog0}. */
+  public static final String FIRST = "/dev/watchdog";
+
+  private static final int FILE_TYPE = 0170000;
+  private static final int CHARACTER_DEVICE = 0020000;
+  private static final int MAX_DEVICES = 32;
+  private static final int WDIOF_MAGICCLOSE = 0x100;
+  private static final int WDIOF_ALARMONLY = 0x400;
+
+  /**
+   * Linux shows the options of a device only since version 6.4, so Intel AMT is also known by its
+   * name.
+   */
+  private static final String INTEL_AMT = "iamt_wdt";
+
+  /**
+   * A device that runs comes first, because a killed process may have left it running. Softdog
+   * comes after the hardware.
+   */
+  @Override
+  public List<String> candidates(String configured) {
+    Stream<String> others =
+        configured.equals(FIRST)
+            ? IntStream.range(1, MAX_DEVICES).mapToObj(number -> FIRST + number)
+            : Stream.empty();
+    return Stream.concat(Stream.of(configured), others)
+        .filter(path -> Files.exists(file(path)))
+        .sorted(
+            Comparator.comparing(
+                    (String path) -> facts(path).timer() != WatchdogFacts.Timer.RUNNING)
+                .thenComparing(path -> facts(path).isSoftware()))
+        .toList();
+  }
+
+  @Override
+  public WatchdogFacts facts(String path) {
+    String name = path.equals(FIRST) ? "watchdog0" : path.substring(path.lastIndexOf('/') + 1);
+    Path directory = file("/sys/class/watchdog/" + name);
+    String identity = text(directory, "identity");
+    boolean isStoppable = !text(directory, "nowayout").equals("1");
+    WatchdogFacts.Timer timer =
+        switch (text(directory, "state")) {
+          case "active" -> WatchdogFacts.Timer.RUNNING;
+          case "inactive" -> WatchdogFacts.Timer.STOPPED;
+          default -> WatchdogFacts.Timer.UNKNOWN;
+        };
+    int options = number(directory, "options").orElse(WDIOF_MAGICCLOSE);
+    return new WatchdogFacts(
+        identity,
+        timer,
+        isStoppable,
+        number(directory, "timeout"),
+        flaw(identity, options, isStoppable));
+  }
+
+  private static Optional<String> flaw(String identity, int options, boolean isStoppable) {
+    if (identity.equals(INTEL_AMT) || (options & WDIOF_ALARMONLY) != 0) {
+      return Optional.of("only raises an alarm, and does not reset the host");
+    }
+    if (isStoppable && (options & WDIOF_MAGICCLOSE) == 0) {
+      return Optional.of("stops when the process that feeds it is killed");
+    }
+    return Optional.empty();
+  }
+
+  @Override
+  public WatchdogDevice open(String path) throws IOException {
+    return KernelWatchdog.open(file(path).toString());
+  }
+
+  /** Whether a path leads to a character device. */
+  public boolean isDevice(String path) {
+    try {
+      return ((int) Files.getAttribute(file(path), "unix:mode") & FILE_TYPE) == CHARACTER_DEVICE;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private Path file(String path) {
+    return Path.of(root.toString(), path);
+  }
+
+  private static OptionalInt number(Path directory, String name) {
+    try {
+      return OptionalInt.of(Integer.decode(text(directory, name)));
+    } catch (NumberFormatException e) {
+      return OptionalInt.empty();
+    }
+  }
+
+  private static String text(Path directory, String name) {
+    try {
+      return Files.readString(directory.resolve(name)).strip();
+    } catch (IOException e) {
+      return "";
+    }
+  }
+}

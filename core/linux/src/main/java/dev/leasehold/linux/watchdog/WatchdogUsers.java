@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.linux.watchdog;
+
+import java.io.IOException;
+import java.nio.file.DirectoryIteratorException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * The processes that have watchdog devices open. The kernel lets only one process open a device,
+ * and only root can find that process.
+ *
+ * @param others the name and the pid of each other program, by the path of its device
+ * @param ofGuard the devices that the daemon's guard has open
+ * @param guardRuns whether the daemon's guard runs
+ */
+public record WatchdogUsers(Map<String, String> others, Set<String> ofGuard, boolean guardRuns) {
+  /** The argument by which the process of the daemon's guard is recognised. */
+  public static final String GUARD = "leasehold-daemon-guard";
+
+  /**
+   * Inspects root's processes.
+   *
+   * @param root the parent of {@code /proc}
+   */
+  public static WatchdogUsers of(Path root) {
+    Map<String, String> others = new HashMap<>();
+    Set<String> ofGuard = new HashSet<>();
+    boolean guardRuns = false;
+    Path proc = root.resolve("proc");
+    for (Path process : entries(proc, "[0-9]*")) {
+      try {
+        // /proc belongs to root. Other users can give any file a device's name in a mount
+        // namespace.
+        List<String> files =
+            Files.getOwner(process).equals(Files.getOwner(proc)) ? openFiles(process) : List.of();
+        if (files.isEmpty()) {
+          continue;
+        }
+        List<String> devices =
+            files.stream()
+                .filter(it -> it.startsWith("/dev/"))
+                .map(WatchdogUsers::usualName)
+                .toList();
+        String program = Files.readString(process.resolve("comm")).strip();
+        if (program.equals("java")
+            && Files.readString(process.resolve("cmdline")).contains('\0' + GUARD + '\0')) {
+          guardRuns = true;
+          ofGuard.addAll(devices);
+        } else {
+          devices.forEach(
+              it -> others.put(it, "%s (pid %s)".formatted(program, process.getFileName())));
+        }
+      } catch (IOException e) {
+        // The process has exited.
+      }
+    }
+    return new WatchdogUsers(Map.copyOf(others), Set.copyOf(ofGuard), guardRuns);
+  }
+
+  /**
+   * Says why Leasehold cannot use a device, as far as that shows without opening it. A guard that
+   * runs has tried each device by itself.
+   */
+  public Optional<String> whyUnusable(String path, WatchdogFacts facts) {
+    String other = others.get(usualName(path));
+    if (other != null) {
+      return Optional.of("%s has the watchdog device %s open".formatted(other, path));
+    }
+    if (facts.flaw().isPresent()) {
+      return Optional.of(path + " " + facts.flaw().get());
+    }
+    return Optional.of("the daemon does not use " + path + ", and \"leasehold events\" says why")
+        .filter(_ -> guardRuns && !ofGuard.contains(usualName(path)));
+  }
+
+  private static String usualName(String path) {
+    return path.equals(KernelWatchdogs.FIRST + "0") ? KernelWatchdogs.FIRST : path;
+  }
+
+  private static List<String> openFiles(Path process) {
+    List<String> files = new ArrayList<>();
+    for (Path descriptor : entries(process.resolve("fd"), "*")) {
+      try {
+        files.add(Files.readSymbolicLink(descriptor).toString());
+      } catch (IOException e) {
+        // The process has closed that descriptor.
+      }
+    }
+    return files;
+  }
+
+  private static List<Path> entries(Path directory, String glob) {
+    List<Path> found = new ArrayList<>();
+    try (DirectoryStream<Path> entries = Files.newDirectoryStream(directory, glob)) {
+      entries.forEach(found::add);
+    } catch (IOException | DirectoryIteratorException e) {
+      // The process has exited, or this user may not inspect it.
+    }
+    return found;
+  }
+}
