@@ -99,7 +99,7 @@ play() { # SCENE[@SHARE] DIRECTORY: writes the scene's row of the table to DIREC
   local stage=protected result=holds origin from
   share=nfs4
   [[ $1 != *@* ]] || share=${1#*@}
-  ! is_plain || stage=plain
+  if is_plain || [ "${1%@*}" = upgrade ]; then stage=plain; fi
   [[ " ${without_site[*]} " != *" ${1%@*} "* ]] || stage=booted
   origin=$(snapshot $stage) || { printf '%-26s%s\n' "$1" 'FAILS  its snapshot could not be made' >"$2.row"; return; }
   from=$SECONDS

@@ -5,7 +5,7 @@
 
 release=(
   {setup,drain,reboot,power-cut,storage-cable,switch-off}{,@squash} {storage-cable,switch-off}@nfs3 late-write{,@nfs3}
-  nas-last local-guest rollback new-nas patch-day short-cable nas-cable nas-reboot reinstall image-owner removed-files confined uefi fast-failover two-stores lvmlockd compare-and-write
+  nas-last local-guest rollback new-nas patch-day short-cable nas-cable nas-reboot reinstall restarts frozen-daemon image-owner removed-files confined uefi fast-failover two-stores lvmlockd compare-and-write
 )
 comparable=(storage-cable short-cable switch-off late-write nas-cable nas-reboot) # These can be played with plain libvirt, too.
 without_site=(lvmlockd compare-and-write) # These begin with machines that have only booted.
@@ -256,6 +256,81 @@ scene_reinstall() { # kvm2 dies with its share mounted. On kvm1 the package is r
   sleep 70 # A watchdog that nobody feeds has fired by then.
   undisturbed kvm1 web1 vault
   [ -z "$delegated" ] || fail "the hosts had $(wc -l <<<"$delegated") delegations in the lease directory"
+}
+
+# Ends the daemon of a host in seven ways, one after the other, and waits each time until the next daemon has renewed.
+harass() { # HOST TIMES
+  local i ways=(
+    'systemctl kill -s KILL --kill-whom=main leasehold'
+    'systemctl restart leasehold'
+    'systemctl kill -s KILL leasehold' # with its guard
+    'pkill -KILL -f "leasehold-daemon-[g]uard" && sleep 15 && systemctl restart leasehold'
+    'apt-get install -y --reinstall /root/packages/leasehold_*.deb'
+    'systemctl kill -s KILL --kill-whom=main leasehold && sleep 4 && systemctl kill -s KILL --kill-whom=main leasehold'
+    'pkill -STOP -f "leasehold-daemon-[g]uard" && systemctl restart leasehold'
+  )
+  for ((i = 0; i < $2; i++)); do
+    local before
+    before=$(on "$1" grep -c lockspace_resumed /var/lib/leasehold/daemon/events) || true
+    say "$1: ${ways[i % 7]}"
+    on "$1" "${ways[i % 7]}"
+    poll=4 within 120 "the next daemon of $1" on "$1" "[ \$(grep -c lockspace_resumed /var/lib/leasehold/daemon/events) -gt $before ] && systemctl -q is-active leasehold"
+  done
+}
+
+watchdog_runs() { prints "$1" 'leasehold status; cat /sys/class/watchdog/watchdog0/{identity,state}' 'armed and protects.* active $'; } # HOST
+
+scene_restarts() { # The daemon of each host is killed, restarted or reinstalled 20 times. Then kvm1 dies, and that of kvm2 suffers 7 more times.
+  harass kvm1 20 &
+  harass kvm2 20
+  wait $!
+  watchdog_runs kvm1
+  undisturbed kvm1 kvm2 "${guests[@]}"
+  cut_power kvm1
+  harass kvm2 7
+  all_write
+  watchdog_runs kvm2
+  undisturbed kvm2 db2
+}
+
+# Stops a daemon with SIGSTOP. The host then writes its clock to the console, so that the last line there tells when it was reset.
+freeze_daemon() { # HOST ITS-GUEST
+  local renewed last booted
+  booted=$(count "$2" boots)
+  # shellcheck disable=SC2016 # for the shell of the host
+  renewed=$(on "$1" 'systemctl kill -s STOP --kill-whom=main leasehold && awk "/^lockspace / { last = \$9 } END { print last }" /run/sanlock/leasehold.holders')
+  on "$1" systemd-run chrt 1 sh -c "'while sleep 0.3; do sed s/^/uptime=/ /proc/uptime >/dev/ttyS0; done'"
+  within 200 "the reset of $1" has_booted "$1"
+  last=$(grep -ao 'uptime=[0-9]*[.]' "$1.console" | tail -n 1 | tr -dc 0-9)
+  note "$1 was reset $((last - renewed)) s after its last renewal"
+  [ $((last - renewed)) -lt 140 ] || fail 'its leases were free by then'
+  within 600 "a restart of $2" exceeds "$2" boots "$booted"
+  await_protection
+}
+
+scene_frozen_daemon() { # The daemon of kvm2 freezes, and later that of kvm1. Softdog and the hardware must reset them before their leases are free.
+  freeze_daemon kvm2 db2
+  undisturbed kvm1 web1 vault
+  freeze_daemon kvm1 web1
+}
+
+scene_upgrade() { # Both hosts are set up with the packages in the folder OLD_PACKAGES, and are upgraded under their guests. Then kvm2 dies.
+  PACKAGES=${OLD_PACKAGES:?names no folder} install_packages
+  on kvm1 leasehold setup --yes /mnt/share/leases
+  on kvm1 leasehold key export | on kvm2 'umask 077; cat >key'
+  on kvm2 leasehold setup --yes --key-file key /mnt/share/leases
+  await_protection
+  on_both 'rm -r packages'
+  copy_packages kvm1
+  copy_packages kvm2
+  on_both 'dpkg -i /root/packages/*.deb'
+  sleep 100 # The former guard, or a device that nobody feeds, would have struck by then.
+  watchdog_runs kvm1
+  watchdog_runs kvm2
+  on_both 'test -S /run/sanlock/guard.sock && pgrep -cf "leasehold-daemon-[g]uard" | grep -x 1'
+  undisturbed kvm1 kvm2 "${guests[@]}"
+  cut_power kvm2
+  await_restart db2
 }
 
 scene_image_owner() { # An image is given to root, as by a libvirt that cleans up late. Then the NAS locks that of a stopped guest.

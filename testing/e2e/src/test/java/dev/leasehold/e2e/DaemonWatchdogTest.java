@@ -21,13 +21,6 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 /** Our daemon with a watchdog whose device only writes down what is done to it. */
 @Execution(ExecutionMode.CONCURRENT)
 class DaemonWatchdogTest {
-  private static final String SCRIPT =
-      """
-      mount -t tmpfs none /run || exit 1
-      mount -t tmpfs none /dev/shm || exit 1
-      mkdir /run/wdmd && cp -a /dev/null /run/watchdog || exit 1
-      exec env LD_PRELOAD="$1" WD_LOG="$2" wdmd -D -w /run/watchdog
-      """;
 
   private static final Path STAND_IN =
       Path.of("../../core/linux/src/test/resources/dev/leasehold/linux/watchdog/standin.c");
@@ -38,7 +31,12 @@ class DaemonWatchdogTest {
         List.of("gcc", "-shared", "-fPIC", "-o", library.toString(), STAND_IN.toString(), "-ldl");
     assertThat(new ProcessBuilder(compile).inheritIO().start().waitFor()).isZero();
     return new ProcessBuilder(
-            "unshare", "-m", "sh", "-c", SCRIPT, "sh", library.toString(), log.toString())
+            "unshare",
+            "-m",
+            "sh",
+            STAND_IN.resolveSibling("private-wdmd.sh").toString(),
+            library.toString(),
+            log.toString())
         .redirectErrorStream(true)
         .redirectOutput(dir.resolve("wdmd-said").toFile())
         .start();

@@ -111,6 +111,7 @@ final class Walls {
               "dev.leasehold.lease..",
               "dev.leasehold.engine..",
               "dev.leasehold.cluster",
+              "dev.leasehold.daemon.watchdog",
               "dev.leasehold.guests.control",
               "dev.leasehold.guests.placement")
           .should()
@@ -126,6 +127,7 @@ final class Walls {
               "dev.leasehold.lease..",
               "dev.leasehold.engine..",
               "dev.leasehold.cluster",
+              "dev.leasehold.daemon.watchdog",
               "dev.leasehold.guests.control",
               "dev.leasehold.guests.placement")
           .should()
@@ -146,6 +148,19 @@ final class Walls {
   /** So do the parts of HA: the records know no controller, and the controllers no real host. */
   static final ArchRule GUESTS_HAVE_NO_CYCLES =
       slices().matching("dev.leasehold.guests.(*)..").should().beFreeOfCycles();
+
+  /** So do the parts of the daemon. */
+  static final ArchRule DAEMON_HAS_NO_CYCLES =
+      slices().matching("dev.leasehold.daemon.(*)..").should().beFreeOfCycles();
+
+  /** The daemon's top package only puts the parts together. */
+  static final ArchRule PARTS_DO_NOT_KNOW_THE_DAEMON =
+      noClasses()
+          .that()
+          .resideInAPackage("dev.leasehold.daemon.*..")
+          .should()
+          .dependOnClassesThat()
+          .resideInAPackage("dev.leasehold.daemon");
 
   /** Whoever else asked "directory or device?" would have to be changed for a third kind. */
   static final ArchRule ONLY_STORES_KNOW_THEIR_KIND =

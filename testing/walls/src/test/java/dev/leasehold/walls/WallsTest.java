@@ -57,6 +57,12 @@ class WallsTest {
   }
 
   @Test
+  void thePartsOfTheDaemonUseEachOtherInOneDirection() {
+    Walls.DAEMON_HAS_NO_CYCLES.check(product);
+    Walls.PARTS_DO_NOT_KNOW_THE_DAEMON.check(product);
+  }
+
+  @Test
   void thePackagesOfGuestsHaveNoCycles() {
     Walls.GUESTS_HAVE_NO_CYCLES.check(product);
   }

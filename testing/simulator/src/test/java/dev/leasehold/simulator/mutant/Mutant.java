@@ -100,6 +100,11 @@ record Mutant(String name, List<Patch> patches, Search search, String expected) 
     return in(new Search("", 0, 1, 1, MutantEntry.SCENARIO + "," + file));
   }
 
+  /** It shows in the seeds of the watchdog. */
+  Mutant inWatchdogSeeds() {
+    return in(new Search("", 0, search.from, 1500, MutantEntry.WATCHDOG));
+  }
+
   Mutant causing(String violation) {
     return new Mutant(name, patches, search, violation);
   }

@@ -7,6 +7,7 @@ import dev.leasehold.simulator.cluster.Scenes;
 import dev.leasehold.simulator.cluster.WorstCase;
 import dev.leasehold.simulator.failover.Scenario;
 import dev.leasehold.simulator.kernel.Violation;
+import dev.leasehold.simulator.watchdog.WatchdogScript;
 import java.nio.file.Path;
 import java.util.EnumSet;
 import java.util.Optional;
@@ -16,17 +17,22 @@ import java.util.function.UnaryOperator;
 /**
  * Runs one seed inside a mutant's class loader. Takes {@code seed,hosts,seconds,ioTimeout,FAULTS}
  * with the faults separated by a bar, or {@code seed,worst case,WAY,ioTimeout,fire,driftPpm}, or
- * {@code seed,scene,NAME}, or {@code seed,scenario,FILE}; gives the violation in words, or nothing.
+ * {@code seed,scene,NAME}, or {@code seed,scenario,FILE}, or {@code seed,watchdog}; gives the
+ * violation in words, or nothing.
  */
 public final class MutantEntry implements UnaryOperator<String> {
 
   static final String WORST_CASE = "worst case";
+  static final String WATCHDOG = "watchdog";
   static final String SCENE = "scene";
   static final String SCENARIO = "scenario";
 
   @Override
   public String apply(String order) {
     String[] parts = order.split(",", -1);
+    if (parts[1].equals(WATCHDOG)) {
+      return WatchdogScript.playSeed(Long.parseLong(parts[0]), false).violation().orElse("");
+    }
     if (parts[1].equals(SCENE)) {
       return Scenes.violation(parts[2], Long.parseLong(parts[0]));
     }

@@ -41,9 +41,76 @@ final class Mutants {
     return Stream.of(
             ofLeases().stream(),
             ofGuests().stream().map(it -> it.inScene(Scenes.FAILOVER)),
-            ofRareFailovers().stream())
+            ofRareFailovers().stream(),
+            ofTheGuard().stream().map(Mutant::inWatchdogSeeds))
         .flatMap(mutants -> mutants)
         .toList();
+  }
+
+  private static List<Mutant> ofTheGuard() {
+    return List.of(
+        Mutant.of("guard: the device is fed beyond a deadline")
+            .patch(
+                "daemon",
+                "guard.Orders",
+                "monotonicSeconds >= deadline",
+                "monotonicSeconds >= deadline + 10")
+            .causing("late"),
+        Mutant.of("guard: a device that is left to fire stays open")
+            .patch(
+                "daemon",
+                "guard.DeviceFeeder",
+                "if (open.isPresent()) { open.get().abandon();",
+                "if (false) { open.get().abandon();")
+            .causing("late"),
+        Mutant.of("guard: a new guard opens a device whose reset is due")
+            .patch(
+                "daemon",
+                "guard.DeviceFeeder",
+                "&& orders.devices().stream().allMatch(this::isStopped)",
+                "")
+            .causing("late"),
+        Mutant.of("guard: the guard stops the device when the daemon ends")
+            .patch(
+                "daemon",
+                "guard.DeviceFeeder",
+                "if (orders.deadlines().isEmpty()) {",
+                "if (true) {")
+            .causing("late"),
+        Mutant.of("guard: a new daemon forgets an expired deadline")
+            .patch(
+                "daemon",
+                "watchdog.RecoveryPlan",
+                "space.isUsed() || deadline > now",
+                "deadline > now")
+            .causing("late"),
+        Mutant.of("guard: a new daemon takes the configured timeout")
+            .patch(
+                "daemon",
+                "watchdog.RecoveryPlan",
+                "resumes ? formerTimeout",
+                "false ? formerTimeout")
+            .causing("late"),
+        Mutant.of("guard: a new configuration replaces the device in use")
+            .patch(
+                "daemon",
+                "watchdog.Route",
+                "deviceInUse.isPresent() || isWdmdInUse",
+                "isWdmdInUse"),
+        Mutant.of("guard: a guard that hangs is never replaced")
+            .patch(
+                "daemon", "watchdog.HostWatchdog", ".replace(!orders", ".replace(false && !orders")
+            .causing("needless"),
+        Mutant.of("guard: a cleared deadline stays")
+            .patch("daemon", "watchdog.HostWatchdog", "deadline.set(0, 0);", "")
+            .causing("needless"),
+        Mutant.of("guard: the guard does not hear of renewals")
+            .patch(
+                "daemon",
+                "guard.HolderReporter",
+                "long timestamp) { changed.raise();",
+                "long timestamp) {")
+            .causing("stopped"));
   }
 
   private static List<Mutant> ofRareFailovers() {
