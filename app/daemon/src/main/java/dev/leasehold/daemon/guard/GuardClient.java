@@ -35,9 +35,10 @@ public final class GuardClient implements GuardLink, AutoCloseable {
   private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
   private static final long POLL_MILLIS = 20;
 
+  /** With a smaller initial heap, the JVM cannot load its start-up cache, and refuses to start. */
   private static final List<String> JVM_OPTIONS =
       List.of(
-          "-Xms4m",
+          "-Xms24m",
           "-Xmn2m",
           "-Xmx64m",
           "-XX:+ExitOnOutOfMemoryError",

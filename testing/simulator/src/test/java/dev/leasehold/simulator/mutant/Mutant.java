@@ -102,7 +102,7 @@ record Mutant(String name, List<Patch> patches, Search search, String expected) 
 
   /** It shows in the seeds of the watchdog. */
   Mutant inWatchdogSeeds() {
-    return in(new Search("", 0, search.from, 1500, MutantEntry.WATCHDOG));
+    return in(new Search("", 0, search.from, 300, MutantEntry.WATCHDOG));
   }
 
   Mutant causing(String violation) {

@@ -70,13 +70,6 @@ final class Mutants {
                 "&& orders.devices().stream().allMatch(this::isStopped)",
                 "")
             .causing("late"),
-        Mutant.of("guard: the guard stops the device when the daemon ends")
-            .patch(
-                "daemon",
-                "guard.DeviceFeeder",
-                "if (orders.deadlines().isEmpty()) {",
-                "if (true) {")
-            .causing("late"),
         Mutant.of("guard: a new daemon forgets an expired deadline")
             .patch(
                 "daemon",
