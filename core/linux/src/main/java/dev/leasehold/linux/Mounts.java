@@ -41,7 +41,7 @@ public record Mounts(Map<Integer, Mount> byId) {
    * @param device of its file system, {@code major:minor}; the same in every mount namespace
    * @param root the directory of that file system which is mounted, as in a bind mount
    * @param options of the file system, e.g. {@code rw,vers=4.2,addr=192.0.2.7}
-   * @param followsLinks false if it has the mount option {@code nosymfollow}
+   * @param flags the options of this mount alone, e.g. {@code nodev} and {@code nosymfollow}
    */
   public record Mount(
       int parent,
@@ -51,7 +51,7 @@ public record Mounts(Map<Integer, Mount> byId) {
       String type,
       String source,
       String options,
-      boolean followsLinks) {
+      List<String> flags) {
 
     /** An option's value. */
     public Optional<String> option(String name) {
@@ -186,7 +186,7 @@ public record Mounts(Map<Integer, Mount> byId) {
                 right[0],
                 plain(right[1]),
                 right[2],
-                !List.of(left[5].split(",", -1)).contains("nosymfollow")));
+                List.of(left[5].split(",", -1))));
       }
     }
     return new Mounts(byId);

@@ -4,14 +4,20 @@ package dev.leasehold.guests.check;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.fault.Finding;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
  * Finds commands in the configuration that seem to contain a secret. Every user can read the
- * arguments of a running program, even if the command is in the private file.
+ * arguments of a running program, even if the command is in the private file. Also finds a private
+ * file that is not private.
  */
 public final class SecretsCheck {
   private static final Pattern SECRET =
@@ -26,6 +32,27 @@ public final class SecretsCheck {
             of(files, Key.FENCE_COMMAND, files.config().fenceCommand()),
             of(files, Key.NOTIFY_COMMAND, files.config().notifyCommand()))
         .toList();
+  }
+
+  /**
+   * Returns a warning if more users than its owner may read the private file of a configuration.
+   */
+  public static Optional<Finding> ofPrivateFile(Path configuration) {
+    Path file = ConfigFiles.privateFileOf(configuration);
+    try {
+      Set<PosixFilePermission> mode = Files.getPosixFilePermissions(file);
+      if (!mode.contains(PosixFilePermission.GROUP_READ)
+          && !mode.contains(PosixFilePermission.OTHERS_READ)) {
+        return Optional.empty();
+      }
+    } catch (IOException e) {
+      return Optional.empty(); // The file is missing, or hidden from this user.
+    }
+    return Optional.of(
+        Finding.warning(
+            Finding.Topic.PERMISSIONS,
+            file + " can be read by other users than its owner",
+            "run: chmod 600 " + file));
   }
 
   private static Stream<Finding> of(ConfigFiles files, Key key, Optional<String> command) {

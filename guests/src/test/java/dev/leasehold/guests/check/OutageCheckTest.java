@@ -47,7 +47,10 @@ class OutageCheckTest {
   void aShareThatFollowsLinksIsNamedOnceAndOnlyIfItIsUsed() {
     assertThat(SymbolicLinkCheck.of(root, List.of("/four/a", "/four/b", "/var/disk", "rbd:vms/a")))
         .singleElement()
-        .satisfies(it -> assertThat(it.words()).startsWith("/four is mounted without nosymfollow"));
+        .satisfies(
+            it ->
+                assertThat(it.words())
+                    .startsWith("/four is mounted without nosymfollow and nodev,"));
   }
 
   @Test

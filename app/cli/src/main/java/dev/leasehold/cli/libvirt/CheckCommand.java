@@ -41,6 +41,7 @@ import dev.leasehold.guests.check.SecretsCheck;
 import dev.leasehold.guests.check.Surroundings;
 import dev.leasehold.guests.check.SymbolicLinkCheck;
 import dev.leasehold.linux.HostName;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -93,6 +94,9 @@ public final class CheckCommand implements Command {
     findings.addAll(found);
     ConfinementCheck.of(host.root()).ifPresent(findings::add);
     findings.addAll(SecretsCheck.of(files));
+    Path configuration =
+        arguments.value(Configuration.CONFIG.name()).map(Path::of).orElse(ConfigFiles.LEASEHOLD);
+    SecretsCheck.ofPrivateFile(configuration).ifPresent(findings::add);
     if (files.config().restarts().isOn() || survivesOutages(leases)) {
       findings.addAll(SymbolicLinkCheck.of(host.root(), directory));
     }

@@ -427,13 +427,17 @@ class SetupPlanTest {
   }
 
   @Test
-  void theLineOnHaNamesAShareThatFollowsLinks() throws Exception {
+  void theLineOnHaNamesAShareThatFollowsLinksOrOpensDevices() throws Exception {
     String mount = "1 0 0:40 / " + directory + " rw%s - nfs4 nas:/a rw\n";
     kvm1.write("/proc/self/mountinfo", mount.replace("%s", ""));
     assertThat(kvm1.plan().text())
         .containsPattern("all guests have HA.* is mounted without nosymfollow");
     kvm1.write("/proc/self/mountinfo", mount.replace("%s", ",nosymfollow"));
-    assertThat(kvm1.plan().text()).doesNotContain("nosymfollow");
+    assertThat(kvm1.plan().text()).contains("without nodev,", "add nodev to");
+    kvm1.write("/proc/self/mountinfo", mount.replace("%s", ",nodev"));
+    assertThat(kvm1.plan().text()).contains("without nosymfollow,", "add nosymfollow to");
+    kvm1.write("/proc/self/mountinfo", mount.replace("%s", ",nodev,nosymfollow"));
+    assertThat(kvm1.plan().text()).doesNotContain("is mounted without");
   }
 
   private void mountNfs(FakeHost host, String type) throws IOException {

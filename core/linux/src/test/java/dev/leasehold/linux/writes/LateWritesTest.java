@@ -11,6 +11,7 @@ import dev.leasehold.linux.ffi.SocketCalls;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -86,7 +87,7 @@ class LateWritesTest {
 
   private static OpenFile onServer(Path disk) throws IOException {
     String device = Device.of((long) Files.getAttribute(disk, "unix:dev")).toString();
-    Mount nfs = new Mount(1, device, "/", "/nowhere", "nfs4", "nas:/images", "rw", true);
+    Mount nfs = new Mount(1, device, "/", "/nowhere", "nfs4", "nas:/images", "rw", List.of());
     return new OpenFile(disk.toString(), Optional.of(nfs), device, true);
   }
 
