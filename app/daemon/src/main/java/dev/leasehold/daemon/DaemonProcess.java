@@ -7,6 +7,7 @@ import dev.leasehold.daemon.config.BadOption;
 import dev.leasehold.daemon.config.DaemonAccount;
 import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
+import dev.leasehold.daemon.guard.GuardClient;
 import dev.leasehold.daemon.journal.Recovery;
 import dev.leasehold.daemon.log.DaemonLog;
 import dev.leasehold.daemon.log.LogLine;
@@ -102,6 +103,7 @@ public final class DaemonProcess {
     try {
       Account _ = DaemonAccount.of(settings.options());
       Recovery.requireReadableJournal(settings.environment().runDirectory());
+      GuardClient.dryRun();
       return 0;
     } catch (IOException e) {
       throw new BadOption(WhyNot.words(e));

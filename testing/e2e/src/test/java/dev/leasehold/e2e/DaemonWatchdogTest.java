@@ -190,6 +190,14 @@ class DaemonWatchdogTest {
       long fed = calls(trace, "WDIOC_KEEPALIVE");
       first.await("being fed without a daemon", () -> calls(trace, "WDIOC_KEEPALIVE") > fed + 2);
 
+      // No guest needs a daemon, but the watchdog does, so a mistake must not keep it from
+      // starting.
+      Files.writeString(box.sanlockConf(), "io_timeout = soon\n");
+      Cli mistaken = box.daemonWithoutJoin(List.of(), "-w", "1");
+      mistaken.awaitErr("event=configuration_ignored");
+      mistaken.signal("KILL");
+      mistaken.code();
+
       Files.writeString(box.sanlockConf(), "");
       Cli daemon = box.daemonWithoutJoin(List.of(), "-w", "0");
       assertThat(watchdog(box, "joined"))

@@ -2,6 +2,7 @@
 package dev.leasehold.daemon.guard;
 
 import dev.leasehold.lease.Clock;
+import dev.leasehold.linux.watchdog.KernelWatchdogs;
 import dev.leasehold.linux.watchdog.WatchdogDevice;
 import dev.leasehold.linux.watchdog.WatchdogDevices;
 import dev.leasehold.linux.watchdog.WatchdogFacts;
@@ -14,6 +15,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 
 /**
  * Feeds the watchdog device by the daemon's last {@link Orders}, whether or not that daemon still
@@ -41,6 +43,7 @@ public final class DeviceFeeder {
    */
   private final Map<String, WatchdogDevice> unstoppable = new TreeMap<>();
 
+  private boolean hasAdopted;
   private Orders orders = Orders.NONE;
   private DeviceState state = DeviceState.NONE;
 
@@ -95,6 +98,9 @@ public final class DeviceFeeder {
       openOneOf(orders.devices());
     }
     open.ifPresent(this::adjustTimeout);
+    if (open.isPresent() && !hasAdopted) {
+      adoptUnstoppable();
+    }
     // The clock is read again, because this process may have been paused.
     if (!orders.isExpired(clock.monotonicSeconds())) {
       open.ifPresent(this::ping);
@@ -128,8 +134,11 @@ public final class DeviceFeeder {
     List<String> faults = new ArrayList<>();
     for (String path : paths) {
       try {
-        open = Optional.of(start(path));
-        state = new DeviceState(Optional.of(path), orders.fireTimeout(), faults);
+        WatchdogDevice device = openFit(path);
+        // The device in use is kept through an error that may pass, such as a restart of its BMC.
+        boolean mustKeep = paths.size() == 1 && !orders.deadlines().isEmpty();
+        state = new DeviceState(Optional.of(path), start(device, path, mustKeep), faults);
+        open = Optional.of(device);
         return;
       } catch (IOException e) {
         faults.add(String.valueOf(e.getMessage()));
@@ -138,51 +147,83 @@ public final class DeviceFeeder {
     state = new DeviceState(Optional.empty(), 0, faults);
   }
 
-  /** Opens a device, and gives it the timeout of the orders. */
-  private WatchdogDevice start(String path) throws IOException {
-    Attempt attempt = new Attempt(path, orders.fireTimeout());
+  /** Opens a device, unless it is known to be unfit. */
+  private WatchdogDevice openFit(String path) throws IOException {
     Optional<String> fault =
-        Optional.ofNullable(refusals.get(attempt))
+        Optional.ofNullable(refusals.get(new Attempt(path, orders.fireTimeout())))
             .or(() -> devices.facts(path).flaw().map(flaw -> path + " " + flaw));
     if (fault.isPresent()) {
       throw new IOException(fault.get());
     }
     WatchdogDevice kept = unstoppable.remove(path);
-    WatchdogDevice device = kept != null ? kept : devices.open(path);
-    if (accepts(device, attempt)) {
-      return device;
-    }
-    if (device.stoppable()) {
-      device.disarm();
-    } else {
-      unstoppable.put(path, device);
-    }
-    throw new IOException(refusals.get(attempt));
+    return kept != null ? kept : devices.open(path);
   }
 
-  private boolean accepts(WatchdogDevice device, Attempt attempt) {
+  /**
+   * Gives a newly opened device the timeout of the orders, or else lets the device go.
+   *
+   * @return the device's timeout; 0 if it is kept although the call has failed
+   */
+  private int start(WatchdogDevice device, String path, boolean mustKeep) throws IOException {
     try {
-      device.setFireTimeout(attempt.fireTimeout());
-      return true;
+      set(device, path, orders.fireTimeout());
+      return orders.fireTimeout();
     } catch (IOException e) {
-      refusals.put(attempt, String.valueOf(e.getMessage()));
-      return false;
+      if (mustKeep && !(e instanceof WatchdogDevice.RefusedException)) {
+        return 0;
+      }
+      if (device.stoppable()) {
+        device.disarm();
+      } else {
+        unstoppable.put(path, device);
+      }
+      throw e;
+    }
+  }
+
+  private void set(WatchdogDevice device, String path, int timeout) throws IOException {
+    try {
+      device.setFireTimeout(timeout);
+    } catch (WatchdogDevice.RefusedException e) {
+      refusals.put(new Attempt(path, timeout), String.valueOf(e.getMessage()));
+      throw e;
     }
   }
 
   /**
-   * Gives the open device a new timeout of the orders. A device that refuses it gets its former
+   * Gives the open device the timeout of the orders. If that fails, the device gets its former
    * timeout back.
    */
   private void adjustTimeout(WatchdogDevice device) {
-    Attempt wanted = new Attempt(state.path().orElseThrow(), orders.fireTimeout());
-    if (wanted.fireTimeout() == state.fireTimeout() || refusals.containsKey(wanted)) {
+    String path = state.path().orElseThrow();
+    if (orders.fireTimeout() == state.fireTimeout()
+        || refusals.containsKey(new Attempt(path, orders.fireTimeout()))) {
       return;
     }
-    if (accepts(device, wanted)) {
-      state = new DeviceState(state.path(), wanted.fireTimeout(), state.faults());
-    } else if (!accepts(device, new Attempt(wanted.path(), state.fireTimeout()))) {
-      state = new DeviceState(state.path(), 0, List.of(wanted.path() + " has lost its timeout"));
+    for (int timeout :
+        IntStream.of(orders.fireTimeout(), state.fireTimeout()).filter(it -> it > 0).toArray()) {
+      try {
+        set(device, path, timeout);
+        state = new DeviceState(state.path(), timeout, List.of());
+        return;
+      } catch (IOException e) {
+        state = new DeviceState(state.path(), 0, List.of(String.valueOf(e.getMessage())));
+      }
+    }
+  }
+
+  /** Takes over the devices that a killed guard had passed over, but could not stop. */
+  private void adoptUnstoppable() {
+    hasAdopted = true;
+    for (String path : devices.candidates(KernelWatchdogs.FIRST)) {
+      WatchdogFacts facts = devices.facts(path);
+      try {
+        if (!facts.stoppable() && facts.timer() == WatchdogFacts.Timer.RUNNING) {
+          unstoppable.put(path, devices.open(path));
+        }
+      } catch (IOException e) {
+        // This process or another one feeds the device already.
+      }
     }
   }
 

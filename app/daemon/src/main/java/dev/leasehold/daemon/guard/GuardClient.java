@@ -186,12 +186,26 @@ public final class GuardClient implements GuardLink, AutoCloseable {
     }
     sockets.close();
     Files.deleteIfExists(directory.resolve(GuardProtocol.SOCKET));
-    List<String> line = HelperJvm.quickCommandLine();
-    line.addAll(JVM_OPTIONS);
-    line.addAll(List.of(GuardMain.class.getName(), WatchdogUsers.GUARD, directory.toString()));
+    List<String> line = commandLine();
+    line.addAll(List.of(WatchdogUsers.GUARD, directory.toString()));
     line.addAll(options);
     ChildProgram guard = ChildProgram.startWithoutOutput(line, System.getenv());
     GuardState _ = connect(guard::isAlive, START_TIMEOUT);
+  }
+
+  private static List<String> commandLine() throws IOException {
+    List<String> line = HelperJvm.quickCommandLine();
+    line.addAll(JVM_OPTIONS);
+    line.add(GuardMain.class.getName());
+    return line;
+  }
+
+  /** Fails unless the guard's program starts. It does nothing, and exits. */
+  public static void dryRun() throws IOException {
+    int code = ChildProgram.startWithoutOutput(commandLine(), System.getenv()).ended().join();
+    if (code != 0) {
+      throw new IOException("the guard does not start; its exit code is " + code);
+    }
   }
 
   /** Finds the guards of the run directory by their command lines. */

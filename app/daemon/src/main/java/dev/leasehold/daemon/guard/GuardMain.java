@@ -75,10 +75,13 @@ public final class GuardMain {
   /**
    * Runs the guard.
    *
-   * @param arguments the guard's name, the run directory, and options
+   * @param arguments the guard's name, the run directory, and options; none for a dry run
    */
   public static void main(String[] arguments) throws IOException {
     HostLimits.leaveTerminal();
+    if (arguments.length == 0) {
+      return;
+    }
     // The daemon has already warned if the kernel refuses one of these.
     if (List.of(arguments).contains(LOCK_MEMORY)) {
       var _ = HostLimits.lockMemory();

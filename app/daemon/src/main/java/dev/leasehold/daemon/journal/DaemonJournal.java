@@ -48,6 +48,7 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
   private final Consumer<String> warning;
   private final Set<Name> noted = new HashSet<>();
   private Optional<LeaseManager> followed = Optional.empty();
+  private String unwrittenHeader = "";
   private boolean complete;
   private long whole;
   private long added;
@@ -83,9 +84,11 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
 
   /**
    * Continues the previous daemon's journal, of which nothing is dropped before {@link #beginAnew}.
+   * A full disk must not keep the daemon from renewing.
    */
-  synchronized void resume() throws IOException {
-    file.add(first());
+  synchronized void resume() {
+    unwrittenHeader = first();
+    addIfPossible("");
   }
 
   /** Rewrites the journal, so that it has only the state of this daemon. */
@@ -127,8 +130,9 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
         rewrite(); // the rewritten journal includes these lines
       } else {
         added += lines.length();
-        file.add(lines);
+        file.add(unwrittenHeader + lines);
       }
+      unwrittenHeader = "";
       fault = Optional.empty();
     } catch (IOException e) {
       added = Integer.MAX_VALUE; // forces a rewrite, as half a line may be there

@@ -141,9 +141,9 @@ public final class Recovery {
   static IOException unknownHolders(String cause) {
     return new IOException(
         cause
-            + ", and guests have leases of the previous daemon. The guests are stopped when those"
-            + " leases expire, some minutes after that daemon has exited, and a watchdog resets"
-            + " this host. Shut the guests down before that, and start the daemon again");
+            + ", and guests have leases of the previous daemon. Shut the guests down now, because"
+            + " they are stopped when those leases expire. A watchdog then resets this host in any"
+            + " case; without one, start the daemon again");
   }
 
   private record WatchdogListener(EventLog events, Map<String, FileRights> rights)
@@ -191,7 +191,7 @@ public final class Recovery {
     holders.note(changes);
   }
 
-  private void begin() throws IOException {
+  private void begin() {
     journal.follow(manager);
     manager.addListener(journal);
     joined().forEach(losses::resumed);

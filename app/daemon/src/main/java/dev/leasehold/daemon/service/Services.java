@@ -21,23 +21,24 @@ public final class Services implements AutoCloseable {
   public Services() {}
 
   /**
-   * Starts services in order. While holders need their renewals, a service that fails is reported
-   * and tried again, and does not keep the daemon from starting.
+   * Starts services in order. While holders or the watchdog need renewals, a service that fails is
+   * reported and tried again, and does not keep the daemon from starting.
    *
-   * @throws IOException if a needed service cannot start, and nobody has leases
+   * @throws IOException if a needed service cannot start, and nothing needs renewals
    */
   public void start(List<Service.Maker> makers, DaemonContext context, Troubles troubles)
       throws IOException {
     // The holders are not known while the storage hangs.
-    boolean mayHaveHolders =
-        !context.recovery().isDecided()
+    boolean mustRenew =
+        context.watchdog().armed() > 0
+            || !context.recovery().isDecided()
             || !context.manager().leases().snapshot().holdersOf(_ -> true).isEmpty();
     for (Service.Maker maker : makers) {
       Service made = maker.make(context);
       try {
         startOne(made, context);
       } catch (IOException e) {
-        if (!mayHaveHolders && made.isNeeded()) {
+        if (!mustRenew && made.isNeeded()) {
           throw e;
         }
         String name = made.name();

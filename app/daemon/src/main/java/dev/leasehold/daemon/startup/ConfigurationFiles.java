@@ -119,11 +119,16 @@ public final class ConfigurationFiles {
     }
   }
 
-  /** Whether live guests have leases of the last daemon in this run directory. */
+  /**
+   * Whether live guests have leases of the last daemon in this run directory, or the watchdog
+   * resets this host unless a daemon resumes its lockspaces.
+   */
   public static boolean isNeeded(Environment environment) {
     Processes processes = HostPorts.processes();
     return NotedHolders.read(environment.runDirectory().resolve("sanlock.sock"), processes)
-        .filter(noted -> noted.anyLives(processes))
+        .filter(
+            noted ->
+                noted.anyLives(processes) || (noted.guarded() && !noted.lockspacePaths().isEmpty()))
         .isPresent();
   }
 

@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Predicate;
 
 /**
  * The watchdog of a daemon (docs/decisions/0103-the-guard-owns-the-watchdog.md). The engine sets
@@ -218,11 +219,15 @@ public final class HostWatchdog implements Watchdog {
                         .orElse(""));
       }
     }
-    note(device, running, orders.fireTimeout());
+
     boolean usesWdmd =
         device.equals(before.device())
             ? route.usesWdmd()
             : route(all, running.filter(_ -> !all.isEmpty()), device).usesWdmd();
+    if (usesWdmd && device.path().isEmpty() && !device.faults().isEmpty()) {
+      running = Optional.empty(); // wdmd has taken the device.
+    }
+    note(device, running, orders.fireTimeout());
     if (usesWdmd) {
       all.forEach(it -> it.repairAt(ports.wdmd(), orders.fireTimeout()));
     }
@@ -242,13 +247,29 @@ public final class HostWatchdog implements Watchdog {
     boolean isWdmdInUse = all.stream().anyMatch(LockspaceDeadline::isConnected);
     boolean isSettled =
         isWdmdInUse || deviceInUse.isPresent() || settings.choice() == WatchdogChoice.NONE;
+    boolean wdmdRuns = isWdmdInUse || ports.wdmd().runs();
     return Route.of(
         settings.choice(),
         deviceInUse,
         isWdmdInUse,
         device,
-        isWdmdInUse || ports.wdmd().runs(),
-        isSettled ? List.of() : ports.devices().candidates(settings.device()));
+        wdmdRuns,
+        isSettled ? List.of() : candidates(wdmdRuns, device));
+  }
+
+  /**
+   * Lists the devices that the guard may try. wdmd closes its device to let it fire, and the guard
+   * must not open it then.
+   */
+  private List<String> candidates(boolean wdmdRuns, DeviceState guard) {
+    Predicate<String> mayBeOfWdmd =
+        path ->
+            wdmdRuns
+                && guard.path().filter(path::equals).isEmpty()
+                && ports.devices().facts(path).timer() == WatchdogFacts.Timer.RUNNING;
+    return ports.devices().candidates(settings.device()).stream()
+        .filter(mayBeOfWdmd.negate())
+        .toList();
   }
 
   private Orders orders(List<String> devices) {
@@ -329,7 +350,7 @@ public final class HostWatchdog implements Watchdog {
     return Optional.of(
         switch (settings.choice()) {
           case NONE -> "the watchdog is switched off";
-          case DEVICE -> "there is no device " + settings.device();
+          case DEVICE -> "there is no device " + settings.device() + ", or wdmd has it";
           case AUTO, WDMD -> "wdmd does not answer and there is no watchdog device";
         });
   }

@@ -9,6 +9,8 @@ import java.io.IOException;
 /** A watchdog device of the kernel, by its ioctls (linux/watchdog.h). */
 public record KernelWatchdog(String path, int fd, boolean stoppable) implements WatchdogDevice {
   private static final int WRITE_ONLY = 1;
+  private static final int ENOTTY = 25;
+  private static final int EOPNOTSUPP = 95;
   private static final long WDIOC_KEEPALIVE = 0x80045705L;
   private static final long WDIOC_SETTIMEOUT = 0xC0045706L;
   private static final long WDIOC_GETTIMEOUT = 0x80045707L;
@@ -31,11 +33,15 @@ public record KernelWatchdog(String path, int fd, boolean stoppable) implements 
 
   @Override
   public void setFireTimeout(int seconds) throws IOException {
-    succeeded(FileSystemCalls.ioctlInt(fd, WDIOC_SETTIMEOUT, seconds), "set to " + seconds + " s");
+    String what = "set to " + seconds + " s";
+    int result = FileSystemCalls.ioctlInt(fd, WDIOC_SETTIMEOUT, seconds);
+    if (result == -Errno.EINVAL || result == -EOPNOTSUPP || result == -ENOTTY) {
+      throw new RefusedException(path + " cannot be " + what + ": " + Errno.describe(-result));
+    }
+    succeeded(result, what);
     int taken = succeeded(FileSystemCalls.ioctlInt(fd, WDIOC_GETTIMEOUT, 0), "asked");
     if (taken != seconds) {
-      throw new IOException(
-          "%s cannot be set to %d s: it has taken %d s".formatted(path, seconds, taken));
+      throw new RefusedException(path + " cannot be " + what + ": it has taken " + taken + " s");
     }
   }
 

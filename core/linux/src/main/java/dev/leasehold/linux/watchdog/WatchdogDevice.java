@@ -12,7 +12,8 @@ public interface WatchdogDevice {
   /**
    * Sets the fire timeout, which also starts the timer anew.
    *
-   * @throws IOException if the device refuses that timeout, or has taken another one
+   * @throws RefusedException if the device refuses that timeout, or has taken another one
+   * @throws IOException if the call has failed, and may succeed later
    */
   void setFireTimeout(int seconds) throws IOException;
 
@@ -27,4 +28,14 @@ public interface WatchdogDevice {
 
   /** Closes the device and leaves the timer running, which restarts it one last time. */
   void abandon();
+
+  /** The device cannot have a timeout, however often that is tried. */
+  final class RefusedException extends IOException {
+    private static final long serialVersionUID = 1L;
+
+    /** Creates the exception with a message that names the device. */
+    public RefusedException(String message) {
+      super(message);
+    }
+  }
 }

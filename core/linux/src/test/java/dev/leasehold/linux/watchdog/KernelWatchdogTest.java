@@ -115,6 +115,6 @@ class KernelWatchdogTest {
     Path device = device();
     calls(device, "error=ENOTTY");
     assertThat(Files.readString(dir.resolve("out")))
-        .contains("IOException: " + device + " cannot be set to 60 s: ");
+        .contains("RefusedException: " + device + " cannot be set to 60 s: ");
   }
 }

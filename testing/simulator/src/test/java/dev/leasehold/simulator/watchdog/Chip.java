@@ -21,6 +21,7 @@ final class Chip {
   boolean hasSysfs = true;
   boolean isStoppable = true;
   int minTimeout = 1;
+  int failures;
   Optional<String> flaw = Optional.empty();
 
   private final Scheduler scheduler;
@@ -76,8 +77,12 @@ final class Chip {
     return new WatchdogDevice() {
       @Override
       public void setFireTimeout(int seconds) throws IOException {
+        if (failures > 0) {
+          failures--;
+          throw new IOException(path + " does not answer");
+        }
         if (seconds < minTimeout) {
-          throw new IOException(path + " refuses " + seconds + " s");
+          throw new RefusedException(path + " refuses " + seconds + " s");
         }
         timeout = seconds;
         restart();

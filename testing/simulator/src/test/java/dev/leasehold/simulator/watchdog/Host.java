@@ -18,8 +18,6 @@ import dev.leasehold.simulator.kernel.Dice;
 import dev.leasehold.simulator.kernel.Scheduler;
 import dev.leasehold.simulator.kernel.Trace;
 import dev.leasehold.simulator.stores.Volume;
-import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.lang.foreign.MemorySegment;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -64,6 +62,7 @@ final class Host implements AutoCloseable {
   final Map<String, Integer> counts = new TreeMap<>();
   WatchdogSettings settings =
       new WatchdogSettings(WatchdogChoice.AUTO, KernelWatchdogs.FIRST, 60, 60);
+  boolean isJournalFull;
   Optional<SimDaemon> daemon = Optional.empty();
   Optional<SimGuard> guard = Optional.empty();
 
@@ -129,11 +128,7 @@ final class Host implements AutoCloseable {
             it ->
                 scheduler.fail(
                     "late", "a guest writes, and its lease in " + it.spec.name() + " is free"));
-    try {
-      wdmd.tick();
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
+    wdmd.tick();
     scheduler.after(SECOND / 4, this::check);
   }
 

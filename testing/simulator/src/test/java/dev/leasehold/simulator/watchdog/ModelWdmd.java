@@ -21,6 +21,7 @@ final class ModelWdmd {
 
   private final Host host;
   private final List<Connection> connections = new ArrayList<>();
+  private Optional<Chip> chip = Optional.empty();
   private Optional<WatchdogDevice> device = Optional.empty();
 
   private static final class Connection {
@@ -39,21 +40,33 @@ final class ModelWdmd {
   }
 
   /** Starts wdmd, which exits at once if it cannot open the device. */
-  void start(Chip chip) {
+  void start(Chip its) {
     try {
-      device = Optional.of(chip.open(this));
+      device = Optional.of(its.open(this));
+      chip = Optional.of(its);
       device.get().setFireTimeout(FIRE_TIMEOUT);
     } catch (IOException e) {
       host.say("wdmd does not start: " + e.getMessage());
     }
   }
 
-  void tick() throws IOException {
+  /** Feeds the device, or closes it while a test fails. */
+  void tick() {
     long now = host.clock.monotonicSeconds();
-    if (device.isPresent()
-        && connections.stream().allMatch(it -> it.expiry == 0 || now < it.expiry - 1)) {
-      device.get().ping();
+    if (connections.stream().anyMatch(it -> it.expiry != 0 && now >= it.expiry - 1)) {
+      device.ifPresent(WatchdogDevice::abandon);
+      device = Optional.empty();
+    } else if (chip.isPresent()) {
+      chip.get().closeFor(this);
+      start(chip.get());
     }
+  }
+
+  /** Adds the test of another client, which has died. */
+  void addDeadClient() {
+    connections.add(new Connection("another client"));
+    connections.getLast().expiry = host.clock.monotonicSeconds() + 10;
+    connections.getLast().isDead = true;
   }
 
   void daemonEnded() {
@@ -71,7 +84,7 @@ final class ModelWdmd {
     return new WdmdLink() {
       @Override
       public boolean runs() {
-        return device.isPresent();
+        return chip.isPresent();
       }
 
       @Override

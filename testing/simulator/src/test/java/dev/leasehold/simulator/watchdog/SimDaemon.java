@@ -264,16 +264,23 @@ final class SimDaemon implements JournalStore, HostWatchdog.Publication {
   }
 
   @Override
-  public void replace(String lines) {
-    step();
+  public void replace(String lines) throws IOException {
+    requireRoom();
     host.journal.replace(0, host.journal.length(), lines);
     step();
   }
 
   @Override
-  public void add(String lines) {
-    step();
+  public void add(String lines) throws IOException {
+    requireRoom();
     host.journal.append(lines);
     step();
+  }
+
+  private void requireRoom() throws IOException {
+    step();
+    if (host.isJournalFull) {
+      throw new IOException("no space left");
+    }
   }
 }

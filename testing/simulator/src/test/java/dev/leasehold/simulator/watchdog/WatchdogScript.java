@@ -112,6 +112,12 @@ public final class WatchdogScript {
         host.wdmd.closeRest();
         host.resetJustifiedUntil = Long.MAX_VALUE;
       }
+      case "kill a client of wdmd" -> {
+        host.wdmd.addDeadClient();
+        host.resetJustifiedUntil = Long.MAX_VALUE;
+      }
+      case "fill journal" -> host.isJournalFull = true;
+      case "disturb device" -> host.chips.getFirst().failures = 3;
       case "lose note" -> host.runDirectory.clear();
       case "lose journal" -> host.journal.setLength(0);
       // A journal that is rebuilt from the leases names no watchdog.
