@@ -7,7 +7,6 @@ import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.engine.resource.CreatePolicy;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.linux.HostName;
-import dev.leasehold.linux.watchdog.KernelWatchdogs;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.ShellWord;
@@ -90,7 +89,7 @@ public record LeaseholdConfig(
   public static final String LOCKSPACE = "__LIBVIRT__DISKS__";
 
   /** The default of {@code watchdog_device}. */
-  public static final String USUAL_WATCHDOG_DEVICE = KernelWatchdogs.FIRST;
+  public static final String USUAL_WATCHDOG_DEVICE = "/dev/watchdog";
 
   /** The lease directory if none is named. */
   public static final String USUAL_DIRECTORY = "/var/lib/libvirt/sanlock";

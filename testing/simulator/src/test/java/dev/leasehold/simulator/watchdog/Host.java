@@ -99,10 +99,10 @@ final class Host implements AutoCloseable {
     long now = scheduler.now();
     boolean daemonWorks = daemon.filter(it -> !it.seat.group().paused()).isPresent();
     for (Store store : stores) {
-      if (store.isExpired() || !store.isWanted) {
+      if (store.seemsExpired() || !store.isWanted) {
         doomed.addAll(store.guests);
       }
-      if (store.isExpired() && !daemonWorks) {
+      if (store.seemsExpired() && !daemonWorks) {
         justifyReset();
       }
       if (store.guests.stream().anyMatch(it -> !it.alive() && !doomed.contains(it))) {

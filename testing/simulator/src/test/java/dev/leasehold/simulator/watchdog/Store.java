@@ -10,6 +10,7 @@ import dev.leasehold.simulator.host.SimProcess;
 import dev.leasehold.simulator.stores.Volume;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * One lockspace of the simulated host, with what the other hosts know of it. That comes from the
@@ -31,6 +32,9 @@ final class Store {
    */
   private long expiry;
 
+  /** The expiry by the newest renewal whose daemon has lived to learn of its success. */
+  private long knownExpiry;
+
   private boolean isClaimed;
   private int publishedTimeout;
 
@@ -51,6 +55,22 @@ final class Store {
 
   void renewed(long timestamp) {
     expiry = timestamp == 0 ? 0 : Math.max(expiry, timestamp + 8L * IO_TIMEOUT);
+    long landed = expiry;
+    Optional<SimDaemon> writer = host.daemon.filter(it -> !it.seat.group().paused());
+    host.scheduler.aside(
+        Host.SECOND / 10,
+        () -> {
+          if (writer
+              .filter(it -> !it.seat.group().dead() && !it.seat.group().paused())
+              .isPresent()) {
+            knownExpiry = landed;
+          }
+        });
+  }
+
+  /** Whether the host must take its leases for expired. */
+  boolean seemsExpired() {
+    return isExpired() || (knownExpiry != 0 && host.clock.monotonicSeconds() >= knownExpiry);
   }
 
   /** Takes the host's record. Other hosts need not notice a change that comes after the expiry. */
@@ -61,7 +81,7 @@ final class Store {
     }
   }
 
-  boolean isExpired() {
+  private boolean isExpired() {
     return expiry != 0 && host.clock.monotonicSeconds() >= expiry;
   }
 
