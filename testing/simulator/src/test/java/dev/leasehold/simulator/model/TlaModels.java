@@ -27,7 +27,14 @@ class TlaModels {
   @TempDir Path work;
 
   @ParameterizedTest
-  @CsvSource({"DeltaLease", "PaxosLease", "StorageOutage", "SeveralStores", "SplitStorage"})
+  @CsvSource({
+    "DeltaLease",
+    "PaxosLease",
+    "StorageOutage",
+    "SeveralStores",
+    "SplitStorage",
+    "IoFence"
+  })
   void hasNoError(String model) throws Exception {
     assertThat(check(model, List.of()))
         .contains("Model checking completed. No error has been found.")
@@ -116,6 +123,28 @@ class TlaModels {
   })
   void splitStorageGoesWrongWithout(String rule, String invariant) throws Exception {
     assertThat(check("SplitStorage", List.of("Without = \"" + rule + "\"")))
+        .contains("Error: Invariant " + invariant + " is violated.");
+  }
+
+  @ParameterizedTest(name = "{0}: {1}")
+  @CsvSource({
+    "a fenced witness only vouches, NoLateWrite",
+    "a promise is not enough, NoLateWrite",
+    "a witness sees each override, NoLateWrite",
+    "confirm the pause, RunsOnce",
+    "confirm the queues, NoLateWrite",
+    "confirm the rule, NoLateWrite",
+    "cover the deadline, NoLateWrite",
+    "dead for good, NoLateWrite",
+    "keep until the reset, NoLateWrite",
+    "limit, NoLateWrite",
+    "outlast a reload, NoLateWrite",
+    "remember the death, NoLateWrite",
+    "same generation, NoLateWrite",
+    "two renewals, NoLateWrite",
+  })
+  void anIoFenceGoesWrongWithout(String rule, String invariant) throws Exception {
+    assertThat(check("IoFence", List.of("Without = \"" + rule + "\"")))
         .contains("Error: Invariant " + invariant + " is violated.");
   }
 

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 /** The models of docs/tla are those that TLC has checked, for which it needs a long time. */
 class TlaModelsTest {
   private static final String CHECKED =
-      "82fd9d8e1c892d04dcdd44a55edb532ef0b6ed13a795d591f21a77ba872eb181";
+      "e9359aaff8059fc42174903a0fa374d759809629915109b7e9c22bcecac44621";
 
   @Test
   void haveNotChangedSinceTlcCheckedThem() throws Exception {
