@@ -1,5 +1,5 @@
 ------------------------------ MODULE IoFence ------------------------------
-\* A design that is not built yet (docs/internals/tla.md). When its promises run out, the OWNER of a
+\* A design that was rejected (decision 0104). When its promises run out, the OWNER of a
 \* lease drops its own traffic to the storage, and keeps its guests. It lifts this I/O fence when its
 \* WITNESS vouches for it: the witness promises to wait, and has never counted the owner as dead.
 \* An OUTSIDER is a host that is no witness. A STRANGER is a machine that takes the witness's host id.

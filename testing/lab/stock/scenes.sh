@@ -5,9 +5,9 @@
 
 release=(
   {setup,drain,reboot,power-cut,storage-cable,switch-off}{,@squash} {storage-cable,switch-off}@nfs3 late-write{,@nfs3}
-  nas-last local-guest rollback new-nas patch-day short-cable nas-cable nas-reboot reinstall restarts frozen-daemon image-owner removed-files confined uefi fast-failover two-stores lvmlockd compare-and-write
+  nas-last local-guest rollback new-nas patch-day short-cable nas-cable nas-reboot reinstall restarts frozen-daemon image-owner removed-files confined uefi fast-failover switch-reboot isolated-host two-stores lvmlockd compare-and-write
 )
-comparable=(storage-cable short-cable switch-off late-write nas-cable nas-reboot) # These can be played with plain libvirt, too.
+comparable=(storage-cable short-cable switch-off switch-reboot late-write nas-cable nas-reboot) # These can be played with plain libvirt, too.
 without_site=(lvmlockd compare-and-write) # These begin with machines that have only booted.
 
 scene_setup() { # After the README's two commands, "check" has nothing to add, and a second start is refused.
@@ -114,6 +114,47 @@ scene_late_write() { # kvm1 loses its cable while writes of guests and of a "lea
   if is_plain; then on kvm1 'sleep 10; systemctl kill -s KILL job'; else await_restart web1; fi
   start_job kvm2 2
   cable kvm1 san on
+  sleep 130 # The longest pause between two retransmissions of TCP is 120 s.
+  await_protection
+  undisturbed kvm2 db2
+}
+
+tolerate_isolation() { # SECONDS THE-SHORT-TIME-THAT-FOLLOWS
+  on kvm1 leasehold settings isolation_tolerance "$1"
+  await_output kvm1 'leasehold status' "without a promise for $2 s"
+  await_output kvm2 'leasehold status' "without a promise for $2 s"
+}
+
+qemu_pids() { on kvm1 "pgrep -f 'name gues[t]='" && on kvm2 "pgrep -f 'name gues[t]='"; }
+
+scene_switch_reboot() { # With isolation_tolerance, the one switch is off for 150 s and then for 10 minutes, and the same QEMUs write on.
+  local before seconds
+  is_plain || tolerate_isolation 600 766
+  before=$(qemu_pids)
+  for seconds in 150 600; do
+    switch off
+    sleep $seconds
+    switch on
+    await_recovery
+    await_protection
+    undisturbed kvm1 kvm2 "${guests[@]}"
+    [ "$(qemu_pids)" = "$before" ] || fail "other QEMUs run after $seconds s without the switch"
+  done
+}
+
+scene_isolated_host() { # With isolation_tolerance, kvm1 loses both cables while writes are pending, and its daemon is killed meanwhile.
+  tolerate_isolation 90 222
+  on nas 'umask 0; truncate -s 1M /srv/share/images/job.qcow2'
+  start_job kvm1 1
+  on kvm1 'systemd-run --on-active=60 --timer-property=AccuracySec=1 systemctl kill -s KILL --kill-whom=main leasehold'
+  cable kvm1 san off
+  cable kvm1 lan off
+  sleep 180 # Without the setting, kvm1 would have been reset by now.
+  undisturbed kvm1 web1 vault
+  await_restart web1
+  start_job kvm2 2
+  cable kvm1 san on
+  cable kvm1 lan on
   sleep 130 # The longest pause between two retransmissions of TCP is 120 s.
   await_protection
   undisturbed kvm2 db2

@@ -73,7 +73,7 @@ module Leasehold =
 
   let own_bools   = bools | /protect_backing_files|fast_failover/
   let own_numbers = numbers | /grace_period|watchdog_fire_timeout|min_hosts|max_hosts|restart_reserve/
-                  | /outage_tolerance|reboot_wait/
+                  | /outage_tolerance|isolation_tolerance|reboot_wait/
   let own_texts   = texts
                   | /watchdog_device|host_name|sanlock_socket|virtlockd_socket/
                   | /libvirt_uri|fence_command|fence_hosts|notify_command/

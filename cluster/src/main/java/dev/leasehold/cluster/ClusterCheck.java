@@ -272,8 +272,8 @@ public record ClusterCheck(
     if (config.outages().failsOverFast()) {
       found.warning(
           Topic.OUTAGE,
-          "fast_failover has no effect in this store, because " + stall.againstFastFailover(),
-          "keep the leases on other storage, or run: leasehold settings fast_failover 0");
+          "fast failover has no effect in this store, because " + stall.againstFastFailover(),
+          "keep the leases on other storage, or run: leasehold settings isolation_tolerance 0");
     }
   }
 

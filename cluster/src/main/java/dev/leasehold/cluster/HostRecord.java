@@ -135,7 +135,7 @@ public record HostRecord(
     }
     Map<Key, String> settings = new HashMap<>();
     for (Key key : ClusterSettings.KEYS) {
-      fields.find(key.text()).ifPresent(value -> settings.put(key, value));
+      ClusterSettings.valueIn(fields, key).ifPresent(value -> settings.put(key, value));
     }
     boolean isRun = fields.find(RUN_GENERATION).isPresent();
     return new HostRecord(
@@ -182,7 +182,7 @@ public record HostRecord(
       fields.put("network_leases", true);
     }
     facts.setup().ifPresent(setup -> setup.addTo(fields));
-    settings.values().forEach((key, value) -> fields.put(key.text(), value));
+    settings.values().forEach((key, value) -> ClusterSettings.putValue(fields, key, value));
     records.replace(nameOf(member.hostId()), KIND.encode(fields));
   }
 

@@ -125,7 +125,9 @@ final class StoreOutagePort implements OutagePort {
                 known.format().map(StoreFormat.LEASEHOLD::equals),
                 Collections.max(List.of(settings.tolerance(), announced.orElse(Duration.ZERO))),
                 announced.isPresent(),
-                known.failsOverFast() && !expectsRestart));
+                settings.failsOverFast() && (expectsRestart || !known.failsOverFast())
+                    ? Duration.ZERO
+                    : settings.isolation()));
   }
 
   private Optional<AnnouncedOutage> announced() {

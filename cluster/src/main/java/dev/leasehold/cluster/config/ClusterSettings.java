@@ -5,7 +5,9 @@ import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
+import dev.leasehold.engine.outage.OutagePolicy;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
@@ -25,7 +27,7 @@ import java.util.regex.Pattern;
  *
  * @param values the values by their keys, as a person writes them, without quotes
  * @param fireTimeoutBeforeFast the {@code watchdog_fire_timeout} in seconds that {@link
- *     #withFastFailover} has replaced; empty if that key was unset
+ *     #withIsolation} has replaced; empty if that key was unset
  * @param serial rises with each sealed change; 0 for settings that were never sealed
  */
 public record ClusterSettings(
@@ -39,7 +41,7 @@ public record ClusterSettings(
           Key.RESTART_GUESTS,
           Key.REBOOT_WAIT,
           Key.OUTAGE_TOLERANCE,
-          Key.FAST_FAILOVER,
+          Key.ISOLATION_TOLERANCE,
           Key.RESTART_FIRST);
 
   /** The settings of a cluster that sets nothing. */
@@ -100,7 +102,7 @@ public record ClusterSettings(
             Key.RESTART_GUESTS, config.restarts().guests().name().toLowerCase(Locale.ROOT),
             Key.REBOOT_WAIT, Long.toString(config.maintenance().rebootWait().toSeconds()),
             Key.OUTAGE_TOLERANCE, Long.toString(config.outages().tolerance().toSeconds()),
-            Key.FAST_FAILOVER, config.outages().failsOverFast() ? "1" : "0",
+            Key.ISOLATION_TOLERANCE, Long.toString(config.outages().isolation().toSeconds()),
             Key.RESTART_FIRST, String.join(" ", config.restarts().first())));
   }
 
@@ -109,7 +111,7 @@ public record ClusterSettings(
     ClusterSettings settings = NONE;
     try {
       for (Key key : KEYS) {
-        settings = settings.with(key, fields.find(key.text()));
+        settings = settings.with(key, valueIn(fields, key));
       }
       ClusterSettings former = NONE.with(Key.WATCHDOG_FIRE_TIMEOUT, fields.find(BEFORE_FAST));
       return new ClusterSettings(
@@ -127,7 +129,7 @@ public record ClusterSettings(
   /** Returns the fields of the record. */
   public Fields fields() {
     Fields fields = new Fields();
-    values.forEach((key, value) -> fields.put(key.text(), value));
+    values.forEach((key, value) -> putValue(fields, key, value));
     fireTimeoutBeforeFast.ifPresent(seconds -> fields.put(BEFORE_FAST, seconds));
     return serial == 0 ? fields : fields.put(SERIAL, serial);
   }
@@ -218,15 +220,15 @@ public record ClusterSettings(
   }
 
   /**
-   * These settings with another {@code fast_failover}, and with the watchdog timeout that suits it.
-   * A fast failover shortens that timeout, and its end restores the former one, unless somebody has
-   * set the timeout in between.
+   * These settings with another {@code isolation_tolerance}, and with the watchdog timeout that
+   * suits it. A fast failover shortens that timeout, and its end restores the former one, unless
+   * somebody has set the timeout in between.
    *
    * @param value empty to unset the key
    * @throws ConfException if the key does not take that value
    */
-  public ClusterSettings withFastFailover(Optional<String> value) throws ConfException {
-    ClusterSettings next = with(Key.FAST_FAILOVER, value);
+  public ClusterSettings withIsolation(Optional<String> value) throws ConfException {
+    ClusterSettings next = with(Key.ISOLATION_TOLERANCE, value);
     int fast = OutageSettings.FAST_FIRE_TIMEOUT;
     int now = fireTimeout().orElse(Integer.MAX_VALUE);
     boolean isShortened = failsOverFast() && now == fast;
@@ -243,9 +245,45 @@ public record ClusterSettings(
         next.with(Key.WATCHDOG_FIRE_TIMEOUT, Optional.of(shorter)).values, fireTimeout());
   }
 
-  /** Whether the cluster sets {@code fast_failover} to 1. */
+  /** Whether the cluster sets an {@code isolation_tolerance} that means a fast failover. */
   public boolean failsOverFast() {
-    return number(Key.FAST_FAILOVER).orElse(0) != 0;
+    return OutagePolicy.isFast(isolation());
+  }
+
+  /** The cluster's {@code isolation_tolerance}; zero if it is unset. */
+  public Duration isolation() {
+    return Duration.ofSeconds(number(Key.ISOLATION_TOLERANCE).orElse(0));
+  }
+
+  /**
+   * Translates a value of {@code fast_failover} to one of {@code isolation_tolerance}; empty unless
+   * it is 0 or 1.
+   */
+  public static Optional<String> isolationOf(String fastFailover) {
+    return Optional.of(fastFailover)
+        .filter(List.of("0", "1")::contains)
+        .map(it -> Integer.toString(OutageSettings.isolationOf(it.equals("1"))));
+  }
+
+  /**
+   * Reads a setting from a record, which has only {@code fast_failover} if version 0.3.0 wrote it.
+   */
+  public static Optional<String> valueIn(Fields record, Key key) throws DamagedRecordException {
+    Optional<String> value = record.find(key.text());
+    return value.isEmpty() && key == Key.ISOLATION_TOLERANCE
+        ? record.find(Key.FAST_FAILOVER.text()).flatMap(ClusterSettings::isolationOf)
+        : value;
+  }
+
+  /** Adds a setting to a record, and also the {@code fast_failover} that version 0.3.0 reads. */
+  public static void putValue(Fields record, Key key, String value) {
+    record.put(key.text(), value);
+    if (key == Key.ISOLATION_TOLERANCE) {
+      boolean isFast =
+          parsed(key, value) instanceof ConfValue.Whole seconds
+              && OutagePolicy.isFast(Duration.ofSeconds(seconds.value()));
+      record.put(Key.FAST_FAILOVER.text(), isFast ? "1" : "0");
+    }
   }
 
   /**

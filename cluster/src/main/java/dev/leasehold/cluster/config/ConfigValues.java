@@ -147,7 +147,9 @@ final class ConfigValues {
     return new OutageSettings(
         Duration.ofSeconds(
             number(Key.OUTAGE_TOLERANCE).orElse((int) usual.tolerance().toSeconds())),
-        flag(Key.FAST_FAILOVER, usual.failsOverFast()),
+        Duration.ofSeconds(
+            number(Key.ISOLATION_TOLERANCE)
+                .orElse(OutageSettings.isolationOf(flag(Key.FAST_FAILOVER, false)))),
         served(Key.WITNESS_LISTEN, usual.listen().orElseThrow()));
   }
 

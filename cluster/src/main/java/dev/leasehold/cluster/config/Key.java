@@ -42,6 +42,7 @@ public enum Key {
   MIGRATE_URI(false, KeyType.TEXT),
   MIGRATE_OPTIONS(false, KeyType.TEXT),
   OUTAGE_TOLERANCE(false, KeyType.whole(0, 1800)),
+  ISOLATION_TOLERANCE(false, KeyType.whole(0, 1200)),
   FAST_FAILOVER(false, KeyType.BOOL),
   WITNESS_LISTEN(false, KeyType.TEXT),
   NOTIFY_COMMAND(false, KeyType.TEXT),

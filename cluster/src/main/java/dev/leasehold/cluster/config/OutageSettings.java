@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.config;
 
+import dev.leasehold.engine.outage.OutagePolicy;
+import dev.leasehold.lease.Timing;
 import java.time.Duration;
 import java.util.Optional;
 
@@ -9,12 +11,12 @@ import java.util.Optional;
  * have an effect only in stores with Leasehold's format.
  *
  * @param tolerance the longest outage that guests are to survive; zero for none
- * @param failsOverFast whether a dead host's leases may be taken after 16 s plus the watchdog fire
- *     timeout
+ * @param isolation for how long a host that reaches neither the storage nor its witnesses is to
+ *     keep its guests; zero for what 8 io timeouts allow
  * @param listen {@code PORT} or {@code ADDRESS:PORT} at which this host answers other hosts as
  *     their witness; empty if it does not
  */
-public record OutageSettings(Duration tolerance, boolean failsOverFast, Optional<String> listen) {
+public record OutageSettings(Duration tolerance, Duration isolation, Optional<String> listen) {
   /** The longest outage that can be configured or announced. */
   public static final Duration LONGEST = Duration.ofMinutes(30);
 
@@ -23,5 +25,20 @@ public record OutageSettings(Duration tolerance, boolean failsOverFast, Optional
 
   /** The settings of a configuration that says nothing. */
   public static final OutageSettings USUAL =
-      new OutageSettings(Duration.ofMinutes(15), false, Optional.of("7655"));
+      new OutageSettings(Duration.ofMinutes(15), Duration.ZERO, Optional.of("7655"));
+
+  /** Whether the tolerated isolation is so short that it means a fast failover. */
+  public boolean failsOverFast() {
+    return OutagePolicy.isFast(isolation);
+  }
+
+  /** Returns the time after its last renewal at which a dead host's leases are free. */
+  public static Duration failoverTime(Duration isolation, Timing timing) {
+    return OutagePolicy.shortTime(isolation, timing).plusSeconds(timing.watchdogFire());
+  }
+
+  /** Returns the {@code isolation_tolerance} that a value of {@code fast_failover} stands for. */
+  static int isolationOf(boolean isFast) {
+    return isFast ? (int) OutagePolicy.FAST_ISOLATION.toSeconds() : 0;
+  }
 }

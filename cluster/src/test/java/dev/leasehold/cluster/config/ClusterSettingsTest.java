@@ -4,6 +4,7 @@ package dev.leasehold.cluster.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.Records;
 import java.nio.charset.StandardCharsets;
@@ -53,19 +54,18 @@ class ClusterSettingsTest {
     Records store = RecordDirectory.onStorage(state, 4096);
     ClusterSettings before =
         ClusterSettings.NONE.with(Key.WATCHDOG_FIRE_TIMEOUT, Optional.ofNullable(former));
-    assertThat(before.withFastFailover(Optional.of("0")).fireTimeout())
+    assertThat(before.withIsolation(Optional.of("0")).fireTimeout())
         .isEqualTo(before.fireTimeout());
 
     before
-        .withFastFailover(Optional.of("1"))
-        .withFastFailover(Optional.of("1"))
+        .withIsolation(Optional.of("5"))
+        .withIsolation(Optional.of("5"))
         .with(Key.REBOOT_WAIT, Optional.of("10"))
         .write(store);
     ClusterSettings fast = ClusterSettings.read(store);
 
     assertThat(fast.fireTimeout()).hasValue(Math.min(15, before.fireTimeout().orElse(60)));
-    assertThat(fast.withFastFailover(Optional.of("0")).fireTimeout())
-        .isEqualTo(before.fireTimeout());
+    assertThat(fast.withIsolation(Optional.of("0")).fireTimeout()).isEqualTo(before.fireTimeout());
   }
 
   @Test
@@ -73,10 +73,10 @@ class ClusterSettingsTest {
     ClusterSettings fast =
         ClusterSettings.NONE
             .with(Key.WATCHDOG_FIRE_TIMEOUT, Optional.of("120"))
-            .withFastFailover(Optional.of("1"))
+            .withIsolation(Optional.of("5"))
             .with(Key.WATCHDOG_FIRE_TIMEOUT, Optional.of("30"));
 
-    assertThat(fast.withFastFailover(Optional.empty()).fireTimeout()).hasValue(30);
+    assertThat(fast.withIsolation(Optional.empty()).fireTimeout()).hasValue(30);
   }
 
   @Test
@@ -128,5 +128,16 @@ class ClusterSettingsTest {
     assertThatThrownBy(() -> remember(Key.IO_TIMEOUT, "256"))
         .hasMessageContaining("io_timeout = 256");
     assertThatThrownBy(() -> remember(Key.LEASE_IDENTITY, "name")).hasMessageContaining("expected");
+  }
+
+  @Test
+  void fastFailoverIsReadAndWrittenAsAValueOfTheIsolationTolerance() throws Exception {
+    ClusterSettings fast = ClusterSettings.of(new Fields().put("fast_failover", "1"));
+    Fields raised = fast.withIsolation(Optional.of("600")).fields();
+
+    assertThat(fast.isolation()).hasSeconds(5);
+    assertThat(fast.fields().all("fast_failover")).containsExactly("1");
+    assertThat(raised.all("fast_failover")).containsExactly("0");
+    assertThat(ClusterSettings.of(raised).isolation()).hasSeconds(600);
   }
 }

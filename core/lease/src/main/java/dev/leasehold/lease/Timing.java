@@ -28,6 +28,9 @@ public record Timing(
 
   private static final long NANOS = 1_000_000_000L;
 
+  /** Two clocks differ by at most one part in so many. */
+  private static final int DRIFT_DIVISOR = 128;
+
   /**
    * Checks the ranges.
    *
@@ -94,6 +97,23 @@ public record Timing(
         : withDrift(terms.longTime());
   }
 
+  /**
+   * For how long this host may rely on a renewal that states a short time, given in seconds. The
+   * wait of a witness allows only for the drift of 8N + W, so the owner deducts the drift of the
+   * rest.
+   */
+  public Duration reliableFor(int shortTime) {
+    long beyond = Math.max(0, shortTime - renewalFail().toSeconds());
+    return Duration.ofSeconds(shortTime - Math.ceilDiv(beyond, DRIFT_DIVISOR));
+  }
+
+  /** The least short time, in seconds, that is {@link #reliableFor} a time. */
+  public int shortTimeFor(Duration time) {
+    long seconds = Math.ceilDiv(time.toNanos(), NANOS);
+    long beyond = Math.max(0, seconds - renewalFail().toSeconds());
+    return (int) (seconds + Math.ceilDiv(beyond, DRIFT_DIVISOR - 1));
+  }
+
   private static Duration withDrift(int seconds) {
     Duration time = Duration.ofSeconds(seconds);
     return time.plus(drift(time));
@@ -104,7 +124,7 @@ public record Timing(
    * is enough only for minutes.
    */
   public static Duration drift(Duration time) {
-    return time.dividedBy(128);
+    return time.dividedBy(DRIFT_DIVISOR);
   }
 
   /**

@@ -156,4 +156,16 @@ class TimingTest {
     assertThat(e.code()).isEqualTo(ErrorCode.ENOSPC);
     assertThat(store.trace()).isEmpty();
   }
+
+  @Test
+  void theOwnerDeductsTheDriftOfALongShortTime() {
+    Timing timing = Timing.DEFAULT;
+    assertThat(timing.reliableFor(80)).hasSeconds(80);
+    assertThat(timing.reliableFor(1360)).hasSeconds(1350);
+    for (int seconds = 1; seconds < 2000; seconds++) {
+      int stated = timing.shortTimeFor(Duration.ofSeconds(seconds));
+      assertThat(timing.reliableFor(stated)).hasSeconds(seconds);
+      assertThat(timing.reliableFor(stated - 1)).hasSeconds(seconds - 1);
+    }
+  }
 }

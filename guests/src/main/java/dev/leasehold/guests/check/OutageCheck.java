@@ -46,7 +46,7 @@ public final class OutageCheck {
       found.add(
           Finding.ok(
               Topic.OUTAGE,
-              "fast_failover is on. Its price: a host that loses the storage and the other hosts at"
+              "fast failover is on. Its price: a host that loses the storage and the other hosts at"
                   + " once stops its guests after 16 s, not after 8 io timeouts"));
     }
     return found;

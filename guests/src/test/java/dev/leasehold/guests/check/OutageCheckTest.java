@@ -4,10 +4,12 @@ package dev.leasehold.guests.check;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.lease.Timing;
 import dev.leasehold.linux.SystemProgram;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.BeforeEach;
@@ -95,5 +97,34 @@ class OutageCheckTest {
         .singleElement()
         .asString()
         .contains("device bad does not queue");
+  }
+
+  @Test
+  void oneCardForStorageAndHostsIsWarnedOfUnlessTheToleranceIsRaised() throws IOException {
+    write("proc/net/route", "Iface\tDestination\nbr0\t00000000\n");
+    for (String file :
+        List.of(
+            "br0/lower_bond0",
+            "br0/lower_vnet0",
+            "bond0/lower_eth0",
+            "eth0/device",
+            "eth1/device")) {
+      write("sys/class/net/" + file, "");
+    }
+    assertThat(switchAdvice(0, "/four/leases").orElseThrow())
+        .contains("isolation_tolerance 300", "523 s instead of 140 s");
+    assertThat(switchAdvice(300, "/four/leases")).isEmpty();
+    assertThat(switchAdvice(0, "/dev/sdb")).isEmpty();
+
+    write("sys/class/net/bond0/lower_eth1", "");
+    assertThat(switchAdvice(0, "/four/leases")).isEmpty();
+
+    write("proc/net/route", "Iface\tDestination\neth0\t00000000\neth1\t0000000A\n");
+    assertThat(switchAdvice(0, "/four/leases")).isEmpty();
+  }
+
+  private Optional<String> switchAdvice(int tolerance, String store) {
+    return SwitchCheck.of(root, Duration.ofSeconds(tolerance), Timing.DEFAULT, store)
+        .map(Finding::remedy);
   }
 }

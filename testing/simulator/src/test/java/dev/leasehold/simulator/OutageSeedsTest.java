@@ -48,6 +48,20 @@ class OutageSeedsTest {
         .doesNotContainKey("watchdog");
   }
 
+  @Test
+  void isolationWithinTheToleranceStopsNoGuest() {
+    assertThat(run(Fault.HARMLESS, Fault.COMMON_OUTAGE, Fault.LONG_ISOLATION))
+        .containsKey("SWITCH_OFF")
+        .doesNotContainKey("watchdog");
+  }
+
+  @Test
+  void isolationTolerancesThatChangeGiveNoLeaseTwoHolders() {
+    Set<Fault> allowed = EnumSet.complementOf(EnumSet.copyOf(LEFT_OUT));
+    assertThat(run(allowed, Fault.OUTAGE_TERMS, Fault.LONG_ISOLATION, Fault.TOLERANCE_CHANGE))
+        .containsKey("TOLERANCE_CHANGE");
+  }
+
   /** The run fails as soon as a host says that the storage has split. */
   @Test
   void noFaultIsTakenForASplit() {
@@ -79,8 +93,8 @@ class OutageSeedsTest {
     assertThat(ClusterRun.run(orderOf(1130, allowed, Fault.OUTAGE_TERMS)).violation()).isEmpty();
   }
 
-  private static Map<String, Long> run(Set<Fault> allowed, Fault always) {
-    System.out.println("simulator: " + SEEDS + " seeds with " + always + " from " + FIRST);
+  private static Map<String, Long> run(Set<Fault> allowed, Fault... always) {
+    System.out.println("simulator: " + SEEDS + " seeds with " + List.of(always) + " from " + FIRST);
     Map<String, Long> counts = new TreeMap<>();
     List<String> violations = new ArrayList<>();
     for (long seed = FIRST; seed < FIRST + SEEDS; seed++) {
@@ -94,9 +108,9 @@ class OutageSeedsTest {
     return counts;
   }
 
-  /** The faults that a seed picks, and one more. */
-  static ClusterRun.Order orderOf(long seed, Set<Fault> allowed, Fault always) {
-    Set<Fault> faults = EnumSet.of(always);
+  /** The faults that a seed picks, and some more. */
+  static ClusterRun.Order orderOf(long seed, Set<Fault> allowed, Fault... always) {
+    Set<Fault> faults = EnumSet.copyOf(List.of(always));
     faults.addAll(ClusterRun.Order.of(seed).withFaults(allowed).picked());
     int ioTimeout = Dice.named(seed, "outage timeout").pick(IO_TIMEOUTS);
     return ClusterRun.Order.of(seed).withFaults(faults).withEveryFault().withIoTimeout(ioTimeout);

@@ -11,6 +11,7 @@ import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.OutageSettings;
 import dev.leasehold.cluster.config.RestartPolicy.Which;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.key.ClusterKey;
@@ -40,6 +41,7 @@ import dev.leasehold.daemon.status.ClusterRecords;
 import dev.leasehold.daemon.status.Detail;
 import dev.leasehold.daemon.status.FullReport;
 import dev.leasehold.lease.Member;
+import dev.leasehold.lease.Timing;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
@@ -65,10 +67,10 @@ public final class SettingsCommand implements Command {
     return CommandSpec.of("settings", "show or change the settings that all hosts share")
         .described(
             "The settings io_timeout, watchdog_fire_timeout, lease_identity, restart_guests,"
-                + " reboot_wait, outage_tolerance, fast_failover and restart_first must be the same"
-                + " on all hosts. They are kept once, in the primary lease store, and override each"
-                + " host's leasehold.conf. Without operands, the command shows them, and the values"
-                + " that each host has in effect.",
+                + " reboot_wait, outage_tolerance, isolation_tolerance and restart_first must be"
+                + " the same on all hosts. They are kept once, in the primary lease store, and"
+                + " override each host's leasehold.conf. Without operands, the command shows them,"
+                + " and the values that each host has in effect.",
             "With KEY and VALUE it changes one; run that as root on one host. The value \"unset\""
                 + " leaves the key to each host's file. Each host takes the new value by itself,"
                 + " while its guests keep running. The command waits up to 45 s for that, and names"
@@ -87,7 +89,7 @@ public final class SettingsCommand implements Command {
 
   @Override
   public int run(Arguments arguments, Terminal terminal) throws Failure {
-    List<String> operands = arguments.operands();
+    List<String> operands = withoutFastFailover(arguments.operands());
     if (operands.size() == 1) {
       throw new UsageException("give a key and its value, or nothing: " + spec().usage());
     }
@@ -123,6 +125,20 @@ public final class SettingsCommand implements Command {
           terminal);
     }
     return ExitCode.OK.number();
+  }
+
+  /** Translates {@code fast_failover} and its value to the setting that they stand for. */
+  private static List<String> withoutFastFailover(List<String> operands) throws UsageException {
+    if (operands.size() != 2 || !operands.getFirst().equals(Key.FAST_FAILOVER.text())) {
+      return operands;
+    }
+    String value = operands.getLast();
+    return List.of(
+        Key.ISOLATION_TOLERANCE.text(),
+        value.equals(UNSET)
+            ? UNSET
+            : ClusterSettings.isolationOf(value)
+                .orElseThrow(() -> new UsageException("fast_failover: expected 0 or 1")));
   }
 
   private static void readAndShow(LeaseholdConfig config, Arguments arguments, Terminal terminal)
@@ -303,9 +319,10 @@ public final class SettingsCommand implements Command {
     ClusterSettings after;
     try {
       Optional<String> wanted = Optional.of(value).filter(text -> !text.equals(UNSET));
-      after = key == Key.FAST_FAILOVER ? before.withFastFailover(wanted) : before.with(key, wanted);
-      if (key == Key.FAST_FAILOVER && after.failsOverFast()) {
-        requireFitForFastFailover(primary);
+      after =
+          key == Key.ISOLATION_TOLERANCE ? before.withIsolation(wanted) : before.with(key, wanted);
+      if (key == Key.ISOLATION_TOLERANCE && after.isolation().isPositive()) {
+        requireFitForIsolation(primary, after.failsOverFast());
       }
       ClusterSettings _ =
           SealedSettings.of(primary.records(), ClusterKey.FILE)
@@ -324,10 +341,21 @@ public final class SettingsCommand implements Command {
               + " leasehold.conf");
     }
     terminal.print(announcement(key, value));
-    if (key == Key.FAST_FAILOVER && !after.fireTimeout().equals(before.fireTimeout())) {
+    if (key == Key.ISOLATION_TOLERANCE && !after.fireTimeout().equals(before.fireTimeout())) {
       terminal.print(
           "With it, the cluster's watchdog_fire_timeout is %s now.\n"
               .formatted(after.values().getOrDefault(Key.WATCHDOG_FIRE_TIMEOUT, UNSET)));
+    }
+    if (key == Key.ISOLATION_TOLERANCE && after.values().containsKey(key)) {
+      // The configuration still has the cluster's former watchdog timeout.
+      int unset =
+          before.fireTimeout().isPresent()
+              ? Timing.DEFAULT.watchdogFire()
+              : config.watchdogFireTimeout();
+      Timing timing = new Timing(config.ioTimeout(), after.fireTimeout().orElse(unset));
+      terminal.print(
+          "The guests of a dead host then fail over after %d s, unless that host is fenced.\n"
+              .formatted(OutageSettings.failoverTime(after.isolation(), timing).toSeconds()));
     }
     if (key == Key.IO_TIMEOUT) {
       terminal.print("A host takes it when its daemon is stopped and started without guests.\n");
@@ -343,7 +371,7 @@ public final class SettingsCommand implements Command {
     SettingWait wait = new SettingWait(config, key, after.values().getOrDefault(key, ""));
     Map<String, Optional<HostRecord>> hosts = await(wait, primary, _ -> true, terminal);
     terminal.print(wait.outcome(hosts));
-    if (key == Key.FAST_FAILOVER && after.fireTimeout().isPresent()) {
+    if (key == Key.ISOLATION_TOLERANCE && after.fireTimeout().isPresent()) {
       // One restart applies both, unless the host's watchdog keeps its timeout.
       String seconds = Integer.toString(after.fireTimeout().getAsInt());
       terminal.print(new SettingWait(config, Key.WATCHDOG_FIRE_TIMEOUT, seconds).laggards(hosts));
@@ -402,18 +430,18 @@ public final class SettingsCommand implements Command {
     return key == Key.RESTART_GUESTS && !List.of("none", UNSET).contains(value);
   }
 
-  private static void requireFitForFastFailover(LeaseStore primary) throws Failure {
+  private static void requireFitForIsolation(LeaseStore primary, boolean isFast) throws Failure {
     Optional<DeadHostStall> stall = primary.deadHostStall();
-    if (stall.isPresent()) {
+    if (isFast && stall.isPresent()) {
       throw new Failure(
           ExitCode.BAD_CONFIGURATION,
-          "fast_failover is not possible with leases in %s: %s\nFor a fast failover, keep the leases on other storage, such as a block device."
+          "a fast failover is not possible with leases in %s: %s\nFor a fast failover, keep the leases on other storage, such as a block device."
               .formatted(Printable.line(primary.path()), stall.get().againstFastFailover()));
     }
     if (!requireCluster(primary).first().hasLeaseholdFormat()) {
       throw new Failure(
           ExitCode.BAD_CONFIGURATION,
-          "fast_failover needs Leasehold's format, and %s has sanlock's\nIf no host runs sanlock's daemon, convert it first: %s"
+          "isolation_tolerance needs Leasehold's format, and %s has sanlock's\nIf no host runs sanlock's daemon, convert it first: %s"
               .formatted(Printable.line(primary.path()), OutageText.CONVERT));
     }
   }

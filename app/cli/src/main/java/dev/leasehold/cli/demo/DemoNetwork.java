@@ -33,7 +33,7 @@ final class DemoNetwork implements OutagePort {
 
   @Override
   public Optional<OutagePolicy> policy() {
-    return Optional.of(new OutagePolicy(Optional.empty(), TOLERANCE, false, false));
+    return Optional.of(new OutagePolicy(Optional.empty(), TOLERANCE, false, Duration.ZERO));
   }
 
   @Override

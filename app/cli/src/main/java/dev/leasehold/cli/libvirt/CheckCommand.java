@@ -39,6 +39,7 @@ import dev.leasehold.guests.check.Doctor;
 import dev.leasehold.guests.check.OutageCheck;
 import dev.leasehold.guests.check.SecretsCheck;
 import dev.leasehold.guests.check.Surroundings;
+import dev.leasehold.guests.check.SwitchCheck;
 import dev.leasehold.guests.check.SymbolicLinkCheck;
 import dev.leasehold.linux.HostName;
 import java.nio.file.Path;
@@ -131,7 +132,7 @@ public final class CheckCommand implements Command {
       boolean isFault =
           outage.hasLeaseholdFormat()
               ? outage.obstacle().isPresent() && config.outages().tolerance().isPositive()
-              : config.outages().failsOverFast();
+              : config.outages().isolation().isPositive();
       String words =
           "an outage of the storage of " + outage.store() + " " + OutageText.outlook(outage);
       found.add(new Finding(isFault ? Level.WARNING : Level.OK, Topic.OUTAGE, words, ""));
@@ -158,6 +159,11 @@ public final class CheckCommand implements Command {
     if (!stores.isEmpty()) {
       found.addAll(OutageCheck.of(host, config, stores));
     }
+    outages.stream()
+        .filter(outage -> !outage.witnesses().isEmpty())
+        .flatMap(outage -> SwitchCheck.of(host.root(), config, outage.store()).stream())
+        .findFirst()
+        .ifPresent(found::add);
     return found;
   }
 

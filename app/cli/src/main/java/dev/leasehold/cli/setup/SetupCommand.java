@@ -31,6 +31,7 @@ import dev.leasehold.guests.check.LocalDirectoriesCheck;
 import dev.leasehold.guests.check.OutageCheck;
 import dev.leasehold.guests.check.ReplicationCheck;
 import dev.leasehold.guests.check.Surroundings;
+import dev.leasehold.guests.check.SwitchCheck;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.HostNames;
@@ -215,6 +216,9 @@ public final class SetupCommand implements Command {
       OutageCheck.of(host, site.config(), List.of(store)).stream()
           .filter(it -> it.level() != Finding.Level.OK && !OutageCheck.isOfLostLocks(it))
           .forEach(found::add);
+      if (site.isFounder()) {
+        SwitchCheck.of(host.root(), site.config(), store).ifPresent(found::add);
+      }
     }
     ConfinementCheck.of(host.root()).ifPresent(found::add);
     found.forEach(it -> plan.note(it.words() + "; " + it.remedy() + "."));

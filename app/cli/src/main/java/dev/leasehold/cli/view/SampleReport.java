@@ -85,6 +85,7 @@ public final class SampleReport {
             Duration.ofSeconds(140),
             List.of(new Report.Outage.Witness("kvm2", /* promises= */ true)),
             Optional.empty(),
+            Optional.empty(),
             Optional.empty()));
     List<SeenHost> hosts = new ArrayList<>();
     for (int id = 1; id <= hostCount; id++) {

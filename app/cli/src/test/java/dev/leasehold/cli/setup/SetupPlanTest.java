@@ -579,6 +579,7 @@ class SetupPlanTest {
         Duration.ZERO,
         witnesses,
         Optional.empty(),
+        Optional.empty(),
         Optional.empty());
   }
 

@@ -79,6 +79,8 @@ public record Report(
    * @param announcedUntil the end of the announced outage that is in progress, if there is one
    * @param note a message that names the live hosts which do not answer over the network, and the
    *     lockspaces on other storage whose outage could have this host reset
+   * @param leasesFreeAfter how long a failover from this host takes; empty if {@code
+   *     isolation_tolerance} does not change that time
    */
   public record Outage(
       String store,
@@ -88,7 +90,8 @@ public record Report(
       Duration failoverTime,
       List<Witness> witnesses,
       Optional<Instant> announcedUntil,
-      Optional<String> note) {
+      Optional<String> note,
+      Optional<Duration> leasesFreeAfter) {
 
     /**
      * A host whose promises this host needs.

@@ -158,7 +158,8 @@ public final class ReportJson {
             outage.witnesses(),
             it -> new Json().put("host", it.host()).put("promises", it.promises()))
         .put("announced_until", outage.announcedUntil())
-        .put("note", outage.note());
+        .put("note", outage.note())
+        .put("leases_free_seconds", outage.leasesFreeAfter().map(Duration::toSeconds));
   }
 
   private static Report.Outage parseOutage(Json json) {
@@ -174,7 +175,9 @@ public final class ReportJson {
                 new Report.Outage.Witness(
                     it.get("host", String.class), it.get("promises", Boolean.class))),
         json.find("announced_until", String.class).map(StoredTime::parse),
-        json.find("note", String.class));
+        json.find("note", String.class),
+        json.find("leases_free_seconds", Number.class)
+            .map(it -> Duration.ofSeconds(it.longValue())));
   }
 
   /** Encodes one guest. */

@@ -33,6 +33,7 @@ import dev.leasehold.guests.leases.DiskLeases;
 import dev.leasehold.lease.DeltaHold;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
+import dev.leasehold.lease.Timing;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.HostNames;
@@ -220,9 +221,10 @@ public final class LostJournal {
    */
   private static String lockspace(LeaseDirectory directory, LeaderRecord record, Member member) {
     long renewed = Duration.ofSeconds(record.timestamp()).toNanos();
+    Timing timing = new Timing(Timing.DEFAULT.orOwn(record.ioTimeout()), 0);
     OptionalLong goodUntil =
         record.outageTerms().stream()
-            .mapToLong(terms -> renewed + Duration.ofSeconds(terms.shortTime()).toNanos())
+            .mapToLong(terms -> renewed + timing.reliableFor(terms.shortTime()).toNanos())
             .findAny();
     return JournalText.lockspace(
         new Resumption.Joined(

@@ -13,6 +13,7 @@ import dev.leasehold.console.report.ProblemText;
 import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.witness.WitnessSocket;
+import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.outage.PeerView;
@@ -217,7 +218,17 @@ public final class OutageReporter implements LeaseListener {
             .map(it -> new Report.Outage.Witness(standing.nameOf(it.hostId()), it.promises()))
             .toList(),
         standing.announced().map(AnnouncedOutage::until),
-        note(standing));
+        note(standing),
+        view.terms()
+            .filter(it -> it.shortTime() != usual.toSeconds())
+            .map(
+                it ->
+                    Duration.ofSeconds(it.shortTime())
+                        .plusSeconds(
+                            context
+                                .manager()
+                                .config()
+                                .get(EngineConfig.Setting.WATCHDOG_FIRE_TIMEOUT))));
   }
 
   /** Why the guests would not survive an outage, and what to do. */

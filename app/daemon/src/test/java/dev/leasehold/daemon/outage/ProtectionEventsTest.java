@@ -70,6 +70,7 @@ class ProtectionEventsTest {
             Duration.ZERO,
             List.of(),
             Optional.empty(),
+            Optional.empty(),
             Optional.empty());
     for (int i = 0; i < times; i++) {
       now = now.plus(Timing.DEFAULT.renewal());

@@ -11,7 +11,9 @@ import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.OutageTerms;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.Collections;
 import java.util.Deque;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -151,7 +153,13 @@ final class LeaseTerm implements RenewalTerms {
     Offer next = offer.orElse(new Offer(renewal.hasLeaseholdFormat(), renewal.outageTerms()));
     // The short time is lowered only in steps, so that no record states an earlier end than the
     // watchdog was told.
-    int granted = (int) Math.ceilDiv(Math.max(0, end - bootNanos), SECOND);
+    int granted = timing.shortTimeFor(Duration.ofNanos(Math.max(0, end - bootNanos)));
+    if (next.terms().isEmpty()
+        && renewal.hasLeaseholdFormat()
+        && granted > timing.renewalFail().toSeconds()) {
+      // A record without terms is good for only 8N, so the terms cannot end yet.
+      next = new Offer(true, Optional.of(new OutageTerms(granted, granted, Set.of())));
+    }
     Optional<OutageTerms> terms =
         next.terms().map(it -> it.withShortTime(Math.max(it.shortTime(), granted)));
     counted = OutageTerms.strictest(counted, terms);
@@ -180,7 +188,7 @@ final class LeaseTerm implements RenewalTerms {
   }
 
   private Duration goodFor(Optional<OutageTerms> terms) {
-    return terms.map(it -> Duration.ofSeconds(it.shortTime())).orElse(timing.renewalFail());
+    return terms.map(it -> timing.reliableFor(it.shortTime())).orElse(timing.renewalFail());
   }
 
   // ---- promises ----
@@ -188,15 +196,15 @@ final class LeaseTerm implements RenewalTerms {
   /**
    * Records that a round of questions is being sent to all witnesses.
    *
-   * @return the length of the promise to ask for. It is the current short time, because a restarted
+   * @return the length of the promise to ask for. It is the {@link #pace}, because a restarted
    *     witness assumes that it has given no promise longer than that
    */
   synchronized Duration asking(long nonce) {
-    rounds.addLast(new Round(nonce, clock.bootNanos(), shortTime()));
+    rounds.addLast(new Round(nonce, clock.bootNanos(), pace()));
     if (rounds.size() > OPEN_ROUNDS) {
       rounds.removeFirst();
     }
-    return shortTime();
+    return pace();
   }
 
   /**
@@ -233,7 +241,7 @@ final class LeaseTerm implements RenewalTerms {
     if (counted.isEmpty() || isFrozen || now >= end || !isOverdue()) {
       return false;
     }
-    long step = now + shortTime().toNanos();
+    long step = now + pace().toNanos();
     long allowed = credits.values().stream().reduce(Math.min(step, limit()), Math::min);
     if (allowed <= end) {
       return false;
@@ -259,9 +267,12 @@ final class LeaseTerm implements RenewalTerms {
     return counted;
   }
 
-  /** How long a renewal keeps the lease valid without any promise. */
-  synchronized Duration shortTime() {
-    return goodFor(counted);
+  /**
+   * The short time, but at most 8N. Renewals, warnings and promises follow this time, so that a
+   * longer short time delays nothing but the end of the lease.
+   */
+  synchronized Duration pace() {
+    return Collections.min(List.of(goodFor(counted), timing.renewalFail()));
   }
 
   /** When the long time of the outage terms is over; without terms, when the lease expires. */
@@ -275,11 +286,11 @@ final class LeaseTerm implements RenewalTerms {
   }
 
   /**
-   * Whether a renewal is overdue. It is due after a quarter of the short time, and overdue after
+   * Whether a renewal is overdue. It is due after a quarter of the {@link #pace}, and overdue after
    * three eighths.
    */
   synchronized boolean isOverdue() {
-    return clock.bootNanos() - renewed > shortTime().toNanos() * 3 / 8;
+    return clock.bootNanos() - renewed > pace().toNanos() * 3 / 8;
   }
 
   /** The end of the lease for the watchdog, in whole seconds of CLOCK_MONOTONIC. */

@@ -91,7 +91,7 @@ final class LockspaceMonitor {
    */
   private long warn(long now) {
     long success = lease.hold().bootNanos();
-    long interval = lockspace.term().shortTime().dividedBy(8).toNanos();
+    long interval = lockspace.term().pace().dividedBy(8).toNanos();
     if (success != watchedHold) {
       watchedHold = success;
       nextAlarm = success + 4 * interval + 1;

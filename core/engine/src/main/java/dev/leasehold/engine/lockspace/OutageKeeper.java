@@ -53,14 +53,8 @@ import java.util.stream.Stream;
  * requested, and when a restarted daemon finds outage terms. Thread-safe.
  */
 final class OutageKeeper {
-  /**
-   * With fast_failover, the short time: how long a renewal keeps the lease valid without any
-   * promise, unless 8 io timeouts are less.
-   */
-  private static final Duration FAST_SHORT_TIME = Duration.ofSeconds(16);
-
-  /** With fast_failover, the longest pause between two renewals. */
-  private static final Duration FAST_RENEWAL = FAST_SHORT_TIME.dividedBy(4);
+  /** With a fast failover, the longest pause between two renewals. */
+  private static final Duration FAST_RENEWAL = Duration.ofSeconds(4);
 
   /**
    * The longest pause between two rounds of questions; a shorter one applies while a renewal is
@@ -262,8 +256,9 @@ final class OutageKeeper {
   /** The pause between two renewals. */
   Duration renewalPause() {
     boolean isFast =
-        term.counted().isPresent() && policy().stream().anyMatch(OutagePolicy::failsOverFast);
-    Duration quarter = term.shortTime().dividedBy(4);
+        term.counted().isPresent()
+            && policy().stream().map(OutagePolicy::isolation).anyMatch(OutagePolicy::isFast);
+    Duration quarter = term.pace().dividedBy(4);
     return isFast ? shorter(quarter, FAST_RENEWAL) : quarter;
   }
 
@@ -361,7 +356,7 @@ final class OutageKeeper {
   }
 
   private Duration calmRound() {
-    return calmRoundOf(term.shortTime());
+    return calmRoundOf(term.pace());
   }
 
   private static Duration calmRoundOf(Duration shortTime) {
@@ -663,21 +658,22 @@ final class OutageKeeper {
           term.counted().isPresent() || !membersWith(LeaderRecord::mayBeProlonged).isEmpty();
       return new Offer(hasLeaseholdFormat && isReliedOn, Optional.empty());
     }
-    if (!hasLeaseholdFormat || !unconverted.isEmpty() || policy.tolerance().isZero()) {
+    Duration usual = lockspace.timing().renewalFail();
+    Duration wished = OutagePolicy.shortTime(policy.isolation(), lockspace.timing());
+    boolean needsTerms = policy.tolerance().isPositive() || wished.compareTo(usual) > 0;
+    if (!hasLeaseholdFormat || !unconverted.isEmpty() || !needsTerms) {
       return new Offer(true, Optional.empty());
     }
-    Duration usual = lockspace.timing().renewalFail();
+
     Set<Long> witnesses = policy.isAnnounced() ? Set.of() : chooseWitnesses();
-    // While a witness does not answer, the short time stays at 8 io timeouts, so that a stall of
+    // While a witness does not answer, the short time is at least 8 io timeouts, so that a stall of
     // the storage is survived as usual.
-    boolean isFast =
-        policy.failsOverFast()
-            && !witnesses.isEmpty()
-            && witnesses.stream().allMatch(hostId -> answerOf(hostId).isPresent());
-    Duration shortTime = isFast ? shorter(usual, FAST_SHORT_TIME) : usual;
+    boolean allAnswer =
+        !witnesses.isEmpty() && witnesses.stream().allMatch(hostId -> answerOf(hostId).isPresent());
+    Duration shortTime = allAnswer ? wished : longer(usual, wished);
     // The long time exceeds the tolerance, because the last renewal lies before the outage, and the
     // next renewal needs time after it.
-    Duration longTime = policy.tolerance().plus(usual);
+    Duration longTime = longer(policy.tolerance().plus(usual), shortTime);
     OutageTerms terms =
         new OutageTerms((int) shortTime.toSeconds(), (int) longTime.toSeconds(), witnesses);
     return new Offer(true, Optional.of(terms.fitting()));

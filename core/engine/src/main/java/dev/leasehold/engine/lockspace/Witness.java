@@ -136,7 +136,7 @@ final class Witness implements Promises {
     long assumed =
         record
             .outageTerms()
-            .map(terms -> started + Duration.ofSeconds(terms.shortTime()).toNanos())
+            .map(terms -> started + limited(Duration.ofSeconds(terms.shortTime()), record))
             .orElse(Long.MIN_VALUE);
     return Math.max(assumed, promised.getOrDefault(hostId, Long.MIN_VALUE));
   }
@@ -280,7 +280,8 @@ final class Witness implements Promises {
     if (notedParting.contains(hostId)) {
       return Optional.of(answer(question, Verdict.FAREWELL, 0));
     }
-    long until = now + question.length().toNanos();
+    Duration length = question.length();
+    long until = now + current.map(it -> limited(length, it.record())).orElse(length.toNanos());
     Verdict verdict = Verdict.PROMISED;
     if (current.isPresent() && !isReconnecting(now)) {
       long io = Duration.ofSeconds(timing.orOwn(current.get().record().ioTimeout())).toNanos();
@@ -301,6 +302,12 @@ final class Witness implements Promises {
     }
     promised.merge(hostId, until, Math::max);
     return Optional.of(answer(question, verdict, Math.max(0, until - now)));
+  }
+
+  /** Limits the length of a promise to 8 io timeouts of its asker, and returns nanoseconds. */
+  private static long limited(Duration length, LeaderRecord asker) {
+    long most = Duration.ofSeconds(8L * asker.ioTimeout()).toNanos();
+    return most == 0 ? length.toNanos() : Math.min(length.toNanos(), most);
   }
 
   private Answer answer(Question question, Verdict verdict, long nanos) {

@@ -42,7 +42,7 @@ class OutageTest {
     @Override
     public Optional<OutagePolicy> policy() {
       return Optional.of(
-          new OutagePolicy(Optional.empty(), Duration.ofMinutes(15), isAnnounced, false));
+          new OutagePolicy(Optional.empty(), Duration.ofMinutes(15), isAnnounced, Duration.ZERO));
     }
 
     @Override

@@ -135,7 +135,7 @@ final class WitnessLab {
 
     @Override
     public Optional<OutagePolicy> policy() {
-      return Optional.of(new OutagePolicy(Optional.empty(), tolerance, false, false));
+      return Optional.of(new OutagePolicy(Optional.empty(), tolerance, false, Duration.ZERO));
     }
 
     @Override

@@ -83,7 +83,7 @@ class FastFailoverRuns {
       eventually(
           "host " + host + " has read the setting",
           LONG,
-          () -> status(lab, host).contains("fast_failover has changed"));
+          () -> status(lab, host).contains("isolation_tolerance has changed"));
       lab.run("stop-svc", host, "virtlockd", "TERM").succeeded();
       lab.run("start-svc", host, "virtlockd").succeeded();
     }

@@ -83,7 +83,14 @@ record ClusterPlan(
    * terms.
    */
   long tolerance() {
-    return statesTerms() ? 2 * hostDead() : 0;
+    return statesTerms() ? Math.max(2 * hostDead(), isolation() + Math.min(isolation(), 130)) : 0;
+  }
+
+  /** The seconds for which the switch may be off; 0 without {@link Fault#LONG_ISOLATION}. */
+  long isolation() {
+    return has(Fault.LONG_ISOLATION)
+        ? hostDead() * (1 + Dice.named(seed, "isolation").below(4))
+        : 0;
   }
 
   /** The num_hosts to which guests raise a lease when they acquire it; 0 if they never do. */
@@ -292,7 +299,7 @@ record ClusterPlan(
       case VM_SAVE, RAISED_NUM_HOSTS, NEW_FORMAT, FENCED, COMPARE_AND_WRITE -> 0.3;
       case TWIN_ID, TWIN_NAME, OUTAGE_TERMS, COMMON_OUTAGE -> 0.1;
       case FORMAT_CHANGE -> 0.2;
-      case SPLIT_WATCH -> 0;
+      case SPLIT_WATCH, LONG_ISOLATION, TOLERANCE_CHANGE -> 0;
       case GARBAGE, STALE_SECTOR -> 0.1;
       case C_HOSTS, MIXED_TIMEOUTS -> 0.25;
       case STORAGE_LOSS, UNKILLABLE_GUEST, SUSPEND -> 0.3;

@@ -21,6 +21,9 @@ final class CommonOutage {
   /** The most seconds that a hung transfer takes to end after the storage is back. */
   private static final long SLOWEST_RELEASE = 20;
 
+  /** The most seconds between two retransmissions of TCP. */
+  private static final long LONGEST_BACK_OFF = 120;
+
   private final World world;
   private final Dice dice;
   private boolean isUnderWay;
@@ -36,7 +39,9 @@ final class CommonOutage {
       return;
     }
     isUnderWay = true;
-    if (dice.chance(0.3)) {
+    if (world.plan().has(Fault.LONG_ISOLATION) && dice.chance(0.7)) {
+      switchOff();
+    } else if (dice.chance(0.3)) {
       world.witnesses().announce(true);
       world.scheduler().after(8L * world.plan().longestTimeout() * SECOND, this::beginAnnounced);
     } else {
@@ -54,6 +59,23 @@ final class CommonOutage {
                     .filter(view -> !view.isOverdue())
                     .filter(good)
                     .isPresent());
+  }
+
+  /**
+   * Isolates all hosts for at most the tolerated time. Each host's storage returns after its own
+   * back-off, and in half of the cases no promise helps meanwhile.
+   */
+  private void switchOff() {
+    long tolerated = world.plan().isolation() * SECOND;
+    long off = dice.chance(0.5) ? tolerated : dice.between(SECOND, tolerated);
+    long backOff = Math.max(0, Math.min(off, LONGEST_BACK_OFF * SECOND) - SLOWEST_RELEASE * SECOND);
+    long silence = dice.chance(0.5) ? off : off + backOff;
+    for (Machine from : world.machines()) {
+      from.losePath(DiskFaults.Outage.HANGS, off + dice.between(0, backOff + 1));
+      world.machines().forEach(to -> world.witnesses().cut(from, to, silence));
+    }
+    world.count("SWITCH_OFF");
+    world.scheduler().after(off + backOff + world.plan().hostDead() * SECOND, this::end);
   }
 
   private void beginAnnounced() {

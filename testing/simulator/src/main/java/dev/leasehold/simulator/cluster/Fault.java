@@ -130,7 +130,17 @@ public enum Fault {
    * Hosts confirm their renewals to each other, in either format, to detect split storage. None of
    * the other faults may be taken for a split. No seed picks this by itself.
    */
-  SPLIT_WATCH(false);
+  SPLIT_WATCH(false),
+  /**
+   * Hosts tolerate a long isolation, and a {@link #COMMON_OUTAGE} may take the network away, too.
+   * No seed picks this by itself.
+   */
+  LONG_ISOLATION(false),
+  /**
+   * The administrator lowers the tolerances of a {@link #LONG_ISOLATION}, or raises them again. No
+   * seed picks this by itself.
+   */
+  TOLERANCE_CHANGE(true);
 
   /** The faults that must not cause any guest to be stopped, except on a host that is rebooted. */
   public static final Set<Fault> HARMLESS =
@@ -141,6 +151,7 @@ public enum Fault {
               RESTART_IN_OUTAGE,
               REBOOT_IN_OUTAGE,
               FAST_FAILOVER,
+              LONG_ISOLATION,
               DRIFT,
               CLOCK_JUMP,
               LATE_WATCHDOG,

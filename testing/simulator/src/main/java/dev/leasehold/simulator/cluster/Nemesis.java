@@ -145,6 +145,7 @@ final class Nemesis {
       case JOURNAL_TORN -> machine.killInNote();
       case FENCED -> fence(machine, d);
       case COMMON_OUTAGE -> commonOutage.strike();
+      case TOLERANCE_CHANGE -> world.witnesses().changeTolerances();
       case PARTITION -> world.witnesses().cut(machine, d.pick(world.machines()), howLong(d));
       case MISSING_KEY -> world.witnesses().bringOrLoseKey(machine);
       case ANNOUNCEMENT -> world.witnesses().announce(!world.witnesses().isAnnounced());

@@ -62,12 +62,17 @@ final class Witnesses {
 
   private Optional<Boolean> wishedFormat = Optional.empty();
   private boolean isAnnounced;
+  private boolean toleratesOutages = true;
+
+  /** Whether the long isolation of the plan is tolerated now. */
+  private boolean isRaised;
 
   /** The lane of the machine that lacks the cluster key; 0 if all have it. */
   private int withoutKey;
 
   Witnesses(World world) {
     this.world = world;
+    this.isRaised = world.plan().has(Fault.LONG_ISOLATION);
     this.dice = Dice.named(world.plan().seed(), "witnesses");
     this.hostDead = world.plan().hostDead() * SECOND;
     this.areDisksWanted = dice.chance(0.6);
@@ -128,6 +133,13 @@ final class Witnesses {
   void announce(boolean isRunning) {
     say(isRunning ? "an outage is announced" : "no outage is announced");
     isAnnounced = isRunning;
+  }
+
+  /** Raises or lowers the tolerated isolation. Half of the lowerings end the outage terms, too. */
+  void changeTolerances() {
+    isRaised = !isRaised;
+    toleratesOutages = dice.chance(0.5);
+    say("a long isolation is tolerated: " + isRaised + ", and an outage: " + toleratesOutages);
   }
 
   boolean isAnnounced() {
@@ -214,12 +226,14 @@ final class Witnesses {
     @Override
     public Optional<OutagePolicy> policy() {
       ClusterPlan plan = world.plan();
+      Duration lowered =
+          plan.has(Fault.FAST_FAILOVER) ? OutagePolicy.FAST_ISOLATION : Duration.ZERO;
       return Optional.of(
           new OutagePolicy(
               wishedFormat,
-              Duration.ofSeconds(plan.tolerance()),
+              Duration.ofSeconds(toleratesOutages ? plan.tolerance() : 0),
               isAnnounced,
-              plan.has(Fault.FAST_FAILOVER)));
+              isRaised ? Duration.ofSeconds(plan.isolation()) : lowered));
     }
 
     @Override

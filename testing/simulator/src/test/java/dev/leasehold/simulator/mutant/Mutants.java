@@ -14,6 +14,7 @@ import static dev.leasehold.simulator.cluster.Fault.JOURNAL_LOST;
 import static dev.leasehold.simulator.cluster.Fault.LATE_IO;
 import static dev.leasehold.simulator.cluster.Fault.LATE_WATCHDOG;
 import static dev.leasehold.simulator.cluster.Fault.LEAVE;
+import static dev.leasehold.simulator.cluster.Fault.LONG_ISOLATION;
 import static dev.leasehold.simulator.cluster.Fault.MIXED_TIMEOUTS;
 import static dev.leasehold.simulator.cluster.Fault.OUTAGE_TERMS;
 import static dev.leasehold.simulator.cluster.Fault.PATH_LOSS;
@@ -23,6 +24,7 @@ import static dev.leasehold.simulator.cluster.Fault.STORAGE_LOSS;
 import static dev.leasehold.simulator.cluster.Fault.STUBBORN_GUEST;
 import static dev.leasehold.simulator.cluster.Fault.STUCK_IO;
 import static dev.leasehold.simulator.cluster.Fault.SUSPEND;
+import static dev.leasehold.simulator.cluster.Fault.TOLERANCE_CHANGE;
 import static dev.leasehold.simulator.cluster.Fault.TWIN_ID;
 import static dev.leasehold.simulator.cluster.Fault.TWIN_NAME;
 import static dev.leasehold.simulator.cluster.Fault.UNKILLABLE_GUEST;
@@ -704,6 +706,43 @@ final class Mutants {
                 "isPromised = false;")
             .inScene(Scenes.BOOTING_FILE_SERVER)
             .causing("stopped"),
+        Mutant.of("isolation: the back-off of TCP is forgotten")
+            .patch("engine", "outage.OutagePolicy", ".plus(backOff)", "")
+            .with(COMMON_OUTAGE, LONG_ISOLATION)
+            .ioTimeout(5)
+            .causing("stopped"),
+        Mutant.of("isolation: the age of the last renewal is forgotten")
+            .patch("engine", "outage.OutagePolicy", ".plus(timing.io().multipliedBy(4))", "")
+            .with(COMMON_OUTAGE, LONG_ISOLATION)
+            .ioTimeout(20)
+            .causing("stopped"),
+        Mutant.of("isolation: renewals slow down with the short time")
+            .patch(
+                "engine",
+                "lockspace.LeaseTerm",
+                "Collections.min(List.of(goodFor(counted), timing.renewalFail()))",
+                "goodFor(counted)")
+            .with(COMMON_OUTAGE, LONG_ISOLATION)
+            .ioTimeout(5)
+            .causing("stopped"),
+        Mutant.of("isolation: the terms end at once")
+            .patch(
+                "engine",
+                "lockspace.LeaseTerm",
+                "granted > timing.renewalFail().toSeconds()",
+                "false")
+            .with(OUTAGE_TERMS, LONG_ISOLATION, TOLERANCE_CHANGE, PATH_LOSS)
+            .ioTimeout(5)
+            .causing("two-holders"),
+        Mutant.of("isolation: the short time is lowered at once")
+            .patch(
+                "engine",
+                "lockspace.LeaseTerm",
+                "Math.max(it.shortTime(), granted)",
+                "it.shortTime()")
+            .with(OUTAGE_TERMS, LONG_ISOLATION, TOLERANCE_CHANGE, PATH_LOSS)
+            .ioTimeout(5)
+            .causing("two-holders"),
         Mutant.of("outage: the watchdog is not told of a promise")
             .patch(
                 "engine",
