@@ -318,6 +318,38 @@ public enum Scenes {
     }
   },
 
+  /** A host is isolated for all the tolerated time, and for the back-off of TCP after it. */
+  LONGEST_ISOLATION {
+    @Override
+    Optional<String> play(long seed) {
+      try (Stage stage = new Stage(seed, false, WITH_LONG_ISOLATION, 10, 10)) {
+        SimProcess first = begin(stage);
+        stage.pass(60 + 37 * seed % 200); // The seed chooses the age of the last renewal.
+        long seconds = stage.world().plan().isolation() + 120;
+        isolate(stage, seconds * Stage.SECOND);
+        stage.pass(seconds + 60);
+        return stage.violation().or(() -> stoppedForNothing(first));
+      }
+    }
+  },
+
+  /** A host is isolated soon after its tolerances were lowered, and another host wants its disk. */
+  LOWERED_TOLERANCE {
+    @Override
+    Optional<String> play(long seed) {
+      try (Stage stage = new Stage(seed, false, WITH_LONG_ISOLATION, 5, 5)) {
+        begin(stage);
+        stage.pass(30);
+        stage.world().witnesses().changeTolerances();
+        stage.pass(30);
+        isolate(stage, HOUR);
+        SimProcess second = stage.guest(2);
+        stage.pass(stage.world().plan().isolation() + 240);
+        return stage.violation().or(() -> stage.holds(second) ? Optional.empty() : NOBODY);
+      }
+    }
+  },
+
   /** A host loses the storage during an announced outage, and another host waits for its disk. */
   ANNOUNCED_OUTAGE {
     @Override
@@ -499,6 +531,8 @@ public enum Scenes {
   private static final long HOUR = 3600 * Stage.SECOND;
   private static final Map<Fault, Double> WITH_TERMS =
       Map.of(Fault.OUTAGE_TERMS, 1.0, Fault.PATH_LOSS, 1.0);
+  private static final Map<Fault, Double> WITH_LONG_ISOLATION =
+      Map.of(Fault.OUTAGE_TERMS, 1.0, Fault.PATH_LOSS, 1.0, Fault.LONG_ISOLATION, 1.0);
   private static final Optional<String> NOBODY = Optional.of("liveness: nobody gets the disk");
 
   /** Plays it. */
@@ -538,6 +572,11 @@ public enum Scenes {
         .violation()
         .or(() -> stopped)
         .or(() -> stage.holds(second) ? Optional.empty() : NOBODY);
+  }
+
+  private static void isolate(Stage stage, long nanos) {
+    stage.host(1).losePath(DiskFaults.Outage.FAILS, nanos);
+    stage.world().witnesses().cut(stage.host(1), stage.host(2), nanos);
   }
 
   private static void restartWhileWritesHang(Stage stage) {

@@ -14,7 +14,6 @@ import static dev.leasehold.simulator.cluster.Fault.JOURNAL_LOST;
 import static dev.leasehold.simulator.cluster.Fault.LATE_IO;
 import static dev.leasehold.simulator.cluster.Fault.LATE_WATCHDOG;
 import static dev.leasehold.simulator.cluster.Fault.LEAVE;
-import static dev.leasehold.simulator.cluster.Fault.LONG_ISOLATION;
 import static dev.leasehold.simulator.cluster.Fault.MIXED_TIMEOUTS;
 import static dev.leasehold.simulator.cluster.Fault.OUTAGE_TERMS;
 import static dev.leasehold.simulator.cluster.Fault.PATH_LOSS;
@@ -24,7 +23,6 @@ import static dev.leasehold.simulator.cluster.Fault.STORAGE_LOSS;
 import static dev.leasehold.simulator.cluster.Fault.STUBBORN_GUEST;
 import static dev.leasehold.simulator.cluster.Fault.STUCK_IO;
 import static dev.leasehold.simulator.cluster.Fault.SUSPEND;
-import static dev.leasehold.simulator.cluster.Fault.TOLERANCE_CHANGE;
 import static dev.leasehold.simulator.cluster.Fault.TWIN_ID;
 import static dev.leasehold.simulator.cluster.Fault.TWIN_NAME;
 import static dev.leasehold.simulator.cluster.Fault.UNKILLABLE_GUEST;
@@ -708,13 +706,11 @@ final class Mutants {
             .causing("stopped"),
         Mutant.of("isolation: the back-off of TCP is forgotten")
             .patch("engine", "outage.OutagePolicy", ".plus(backOff)", "")
-            .with(COMMON_OUTAGE, LONG_ISOLATION)
-            .ioTimeout(5)
+            .inScene(Scenes.LONGEST_ISOLATION)
             .causing("stopped"),
         Mutant.of("isolation: the age of the last renewal is forgotten")
             .patch("engine", "outage.OutagePolicy", ".plus(timing.io().multipliedBy(4))", "")
-            .with(COMMON_OUTAGE, LONG_ISOLATION)
-            .ioTimeout(20)
+            .inScene(Scenes.LONGEST_ISOLATION)
             .causing("stopped"),
         Mutant.of("isolation: renewals slow down with the short time")
             .patch(
@@ -722,8 +718,7 @@ final class Mutants {
                 "lockspace.LeaseTerm",
                 "Collections.min(List.of(goodFor(counted), timing.renewalFail()))",
                 "goodFor(counted)")
-            .with(COMMON_OUTAGE, LONG_ISOLATION)
-            .ioTimeout(5)
+            .inScene(Scenes.LONGEST_ISOLATION)
             .causing("stopped"),
         Mutant.of("isolation: the terms end at once")
             .patch(
@@ -731,8 +726,7 @@ final class Mutants {
                 "lockspace.LeaseTerm",
                 "granted > timing.renewalFail().toSeconds()",
                 "false")
-            .with(OUTAGE_TERMS, LONG_ISOLATION, TOLERANCE_CHANGE, PATH_LOSS)
-            .ioTimeout(5)
+            .inScene(Scenes.LOWERED_TOLERANCE)
             .causing("two-holders"),
         Mutant.of("isolation: the short time is lowered at once")
             .patch(
@@ -740,8 +734,7 @@ final class Mutants {
                 "lockspace.LeaseTerm",
                 "Math.max(it.shortTime(), granted)",
                 "it.shortTime()")
-            .with(OUTAGE_TERMS, LONG_ISOLATION, TOLERANCE_CHANGE, PATH_LOSS)
-            .ioTimeout(5)
+            .inScene(Scenes.LOWERED_TOLERANCE)
             .causing("two-holders"),
         Mutant.of("outage: the watchdog is not told of a promise")
             .patch(
