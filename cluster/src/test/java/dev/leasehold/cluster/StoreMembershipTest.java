@@ -413,8 +413,8 @@ class StoreMembershipTest {
   }
 
   /**
-   * A predecessor is waited for by 8 N + W, whatever terms it states. The first copy of a virtual
-   * machine may be alive, and keep its guests for much longer.
+   * A predecessor is waited for by its short time, whatever long time it states. The first copy of
+   * a virtual machine may be alive, and keep its guests for much longer.
    */
   @Test
   void aVirtualMachineHasNoPredecessorInAnotherBoot() throws Exception {

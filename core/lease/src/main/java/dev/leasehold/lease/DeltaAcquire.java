@@ -6,6 +6,7 @@ import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.OutageTerms;
 import dev.leasehold.ondisk.ShellWord;
 import java.time.Duration;
 import java.util.Optional;
@@ -106,8 +107,11 @@ final class DeltaAcquire {
     long seen = clock.bootNanos();
     boolean rebooted = wroteBeforeReboot(first.record());
     // Only a running daemon prolongs a host lease, so a record of this machine's former daemon has
-    // not been prolonged.
+    // not been prolonged. Its holders may still live for its short time, if that is more than 8No.
     boolean wasHere = predecessor.filter(member -> member.signed(first.record())).isPresent();
+    int shortTime = first.record().outageTerms().map(OutageTerms::shortTime).orElse(0);
+    Duration extra =
+        Duration.ofSeconds(rebooted ? 0 : Math.max(0, shortTime - 8L * timing.orOwn(recorded)));
     long generation = first.record().ownerGeneration();
     while (true) {
       sleep(POLL);
@@ -115,7 +119,7 @@ final class DeltaAcquire {
       long before = clock.bootNanos();
       long since =
           rebooted || wasHere
-              ? seen
+              ? seen + extra.toNanos()
               : timing.unresponsiveSince(own.hostId(), generation, first.record(), seen);
       Timing ofOwner = timing.provenOf(own.hostId(), since, recorded);
       boolean waited =

@@ -48,6 +48,7 @@ final class WitnessLab {
   final Set<String> withoutKey = new HashSet<>();
 
   Duration tolerance = Duration.ofMinutes(15);
+  Duration isolation = Duration.ZERO;
 
   private final List<TestHost> all = new ArrayList<>();
   private final List<TestHost> running = new ArrayList<>();
@@ -135,7 +136,7 @@ final class WitnessLab {
 
     @Override
     public Optional<OutagePolicy> policy() {
-      return Optional.of(new OutagePolicy(Optional.empty(), tolerance, false, Duration.ZERO));
+      return Optional.of(new OutagePolicy(Optional.empty(), tolerance, false, isolation));
     }
 
     @Override

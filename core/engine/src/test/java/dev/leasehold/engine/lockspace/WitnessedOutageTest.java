@@ -7,12 +7,14 @@ import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.JoinOptions;
 import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.outage.OutageView;
+import dev.leasehold.engine.outage.Respite;
 import dev.leasehold.engine.resource.fake.Fault;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Predecessor;
 import dev.leasehold.ondisk.Name;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.Supplier;
 import org.junit.jupiter.api.Test;
 
 /** Outages that meet a join, a leave, a restart or a reboot of one of two hosts. */
@@ -242,6 +244,54 @@ class WitnessedOutageTest {
               .isTrue();
           assertThat(a.heard("lost")).as("only the first store").hasSize(1);
           assertThat(b.heard("lost")).isEmpty();
+        });
+  }
+
+  @Test
+  void aLongShortTimeIsWaitedForByTheNextDaemonOfTheSameBoot() {
+    WitnessLab.run(
+        site -> {
+          site.isolation = Duration.ofMinutes(10);
+          TestHost a = site.member("a", 1, 10);
+          site.lab.sleep(70);
+          awaitRenewal(a);
+          site.kill(a);
+          assertThat(site.lab.record(1).outageTerms().orElseThrow().shortTime()).isEqualTo(766);
+          assertThat(a.membership().lease().remaining().toSeconds()).isBetween(759L, 760L);
+
+          site.beginJoin(
+              site.daemon("a2"),
+              1,
+              USUAL.withPredecessor(Predecessor.unproven(Name.ofOwner("a"), 1)));
+          site.lab.sleep(825);
+          assertThat(site.lab.record(1).ownerGeneration()).isEqualTo(1);
+          site.lab.sleep(40);
+          assertThat(site.lab.record(1).ownerGeneration()).isEqualTo(2);
+        });
+  }
+
+  @Test
+  void aLongShortTimeDelaysFencingOnlyAfterTheSwitchWasOff() {
+    WitnessLab.run(
+        site -> {
+          site.isolation = Duration.ofMinutes(10);
+          TestHost a = site.member("a", 1, 10);
+          TestHost b = site.member("b", 2, 10);
+          Supplier<Respite> ofA =
+              () -> b.membership().table().view(1, b.clock.bootNanos()).respite();
+          site.lab.sleep(70);
+          site.away.add("a");
+          site.withoutKey.add("a");
+          site.lab.sleep(50);
+          assertThat(ofA.get().isSpared()).isFalse();
+          assertThat(ofA.get().promised()).isZero();
+
+          site.away.add("b");
+          site.lab.sleep(500);
+          site.away.remove("b");
+          site.lab.sleep(150);
+          assertThat(ofA.get().isSpared()).isTrue();
+          assertThat(a.heard("lost")).isEmpty();
         });
   }
 }
