@@ -10,6 +10,7 @@
  *       open  delay MS | eio | hang [SKIP [COUNT]] | ok
  *       stat  delay MS | eio | hang [SKIP [COUNT]] | ok       (of all but the root)
  *       drop                            hung requests end without reaching the disk (EIO)
+ *       space FREE TOTAL                the MiB that statfs reports; 0 0 at first, which means an unknown size
  *       split | rejoin                  see below
  *
  *   cat MOUNTPOINT/.fault               how many requests hang now
@@ -179,6 +180,17 @@ static int fault(enum kind k) {
   return result;
 }
 
+static unsigned long free_mib, total_mib;
+
+static int fs_statfs(const char *path, struct statvfs *st) {
+  (void)path;
+  pthread_mutex_lock(&lock);
+  *st = (struct statvfs){.f_bsize = 512, .f_namemax = 255, .f_blocks = total_mib * 2048,
+                         .f_bfree = free_mib * 2048, .f_bavail = free_mib * 2048};
+  pthread_mutex_unlock(&lock);
+  return 0;
+}
+
 static int command(const char *text, size_t size) {
   char buf[128], which[16] = "", what[16] = "";
   int number = 0, count = -1;
@@ -194,6 +206,9 @@ static int command(const char *text, size_t size) {
   int result = (int)size;
   if (n == 1 && !strcmp(which, "drop")) {
     drops++;
+  } else if (n == 3 && !strcmp(which, "space")) {
+    free_mib = strtoul(what, NULL, 10);
+    total_mib = (unsigned long)number;
   } else {
     int k = !strcmp(which, "read") ? READ : !strcmp(which, "write") ? WRITE : !strcmp(which, "open") ? OPEN
           : !strcmp(which, "stat") ? STAT : -1;
@@ -390,7 +405,7 @@ static const struct fuse_operations ops = {
     .release = fs_release, .read = fs_read,       .write = fs_write,       .truncate = fs_truncate,
     .fsync = fs_fsync,     .unlink = fs_unlink,   .fallocate = fs_fallocate, .link = fs_link,
     .rename = fs_rename,   .mkdir = fs_mkdir,     .chmod = fs_chmod,       .chown = fs_chown,
-    .fsyncdir = fs_fsyncdir, .rmdir = fs_rmdir,
+    .fsyncdir = fs_fsyncdir, .rmdir = fs_rmdir, .statfs = fs_statfs,
 };
 
 /* Since 3.12 only ten requests are served at once unless told otherwise: a storage that is late is not one that

@@ -211,9 +211,16 @@ public record LeaseArea(BlockStore store, long offset, Geometry geometry) {
   }
 
   LeaseException failed(Outcome.Failed failed) {
+    ErrorCode code = ErrorCode.ofErrno(failed.errno());
+    boolean isFull = code == ErrorCode.ENOSPC || code == ErrorCode.EDQUOT;
     return new LeaseException(
-        ErrorCode.ofErrno(failed.errno()),
-        store.path() + ": " + failed.operation() + " failed with errno " + failed.errno());
+        code,
+        store.path()
+            + ": "
+            + failed.operation()
+            + " failed with errno "
+            + failed.errno()
+            + (isFull ? ", because the storage is full" : ""));
   }
 
   LeaseException timedOut(String operation, long at, int length) {

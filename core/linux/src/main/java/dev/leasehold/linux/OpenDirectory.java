@@ -294,11 +294,18 @@ public final class OpenDirectory implements Closeable {
     return Mounts.typeOf(path);
   }
 
-  /** The bytes that are free in the file system. */
-  public long usableSpace() throws IOException {
-    if (handle().toFile().getTotalSpace() == 0) { // File reports a failure as a size of 0.
+  /** The size of the file system in bytes. */
+  public long totalSpace() throws IOException {
+    long size = handle().toFile().getTotalSpace();
+    if (size == 0) { // File reports a failure as a size of 0.
       throw new FileSystemException(path.toString(), null, "its size is not known");
     }
+    return size;
+  }
+
+  /** The bytes that are free in the file system. */
+  public long usableSpace() throws IOException {
+    long _ = totalSpace(); // Otherwise a failure would look like a full file system.
     return handle().toFile().getUsableSpace();
   }
 

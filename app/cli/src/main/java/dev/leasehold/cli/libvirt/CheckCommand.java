@@ -206,7 +206,7 @@ public final class CheckCommand implements Command {
               || problem.kind() == ProblemKind.STORAGE_UNSUITABLE
               || problem.kind() == ProblemKind.STORE_NOT_SHARED
               || problem.kind() == ProblemKind.LEASES_HIDDEN;
-      if (problem.kind() == ProblemKind.STORAGE_OUTAGE) {
+      if (problem.kind().stopsRenewals() || problem.kind() == ProblemKind.STORAGE_NEARLY_FULL) {
         found.add(Finding.warning(Topic.OUTAGE, line.sentence(), ""));
       } else if (problem.kind() == ProblemKind.HOST_UNPROTECTED) {
         found.add(Finding.unsafe(Topic.LIBVIRT, line.labelled(), ""));

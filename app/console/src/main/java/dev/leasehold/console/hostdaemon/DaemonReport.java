@@ -91,13 +91,16 @@ public record DaemonReport(
     return here.filter(space -> space.hangs() && space.health() != DaemonSpace.Health.WELL)
             .isPresent()
         || obstacle().filter(Obstacle::hangs).isPresent()
-        || outage().isPresent();
+        || outage().filter(it -> it.kind() == ProblemKind.STORAGE_OUTAGE).isPresent();
   }
 
-  /** Returns the outage of the queried store, while promises keep this host's leases valid. */
+  /**
+   * Returns the outage of the queried store, or that it is full, while this host's leases are
+   * valid.
+   */
   public Optional<Problem> outage() {
     return problems().stream()
-        .filter(problem -> problem.kind() == ProblemKind.STORAGE_OUTAGE)
+        .filter(problem -> problem.kind().stopsRenewals())
         .filter(
             outage ->
                 StoreAddress.primary(outage.get(Problem.Field.STORE))

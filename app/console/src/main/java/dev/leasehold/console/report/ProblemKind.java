@@ -122,6 +122,12 @@ public enum ProblemKind {
    */
   STORAGE_OUTAGE(Severity.CRITICAL),
 
+  /** Renewals fail because a store's storage or its quota is full. The store can still be read. */
+  STORAGE_FULL(Severity.CRITICAL),
+
+  /** The file system of a store has little free space. */
+  STORAGE_NEARLY_FULL(Severity.WARNING),
+
   /**
    * A store has Leasehold's format, but the guests would not survive an outage of its storage. If
    * the problem has the field {@code host}, it means something else, and applies to either format:
@@ -189,6 +195,11 @@ public enum ProblemKind {
 
   ProblemKind(Severity severity) {
     this.severity = severity;
+  }
+
+  /** Whether this kind says that renewals fail in a store, and until when its guests are kept. */
+  public boolean stopsRenewals() {
+    return this == STORAGE_OUTAGE || this == STORAGE_FULL;
   }
 
   /** Returns a problem of this kind with the usual severity, and without fields yet. */

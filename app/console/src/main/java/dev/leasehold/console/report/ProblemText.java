@@ -37,8 +37,11 @@ public final class ProblemText {
         case WARNING -> sentence;
         case UNKNOWN -> "NOT KNOWN: " + sentence;
         case CRITICAL ->
-            (problem.kind() == ProblemKind.STORAGE_OUTAGE ? "STORAGE OUTAGE: " : NOT_PROTECTED)
-                + sentence;
+            switch (problem.kind()) {
+              case STORAGE_OUTAGE -> "STORAGE OUTAGE: " + sentence;
+              case STORAGE_FULL -> "STORAGE FULL: " + sentence;
+              default -> NOT_PROTECTED + sentence;
+            };
       };
     }
   }
@@ -168,6 +171,12 @@ public final class ProblemText {
       case STORAGE_OUTAGE ->
           "the storage of %s has not answered since %s; guests are kept until %s at most, because %s; bring the storage back"
               .formatted(store, since(problem), time(problem, Field.UNTIL), cause);
+      case STORAGE_FULL ->
+          "the storage of %s is full, so this host cannot renew its leases; guests are stopped at %s at the latest; free some space there now, or raise the quota"
+              .formatted(store, time(problem, Field.UNTIL));
+      case STORAGE_NEARLY_FULL ->
+          "the storage of %s is running out of space: %s; free some space there, because a full ZFS or Btrfs stops all guests"
+              .formatted(store, cause);
       case OUTAGE_NOT_SURVIVED ->
           problem.get(Field.HOST).isEmpty()
               ? "an outage of the storage of %s would stop the guests: %s".formatted(store, cause)

@@ -75,6 +75,7 @@ public record DaemonEvent(
       case HOST_UNFIT, HOST_FIT -> "fitness";
       case LIBVIRT_UNPROTECTED, LIBVIRT_PROTECTED -> LIBVIRT;
       case RESET_COMING -> "reset";
+      case STORAGE_NEARLY_FULL, STORAGE_FULL, STORAGE_HAS_SPACE -> space(lockspace);
       case STORAGE_SPLIT, STORAGE_SPLIT_ENDED -> split(lockspace);
       case STORAGE_PROTECTION_LOST, STORAGE_PROTECTION_BACK -> protection(lockspace);
       // These events have a key of their own, because neither of them ends a loss of leases. Only a
@@ -108,6 +109,11 @@ public record DaemonEvent(
   /** The subject key of events about the protection against an outage or a split of the storage. */
   static String protection(String lockspace) {
     return lockspace + " protection";
+  }
+
+  /** The subject key of events about the free space of the storage. */
+  static String space(String lockspace) {
+    return lockspace + " space";
   }
 
   /** The subject key of events about a host. */

@@ -362,6 +362,18 @@ public final class EventLog implements LeaseListener {
     }
   }
 
+  /** Records an event about the free space of a store, unless an event of that name is open. */
+  public void storageSpace(EventName name, Name lockspace, String words) {
+    if (open(DaemonEvent.space(lockspace.toString())).filter(it -> it.name() == name).isEmpty()) {
+      add(name, lockspace, words);
+    }
+  }
+
+  /** Whether this or an earlier daemon has last recorded that a store is full or nearly full. */
+  public boolean isShortOfSpace(Name lockspace) {
+    return isKnownBad(DaemonEvent.space(lockspace.toString()));
+  }
+
   /** Records once that guests are surviving an outage of the storage of a lockspace. */
   public void storageOutage(Name lockspace, String words) {
     if (!isOpen(EventName.STORAGE_OUTAGE, lockspace)) {

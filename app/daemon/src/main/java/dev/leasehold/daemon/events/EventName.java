@@ -24,6 +24,12 @@ public enum EventName {
   LEASE_AT_RISK(System.Logger.Level.WARNING, false),
   /** Renewals fail, but the guests keep running, because the other hosts have promised to wait. */
   STORAGE_OUTAGE(System.Logger.Level.WARNING, false),
+  /** The file system of a store has little free space. */
+  STORAGE_NEARLY_FULL(System.Logger.Level.WARNING, false),
+  /** A renewal has failed because the storage or its quota is full. */
+  STORAGE_FULL(System.Logger.Level.ERROR, false),
+  /** There is enough free space after {@link #STORAGE_NEARLY_FULL} or {@link #STORAGE_FULL}. */
+  STORAGE_HAS_SPACE(System.Logger.Level.WARNING, true),
   /** An outage of the storage would stop the guests, or a split of it would not be detected. */
   STORAGE_PROTECTION_LOST(System.Logger.Level.WARNING, false),
   /** The cause of {@link #STORAGE_PROTECTION_LOST} is gone. */

@@ -291,7 +291,8 @@ final class Metrics implements LeaseListener {
           .forEach(
               it -> promises.labelValues(outage.store(), it.host()).set(it.promises() ? 1 : 0));
     }
-    for (Problem outage : report.problemsOf(ProblemKind.STORAGE_OUTAGE)) {
+    for (Problem outage :
+        report.problems().stream().filter(it -> it.kind().stopsRenewals()).toList()) {
       Instant until = StoredTime.parse(outage.get(Problem.Field.UNTIL));
       outageLeft
           .labelValues(outage.get(Problem.Field.STORE))

@@ -10,6 +10,7 @@ import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.daemon.outage.OtherWatchdogClients;
 import dev.leasehold.daemon.outage.OutageReporter;
+import dev.leasehold.daemon.outage.StorageSpace;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.service.Service;
 import dev.leasehold.daemon.witness.WitnessSocket;
@@ -30,7 +31,7 @@ import java.util.function.Supplier;
  * socket.
  */
 public final class ClusterService implements Service {
-  private static final Duration WATCHDOG_POLL = Duration.ofSeconds(5);
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
 
   private final DaemonContext context;
   private final LeaseholdConfig config;
@@ -39,6 +40,7 @@ public final class ClusterService implements Service {
   private final UnprotectedLibvirt unprotected;
   private final Cluster cluster;
   private final OutageReporter outages;
+  private final StorageSpace space;
   private final AtomicBoolean hasBegun = new AtomicBoolean();
   private final OtherWatchdogClients watchdogClients;
   private volatile boolean closed;
@@ -84,7 +86,8 @@ public final class ClusterService implements Service {
             () -> ClusterKey.find(ClusterKey.FILE),
             log());
     this.watchdogClients = OtherWatchdogClients.of(context);
-    this.outages = new OutageReporter(context, config, cluster, witnesses, watchdogClients);
+    this.space = new StorageSpace(context, cluster, config.timing().renewalFail());
+    this.outages = new OutageReporter(context, config, cluster, witnesses, watchdogClients, space);
   }
 
   /** Returns the cluster. */
@@ -133,14 +136,15 @@ public final class ClusterService implements Service {
       cluster.start();
       context.kept().dropOtherPorts(config.outages().listen());
       witnesses.start(cluster::needsWitnesses, cluster::receive);
-      Threads.start("leasehold-watchdog-clients", this::pollWatchdogClients);
+      Threads.start("leasehold-outage-risks", this::pollOutageRisks);
     }
   }
 
-  private void pollWatchdogClients() {
+  private void pollOutageRisks() {
     while (!closed) {
+      space.poll();
       watchdogClients.poll(cluster.outages());
-      context.tasks().sleep(WATCHDOG_POLL);
+      context.tasks().sleep(POLL_INTERVAL);
     }
   }
 

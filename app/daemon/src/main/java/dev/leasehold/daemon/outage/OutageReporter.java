@@ -41,17 +41,20 @@ public final class OutageReporter implements LeaseListener {
   private final WitnessSocket socket;
   private final OtherWatchdogClients watchdogClients;
   private final ProtectionEvents protection;
+  private final StorageSpace space;
 
   public OutageReporter(
       DaemonContext context,
       LeaseholdConfig config,
       Cluster cluster,
       WitnessSocket socket,
-      OtherWatchdogClients watchdogClients) {
+      OtherWatchdogClients watchdogClients,
+      StorageSpace space) {
     this.context = context;
     this.config = config;
     this.cluster = cluster;
     this.socket = socket;
+    this.space = space;
     this.watchdogClients = watchdogClients;
     this.protection =
         new ProtectionEvents(
@@ -66,13 +69,15 @@ public final class OutageReporter implements LeaseListener {
    */
   public void start() {
     context.manager().addListener(this);
+    context.manager().addListener(space);
   }
 
   @Override
   public void survivesOutage(Name lockspace) {
     for (OutageStanding standing : cluster.outages()) {
       if (lockspace.sameName(Name.of(standing.store().lockspace()))) {
-        context.events().storageOutage(lockspace, ProblemText.sentence(underWay(standing)));
+        Problem outage = space.full(standing).orElseGet(() -> underWay(standing));
+        context.events().storageOutage(lockspace, ProblemText.sentence(outage));
       }
     }
   }
@@ -116,9 +121,13 @@ public final class OutageReporter implements LeaseListener {
     for (OutageStanding standing : cluster.outages()) {
       splits(standing).forEach(report::addProblem);
       report.addOutage(outageOf(standing));
-      if (standing.view().isSurviving()) {
+      Optional<Problem> full = space.full(standing);
+      if (full.isPresent()) {
+        report.addProblem(full.get());
+      } else if (standing.view().isSurviving()) {
         report.addProblem(underWay(standing));
       } else {
+        space.nearlyFull(standing).ifPresent(report::addProblem);
         lostProtection(standing).ifPresent(report::addProblem);
       }
     }

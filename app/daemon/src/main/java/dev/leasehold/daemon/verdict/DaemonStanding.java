@@ -113,13 +113,15 @@ public record DaemonStanding(
     boolean resumesInOutage =
         disks.here().isEmpty()
             && disks.joinedBy().isPresent()
-            && problems.stream().anyMatch(it -> it.kind() == ProblemKind.STORAGE_OUTAGE);
-    if (!resumesInOutage && (others.isEmpty() || !disks.isElsewhere())) {
+            && problems.stream().anyMatch(it -> it.kind().stopsRenewals());
+    if (!resumesInOutage && !isReportedFull(disks) && (others.isEmpty() || !disks.isElsewhere())) {
       all.add(ofDisks(now));
     }
     boolean isFurther =
         disks.here().filter(space -> StoreAddress.isAdditional(space.name())).isPresent();
-    others.forEach(other -> all.add(other.verdictByName(now, isFurther)));
+    others.stream()
+        .filter(other -> !isReportedFull(other))
+        .forEach(other -> all.add(other.verdictByName(now, isFurther)));
     List<StatusVerdict> matters = new ArrayList<>();
     List<StatusVerdict> alarms = new ArrayList<>();
     // An incident that is under way comes before warnings about faults that have not happened.
@@ -137,7 +139,7 @@ public record DaemonStanding(
     }
     // The lockspace and the report are read one after the other, so only one may show the outage.
     if (disks.here().filter(space -> space.health() == Health.OUTAGE).isPresent()
-        && problems.stream().noneMatch(it -> it.kind() == ProblemKind.STORAGE_OUTAGE)) {
+        && problems.stream().noneMatch(it -> it.kind().stopsRenewals())) {
       alarms.add(
           StatusVerdict.critical(
               "STORAGE OUTAGE: no renewal has succeeded for %d s"
@@ -172,5 +174,19 @@ public record DaemonStanding(
     all.addAll(disks.holders());
     return StatusVerdict.ok(StatusVerdict.PROTECTED + ": " + all.words(), "")
         .claiming(StatusVerdict.Claim.PROTECTED);
+  }
+
+  /** Whether the alarm of a full storage already says all that a lockspace's verdict would say. */
+  private boolean isReportedFull(HostStanding standing) {
+    Optional<String> failing =
+        standing
+            .here()
+            .filter(space -> space.health() == Health.FAILING || space.health() == Health.AT_RISK)
+            .map(DaemonSpace::path);
+    return failing.isPresent()
+        && problems.stream()
+            .filter(it -> it.kind() == ProblemKind.STORAGE_FULL)
+            .map(it -> StoreAddress.primary(it.get(Problem.Field.STORE)).lockspacePath())
+            .anyMatch(failing.get()::equals);
   }
 }
