@@ -57,6 +57,8 @@ class DocumentsTest {
           "printf",
           "mkdir",
           "modprobe",
+          "btrfs",
+          "zfs",
           "virsh",
           "touch",
           "sed",
