@@ -107,7 +107,7 @@ final class DeltaAcquire {
     long seen = clock.bootNanos();
     boolean rebooted = wroteBeforeReboot(first.record());
     // Only a running daemon prolongs a host lease, so a record of this machine's former daemon has
-    // not been prolonged. Its holders may still live for its short time, if that is more than 8No.
+    // not been prolonged. Its holders may still live for its short time, if that is more than 8N.
     boolean wasHere = predecessor.filter(member -> member.signed(first.record())).isPresent();
     int shortTime = first.record().outageTerms().map(OutageTerms::shortTime).orElse(0);
     Duration extra =
