@@ -316,6 +316,9 @@ class DoctorTest {
     Files.delete(descriptors.resolve("3"));
     Files.createSymbolicLink(descriptors.resolve("4"), Path.of("/dev/null"));
     assertFound(examine(device), Level.UNSAFE, Topic.WATCHDOG, "the daemon does not use /dev/w");
+    write("sys/class/watchdog/w/nowayout", "1\n");
+    write("sys/class/watchdog/w/max_timeout", "16\n");
+    assertFound(examine(device), Level.UNSAFE, Topic.WATCHDOG, "/dev/w can neither be set to 60 s");
     write("sys/class/watchdog/w/options", "0x8580\n");
     assertFound(examine(device), Level.UNSAFE, Topic.WATCHDOG, "/dev/w only raises an alarm");
     assertFound(

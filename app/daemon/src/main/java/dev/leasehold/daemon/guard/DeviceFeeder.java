@@ -2,7 +2,6 @@
 package dev.leasehold.daemon.guard;
 
 import dev.leasehold.lease.Clock;
-import dev.leasehold.linux.watchdog.KernelWatchdogs;
 import dev.leasehold.linux.watchdog.WatchdogDevice;
 import dev.leasehold.linux.watchdog.WatchdogDevices;
 import dev.leasehold.linux.watchdog.WatchdogFacts;
@@ -13,7 +12,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
@@ -37,13 +35,6 @@ public final class DeviceFeeder {
    */
   private final Map<Attempt, String> refusals = new HashMap<>();
 
-  /**
-   * The devices that have refused their timeout and cannot be stopped, by path. They are pinged for
-   * ever.
-   */
-  private final Map<String, WatchdogDevice> unstoppable = new TreeMap<>();
-
-  private boolean hasAdopted;
   private Orders orders = Orders.NONE;
   private DeviceState state = DeviceState.NONE;
 
@@ -82,7 +73,7 @@ public final class DeviceFeeder {
 
   /** Pings the device unless a deadline is near, and opens or stops a device as the orders say. */
   public synchronized void feed() {
-    unstoppable.values().forEach(this::ping);
+
     if (orders.isExpiring(clock.monotonicSeconds())) {
       starve();
       return;
@@ -98,9 +89,7 @@ public final class DeviceFeeder {
       openOneOf(orders.devices());
     }
     open.ifPresent(this::adjustTimeout);
-    if (open.isPresent() && !hasAdopted) {
-      adoptUnstoppable();
-    }
+
     // The clock is read again, because this process may have been paused.
     if (!orders.isExpired(clock.monotonicSeconds())) {
       open.ifPresent(this::ping);
@@ -147,20 +136,20 @@ public final class DeviceFeeder {
     state = new DeviceState(Optional.empty(), 0, faults);
   }
 
-  /** Opens a device, unless it is known to be unfit. */
+  /** Opens a device, unless it is known to be unfit and is not in use. */
   private WatchdogDevice openFit(String path) throws IOException {
     Optional<String> fault =
         Optional.ofNullable(refusals.get(new Attempt(path, orders.fireTimeout())))
             .or(() -> devices.facts(path).flaw().map(flaw -> path + " " + flaw));
-    if (fault.isPresent()) {
+    if (fault.isPresent() && state.path().filter(path::equals).isEmpty()) {
       throw new IOException(fault.get());
     }
-    WatchdogDevice kept = unstoppable.remove(path);
-    return kept != null ? kept : devices.open(path);
+    return devices.open(path);
   }
 
   /**
-   * Gives a newly opened device the timeout of the orders, or else lets the device go.
+   * Gives a newly opened device the timeout of the orders, or else stops it. A device that cannot
+   * be stopped must be kept.
    *
    * @return the device's timeout; 0 if it is kept although the call has failed
    */
@@ -169,14 +158,10 @@ public final class DeviceFeeder {
       set(device, path, orders.fireTimeout());
       return orders.fireTimeout();
     } catch (IOException e) {
-      if (mustKeep && !(e instanceof WatchdogDevice.RefusedException)) {
+      if (!device.stoppable() || (mustKeep && !(e instanceof WatchdogDevice.RefusedException))) {
         return 0;
       }
-      if (device.stoppable()) {
-        device.disarm();
-      } else {
-        unstoppable.put(path, device);
-      }
+      device.disarm();
       throw e;
     }
   }
@@ -212,21 +197,6 @@ public final class DeviceFeeder {
     }
   }
 
-  /** Takes over the devices that a killed guard had passed over, but could not stop. */
-  private void adoptUnstoppable() {
-    hasAdopted = true;
-    for (String path : devices.candidates(KernelWatchdogs.FIRST)) {
-      WatchdogFacts facts = devices.facts(path);
-      try {
-        if (!facts.stoppable() && facts.timer() == WatchdogFacts.Timer.RUNNING) {
-          unstoppable.put(path, devices.open(path));
-        }
-      } catch (IOException e) {
-        // This process or another one feeds the device already.
-      }
-    }
-  }
-
   private void ping(WatchdogDevice device) {
     try {
       device.ping();
@@ -254,6 +224,6 @@ public final class DeviceFeeder {
       orders = new Orders(List.of(), orders.fireTimeout(), Map.of());
       feed();
     }
-    return state.path().isEmpty() && unstoppable.isEmpty();
+    return state.path().isEmpty();
   }
 }

@@ -143,7 +143,11 @@ public final class OrderlyEnd {
         context.manager().outages().depart();
       }
       // The snapshot was taken before leaveUnused, so leaveUnused has run after the last release.
-      if (isReplaced(job) || shutdown.poll(job, resources, context.clock().bootNanos())) {
+      boolean givesUp = shutdown.poll(job, resources, context.clock().bootNanos());
+      if (givesUp && !resources.holdersOf(_ -> true).isEmpty() && context.watchdog().protects()) {
+        awaitReset();
+      }
+      if (givesUp || isReplaced(job)) {
         context.log().info("exiting; all leases are kept");
         break;
       }
@@ -151,6 +155,24 @@ public final class OrderlyEnd {
       context.tasks().sleep(POLL_INTERVAL);
     }
     context.end().run();
+  }
+
+  /**
+   * Has the watchdog reset a host whose shutdown cannot end its holders. The shutdown must not go
+   * on, because systemd would take the device at its end, and give it ten more minutes ({@code
+   * RebootWatchdogSec}).
+   */
+  private void awaitReset() {
+    Duration timeout = Duration.ofSeconds(context.watchdog().fireTimeout());
+    context
+        .log()
+        .error(
+            "the watchdog resets this host within %d s, because the shutdown cannot end all holders of leases, or their writes"
+                .formatted(timeout.toSeconds()));
+    Duration wait = timeout.plus(MORE_TIME);
+    service.extend(wait.plus(MORE_TIME));
+    context.watchdog().letFire();
+    context.tasks().sleep(wait);
   }
 
   /** Leaves the lockspaces that nobody uses. */
@@ -169,8 +191,14 @@ public final class OrderlyEnd {
     }
   }
 
+  /**
+   * Whether a successor waits, and this daemon can make way for it. None starts while the host
+   * shuts down.
+   */
   private boolean isReplaced(ServiceJob job) {
-    return (directory.isWanted() || (job == ServiceJob.RESTART && !isMissing())) && canExit();
+    return (job == ServiceJob.RESTART || (job == ServiceJob.STOP && directory.isWanted()))
+        && !isMissing()
+        && canExit();
   }
 
   /** Whether this process would be gone at once, so that a successor can start. */
@@ -202,6 +230,7 @@ public final class OrderlyEnd {
    */
   private void awaitTimeToRestart() {
     isRestarting = true;
+    service.extend(MORE_TIME);
     Predicate<LockspaceView> isShort =
         space ->
             space.goodUntil().isPresent()

@@ -575,6 +575,16 @@ public final class HostWatchdog implements Watchdog {
         && (now.runningDevice().isEmpty() || now.device().fireTimeout() == seconds);
   }
 
+  /**
+   * Lets all deadlines expire now, so that the host is reset within the fire timeout. No renewal
+   * can call that off.
+   */
+  public void letFire() {
+    long now = ports.clock().monotonicSeconds();
+    deadlines.forEach(deadline -> deadline.expire(now));
+    flush();
+  }
+
   /** Returns when the guard has the latest deadlines. A daemon calls this before it exits. */
   public void flush() {
     Outcome _ = awaitRound();

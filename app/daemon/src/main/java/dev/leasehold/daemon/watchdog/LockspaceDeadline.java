@@ -100,6 +100,16 @@ final class LockspaceDeadline {
     }
   }
 
+  /** Moves the deadline to a time that has come, for good. */
+  synchronized void expire(long now) {
+    try {
+      set(renewal, now);
+    } catch (WatchdogException e) {
+      // wdmd keeps the former deadline, which is not renewed any more.
+    }
+    close();
+  }
+
   /** Closes the connection. The deadline cannot be changed afterwards. */
   synchronized void close() {
     isClosed = true;

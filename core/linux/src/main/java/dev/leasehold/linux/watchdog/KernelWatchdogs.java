@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.linux.watchdog;
 
+import dev.leasehold.lease.Timing;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -72,7 +73,22 @@ public record KernelWatchdogs(Path root) implements WatchdogDevices {
         timer,
         isStoppable,
         number(directory, "timeout"),
-        flaw(identity, options, isStoppable));
+        flaw(identity, options, isStoppable)
+            .or(() -> flawOfRange(directory).filter(_ -> !isStoppable)));
+  }
+
+  /**
+   * Judges a device by its range of timeouts. That is for one that cannot be tried, because nobody
+   * could stop it again.
+   */
+  private static Optional<String> flawOfRange(Path directory) {
+    int usual = Timing.DEFAULT.watchdogFire();
+    int max = number(directory, "max_timeout").orElse(0);
+    boolean fits =
+        number(directory, "min_timeout").orElse(0) <= usual && (max == 0 || max >= usual);
+    return fits
+        ? Optional.empty()
+        : Optional.of("can neither be set to " + usual + " s nor be stopped");
   }
 
   private static Optional<String> flaw(String identity, int options, boolean isStoppable) {

@@ -55,6 +55,7 @@ final class RandomScript {
             "device min-30",
             "device alarm-only; device",
             "device min-120; device",
+            "device min-120 nowayout; device",
             "device; device",
             "device; start wdmd",
             "device; start wdmd; device",

@@ -245,6 +245,10 @@ final class SimDaemon implements JournalStore, HostWatchdog.Publication {
     promisedTimeout = 0;
   }
 
+  void letFire() {
+    tasks.start("shutdown", watchdog.orElseThrow()::letFire);
+  }
+
   void kill() {
     seat.group().kill();
     paths.values().forEach(host.disk::disown);

@@ -118,6 +118,10 @@ public final class WatchdogScript {
       }
       case "fill journal" -> host.isJournalFull = true;
       case "disturb device" -> host.chips.getFirst().failures = 3;
+      case "give up a shutdown" -> {
+        host.daemon.orElseThrow().letFire();
+        host.resetJustifiedUntil = Long.MAX_VALUE;
+      }
       case "lose note" -> host.runDirectory.clear();
       case "lose journal" -> host.journal.setLength(0);
       // A journal that is rebuilt from the leases names no watchdog.
