@@ -268,6 +268,11 @@ final class HostLease {
     }
     long afterSuccess = timing.renewalFail().plusSeconds(gracePeriod).toNanos();
     long ends = expiresAt() + Duration.ofSeconds(gracePeriod).toNanos();
-    return loss.map(lost -> Math.min(ends, lost.atBootNanos() + afterSuccess)).orElse(ends);
+    long usual = timing.renewalFail().toSeconds();
+    if (corrupt.isPresent() && hold.terms().filter(it -> it.shortTime() > usual).isPresent()) {
+      // The record that other hosts read now may not state the longer short time.
+      ends = Math.min(ends, hold.bootNanos() + afterSuccess);
+    }
+    return Math.min(ends, loss.map(lost -> lost.atBootNanos() + afterSuccess).orElse(ends));
   }
 }

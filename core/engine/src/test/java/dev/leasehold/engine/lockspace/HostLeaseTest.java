@@ -10,8 +10,11 @@ import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.OutageTerms;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /** The judgement of validity, to the nanosecond. */
@@ -160,5 +163,14 @@ class HostLeaseTest {
     assertThat(other.graceEnds(40)).isEqualTo(1120 * SECOND);
     other.corrupted(new LeaseException(ErrorCode.RENEW_OWNER, "taken"));
     assertThat(other.corrupted()).map(LeaseException::code).contains(ErrorCode.LEADER_CHECKSUM);
+  }
+
+  @Test
+  void anOverwrittenRecordGetsNoGraceFromItsLongShortTime() {
+    Optional<OutageTerms> terms = Optional.of(new OutageTerms(463, 980, Set.of(2L)));
+    HostLease raised = joined(new DeltaHold(new Member(1, 1), 500, 1000 * SECOND, terms), () -> {});
+    clock.boot += 30 * SECOND;
+    raised.corrupted(new LeaseException(ErrorCode.RENEW_DIFF, "rolled back"));
+    assertThat(raised.graceEnds(30)).isEqualTo(1110 * SECOND);
   }
 }
