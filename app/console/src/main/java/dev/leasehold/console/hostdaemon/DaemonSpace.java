@@ -45,7 +45,7 @@ public record DaemonSpace(
     FAILING,
     /** The host lease cannot be renewed, but stays valid by the promises of the other hosts. */
     OUTAGE,
-    /** More than half of the time until the host lease expires has passed. */
+    /** The last renewal is older than four io timeouts, or than the time that is left. */
     AT_RISK,
     /** The host lease has expired or its record was destroyed, and holders are being stopped. */
     LOST,
@@ -77,7 +77,14 @@ public record DaemonSpace(
           case ADDING -> Health.JOINING;
           case REMOVING -> Health.LEAVING;
           case JOINED ->
-              health(unrenewed, lostIn, view.survivesOutage(), view.missing(), failed, view.dead());
+              health(
+                  unrenewed,
+                  lostIn,
+                  view.ioTimeout(),
+                  view.survivesOutage(),
+                  view.missing(),
+                  failed,
+                  view.dead());
         },
         view.lastResult().filter(code -> code == ErrorCode.AIO_TIMEOUT).isPresent(),
         unrenewed,
@@ -143,6 +150,7 @@ public record DaemonSpace(
   static Health health(
       Duration unrenewed,
       Duration lostIn,
+      int ioTimeout,
       boolean survivesOutage,
       boolean missing,
       boolean failed,
@@ -153,7 +161,7 @@ public record DaemonSpace(
     if (survivesOutage) {
       return Health.OUTAGE;
     }
-    if (unrenewed.compareTo(lostIn) > 0) {
+    if (unrenewed.compareTo(lostIn) > 0 || unrenewed.compareTo(limit(ioTimeout).dividedBy(2)) > 0) {
       return Health.AT_RISK;
     }
     if (missing) {

@@ -97,6 +97,7 @@ public final class DaemonWords {
               DaemonSpace.health(
                   unrenewed,
                   DaemonSpace.lostIn(unrenewed, ioTimeout, remaining),
+                  ioTimeout,
                   flag(words, "survives_outage"),
                   flag(words, "file_missing"),
                   flag(words, "renew_fail"),

@@ -72,6 +72,12 @@ class DaemonWordsTest {
   }
 
   @Test
+  void aLongShortTimeDoesNotDelayTheRisk() {
+    assertThat(of(space("spaces", 960, "good_until", "1420")).health()).isEqualTo(Health.WELL);
+    assertThat(of(space("spaces", 959, "good_until", "1419")).health()).isEqualTo(Health.AT_RISK);
+  }
+
+  @Test
   void isLostByTimeOrByTheDaemonsWord() {
     assertThat(of(space("spaces", 920)).health()).isEqualTo(Health.LOST);
     assertThat(of(space("spaces", 900)).lostIn()).isZero();
