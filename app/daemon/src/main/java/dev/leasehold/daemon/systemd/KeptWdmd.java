@@ -50,7 +50,9 @@ public record KeptWdmd(KeptSockets kept) implements WdmdLink {
   @Override
   public Optional<Watchdog.Test> inherit(String test, int fireTimeout) {
     return kept.takeTest(test)
-        .map(found -> client(fireTimeout).inherited(found.connection(), test, found.name()));
+        .map(
+            found ->
+                client(fireTimeout).inherited(found.connection(), test, /* kept= */ found.name()));
   }
 
   @Override

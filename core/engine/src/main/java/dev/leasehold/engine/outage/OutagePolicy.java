@@ -28,7 +28,7 @@ public record OutagePolicy(
   private static final Duration FAST_SHORT_TIME = Duration.ofSeconds(16);
 
   /** TCP doubles the pause between two retransmissions, up to this time. */
-  private static final Duration LONGEST_BACK_OFF = Duration.ofSeconds(120);
+  private static final Duration LONGEST_BACK_OFF = Duration.ofMinutes(2);
 
   /** Whether a tolerated isolation is so short that it means a fast failover. */
   public static boolean isFast(Duration isolation) {
