@@ -257,6 +257,10 @@ final class DaemonLeases implements RunLeases {
     try {
       Optional<DaemonSpace> space = reader.space(directory);
       if (space.isEmpty()) {
+        // An answer ends with its connection, so a daemon that dies can leave half an answer.
+        space = reader.space(directory);
+      }
+      if (space.isEmpty()) {
         lost("this host's daemon has left the lockspace");
         return;
       }

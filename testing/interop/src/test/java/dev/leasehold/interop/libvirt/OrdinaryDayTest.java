@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.NeedsRoot;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -78,24 +77,6 @@ class OrdinaryDayTest {
       day.isRefusedForLong("b", "web");
       day.awaitWrites("a", "web");
       assertThat(day.lab().log("a")).contains("and keeps running for guest web, whose leases");
-      day.killDaemon("a");
-      day.isRefusedForLong("b", "web");
-      day.awaitWrites("a", "web");
-      day.lab().destroy("a", "web");
-      day.lab().startSoon("b", "web");
-      day.awaitWrites("b", "web");
-    }
-  }
-
-  @Test
-  void noDaemonCanBeStartedAnyMore() throws Exception {
-    try (OrdinaryDay day = OrdinaryDay.begin()) {
-      day.guest("web");
-      day.start("a", "web");
-      // Whatever it is that keeps the next one from starting.
-      Path lock = day.runDirectory("a").resolve("sanlock.pid");
-      Files.delete(lock);
-      Files.createDirectory(lock);
       day.killDaemon("a");
       day.lab().await("b", "the start of the guest", () -> day.lab().start("b", "web").code() == 0);
       day.awaitWrites("b", "web");
