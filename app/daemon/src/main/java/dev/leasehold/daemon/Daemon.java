@@ -14,17 +14,17 @@ import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.events.Troubles;
 import dev.leasehold.daemon.guard.GuardClient;
 import dev.leasehold.daemon.guard.GuardState;
+import dev.leasehold.daemon.journal.DaemonRecovery;
 import dev.leasehold.daemon.journal.JournalStore;
 import dev.leasehold.daemon.journal.LostJournal;
-import dev.leasehold.daemon.journal.Recovery;
 import dev.leasehold.daemon.libvirt.UnprotectedGuests;
 import dev.leasehold.daemon.log.DaemonLog;
 import dev.leasehold.daemon.log.LogListener;
 import dev.leasehold.daemon.log.WhyNot;
 import dev.leasehold.daemon.restart.RestartTask;
 import dev.leasehold.daemon.service.DaemonContext;
+import dev.leasehold.daemon.service.OpenServices;
 import dev.leasehold.daemon.service.Service;
-import dev.leasehold.daemon.service.Services;
 import dev.leasehold.daemon.shutdown.OrderlyEnd;
 import dev.leasehold.daemon.startup.ConfigurationFiles;
 import dev.leasehold.daemon.startup.EventSetup;
@@ -63,7 +63,7 @@ import java.util.concurrent.CompletableFuture;
  *
  * <p>The daemon ends by SIGTERM, SIGINT or SIGHUP, but not while anybody has leases ({@link
  * OrderlyEnd}), or by a command of a service, which is refused while lockspaces are joined (7.5).
- * However it ends, the next daemon resumes the leases that are in use ({@link Recovery}).
+ * However it ends, the next daemon resumes the leases that are in use ({@link DaemonRecovery}).
  */
 final class Daemon {
   private static final int REALTIME_PRIORITY = 1;
@@ -87,7 +87,7 @@ final class Daemon {
   private final Runnable whenReady;
   private final ServiceManager service;
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
-  private final Services services = new Services();
+  private final OpenServices services = new OpenServices();
 
   /**
    * @param configuration the settings, with the services in the order in which they are opened
@@ -175,7 +175,7 @@ final class Daemon {
                 troubles.begin("run directory", ProblemKind.FOREIGN_FILES.problem().because(why)));
     try (UnixSockets sockets = new UnixSockets()) {
       KeptSockets kept = new KeptSockets(service, handedOver, sockets, log::warn);
-      Recovery recovery = recover(ports, kept, events, troubles);
+      DaemonRecovery recovery = recover(ports, kept, events, troubles);
       OutageFiles files = new OutageFiles(kept, recovery.manager());
       DaemonContext context =
           new DaemonContext(
@@ -207,24 +207,24 @@ final class Daemon {
   }
 
   /** Starts the engine on the real ports, with the leases of the previous daemon. */
-  private Recovery recover(LinuxPorts ports, KeptSockets kept, EventLog events, Troubles troubles)
-      throws IOException {
+  private DaemonRecovery recover(
+      LinuxPorts ports, KeptSockets kept, EventLog events, Troubles troubles) throws IOException {
     Path run = environment.runDirectory();
     // The connection to the guard ends only with this process, which may still renew until then.
     GuardClient guard =
         new GuardClient(
             run, options.is(DaemonOption.MLOCK_LEVEL), options.is(DaemonOption.HIGH_PRIORITY));
-    Path journal = run.resolve(Recovery.JOURNAL);
+    Path journal = run.resolve(DaemonRecovery.JOURNAL);
     restore(journal, ports, guard.found())
         .ifPresent(
             why -> troubles.begin("journal", ProblemKind.JOURNAL_LOST.problem().because(why)));
-    return new Recovery(
+    return new DaemonRecovery(
         JournalStore.at(journal),
         new WatchdogPorts(
             guard,
             new KeptWdmd(kept),
             KernelWatchdogs.HOST,
-            Recovery.recordsIn(run),
+            DaemonRecovery.recordsIn(run),
             ports.clock(),
             ports.tasks(),
             log::error),
@@ -297,7 +297,8 @@ final class Daemon {
   }
 
   /** Polls for problems that no event announces: unprotected guests and an unwritable journal. */
-  private void watch(Recovery recovery, Troubles known, UnprotectedGuests guests, Tasks tasks) {
+  private void watch(
+      DaemonRecovery recovery, Troubles known, UnprotectedGuests guests, Tasks tasks) {
     Optional<String> told = Optional.empty();
     while (!ended.isDone()) {
       if (environment.ownsState() && recovery.isDecided()) {
@@ -314,7 +315,7 @@ final class Daemon {
     }
   }
 
-  private Report report(Recovery recovery, Troubles troubles) {
+  private Report report(DaemonRecovery recovery, Troubles troubles) {
     Report.Builder report = new Report.Builder(HostName.current());
     recovery.manager().leases().snapshot().holdersOf(LeaseSnapshot::granted).stream()
         .filter(holder -> holder.label().guest())

@@ -8,7 +8,7 @@ import dev.leasehold.daemon.config.DaemonAccount;
 import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.guard.GuardClient;
-import dev.leasehold.daemon.journal.Recovery;
+import dev.leasehold.daemon.journal.DaemonRecovery;
 import dev.leasehold.daemon.log.DaemonLog;
 import dev.leasehold.daemon.log.LogLine;
 import dev.leasehold.daemon.log.WhyNot;
@@ -102,7 +102,7 @@ public final class DaemonProcess {
   private static int dryRun(Settings settings) throws BadOption {
     try {
       Account _ = DaemonAccount.of(settings.options());
-      Recovery.requireReadableJournal(settings.environment().runDirectory());
+      DaemonRecovery.requireReadableJournal(settings.environment().runDirectory());
       GuardClient.dryRun();
       return 0;
     } catch (IOException e) {

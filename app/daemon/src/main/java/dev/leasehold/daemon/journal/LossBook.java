@@ -216,7 +216,7 @@ public final class LossBook implements LeaseListener {
    * @param socket the daemon's sanlock socket, beside which the file lies
    */
   public static List<LossReport> read(Path socket) {
-    return of(Recovery.recordsIn(socket.resolveSibling(".")));
+    return of(DaemonRecovery.recordsIn(socket.resolveSibling(".")));
   }
 
   private static List<LossReport> of(Records directory) {

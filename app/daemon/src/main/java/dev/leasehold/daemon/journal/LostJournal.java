@@ -113,7 +113,7 @@ public final class LostJournal {
       lines = leases.get().rebuilt();
     }
     if (lines.isEmpty() && guarded) {
-      throw Recovery.unknownHolders(why);
+      throw DaemonRecovery.unknownHolders(why);
     }
     if (fault.isPresent()) {
       Path aside = journal.resolveSibling(journal.getFileName() + ".unreadable");

@@ -64,7 +64,7 @@ public record NotedHolders(boolean running, boolean guarded, Resumption left) {
 
   private static Optional<JournalText.Content> journal(Path socket, Processes processes) {
     try {
-      return new JournalFile(socket.resolveSibling(Recovery.JOURNAL))
+      return new JournalFile(socket.resolveSibling(DaemonRecovery.JOURNAL))
           .read()
           .filter(found -> found.bootId().equals(processes.bootId()));
     } catch (IOException e) {

@@ -10,7 +10,7 @@ import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.OwnName;
 import dev.leasehold.daemon.events.Troubles;
 import dev.leasehold.daemon.service.DaemonContext;
-import dev.leasehold.daemon.service.Services;
+import dev.leasehold.daemon.service.OpenServices;
 import dev.leasehold.daemon.shutdown.OrderlyEnd;
 import dev.leasehold.daemon.startup.ConfigurationFiles;
 import dev.leasehold.ondisk.HostNames;
@@ -36,7 +36,7 @@ public final class RestartTask {
       DaemonContext context,
       ConfigurationFiles files,
       OrderlyEnd end,
-      Services services,
+      OpenServices services,
       Troubles troubles) {
     this.context = context;
     this.files = files;

@@ -5,7 +5,7 @@ import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.config.Environment;
 import dev.leasehold.daemon.events.EventLog;
-import dev.leasehold.daemon.journal.Recovery;
+import dev.leasehold.daemon.journal.DaemonRecovery;
 import dev.leasehold.daemon.log.DaemonLog;
 import dev.leasehold.daemon.systemd.KeptSockets;
 import dev.leasehold.daemon.watchdog.HostWatchdog;
@@ -44,7 +44,7 @@ public record DaemonContext(
     Set<Integer> operators,
     LinuxPorts ports,
     KeptSockets kept,
-    Recovery recovery,
+    DaemonRecovery recovery,
     DaemonLog log,
     EventLog events,
     Supplier<Report> report,

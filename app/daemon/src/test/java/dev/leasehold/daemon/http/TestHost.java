@@ -13,7 +13,7 @@ import dev.leasehold.console.report.Report;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.config.Environment;
 import dev.leasehold.daemon.events.EventLog;
-import dev.leasehold.daemon.journal.Recovery;
+import dev.leasehold.daemon.journal.DaemonRecovery;
 import dev.leasehold.daemon.journal.TestRecovery;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.status.DaemonView;
@@ -86,9 +86,9 @@ final class TestHost implements AutoCloseable {
     Path run = Files.createTempDirectory(leases, "run-");
     EventLog events = new EventLog(ports.clock(), (level, line) -> {});
     WatchdogChoice choice = guarded ? WatchdogChoice.WDMD : WatchdogChoice.NONE;
-    Recovery recovery =
+    DaemonRecovery recovery =
         TestRecovery.start(
-            run.resolve(Recovery.JOURNAL),
+            run.resolve(DaemonRecovery.JOURNAL),
             ports,
             new WatchdogSettings(choice, "/none", FIRE_TIMEOUT, FIRE_TIMEOUT),
             events,

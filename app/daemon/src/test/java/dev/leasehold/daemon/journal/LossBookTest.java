@@ -29,7 +29,7 @@ class LossBookTest {
 
   private LossBook book() {
     return new LossBook(
-        Recovery.recordsIn(directory), ports.processes(), ports.clock(), faults::add);
+        DaemonRecovery.recordsIn(directory), ports.processes(), ports.clock(), faults::add);
   }
 
   private List<LossReport> read() {

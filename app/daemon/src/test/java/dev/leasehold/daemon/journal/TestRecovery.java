@@ -28,21 +28,21 @@ public final class TestRecovery {
    * Starts an engine from a journal, with a wdmd that accepts everything unless the settings switch
    * it off.
    */
-  public static Recovery start(
+  public static DaemonRecovery start(
       Path journal,
       LinuxPorts ports,
       WatchdogSettings settings,
       EventLog events,
-      Recovery.EngineFactory engines)
+      DaemonRecovery.EngineFactory engines)
       throws IOException {
     Path run = journal.getParent();
-    return new Recovery(
+    return new DaemonRecovery(
         JournalStore.at(journal),
         new WatchdogPorts(
             new IdleGuard(),
             new IdleWdmd(),
             new KernelWatchdogs(run),
-            Recovery.recordsIn(run),
+            DaemonRecovery.recordsIn(run),
             ports.clock(),
             ports.tasks(),
             _ -> {}),

@@ -3,7 +3,7 @@ package dev.leasehold.daemon.watchdog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.daemon.journal.Recovery;
+import dev.leasehold.daemon.journal.DaemonRecovery;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.testkit.Fuzzer;
 import java.io.IOException;
@@ -19,7 +19,8 @@ class WatchdogNoteTest {
   @Test
   void aDamagedNoteGivesNoTimeoutThatTheEngineWouldRefuse() throws IOException {
     WatchdogPorts ports =
-        new WatchdogPorts(null, null, null, Recovery.recordsIn(directory), null, null, _ -> {});
+        new WatchdogPorts(
+            null, null, null, DaemonRecovery.recordsIn(directory), null, null, _ -> {});
     Path file = directory.resolve("leasehold.watchdog");
     WatchdogNote note = new WatchdogNote(15, 60, Optional.of("/dev/watchdog1"), true);
     note.write(ports);

@@ -4,8 +4,8 @@ package dev.leasehold.simulator.watchdog;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.journal.DaemonRecovery;
 import dev.leasehold.daemon.journal.JournalStore;
-import dev.leasehold.daemon.journal.Recovery;
 import dev.leasehold.daemon.watchdog.HostWatchdog;
 import dev.leasehold.daemon.watchdog.WatchdogPorts;
 import dev.leasehold.engine.Engine;
@@ -48,8 +48,8 @@ import java.util.Optional;
 import java.util.SplittableRandom;
 
 /**
- * One daemon process, which starts through the real {@link Recovery}, and keeps both lockspaces
- * joined.
+ * One daemon process, which starts through the real {@link DaemonRecovery}, and keeps both
+ * lockspaces joined.
  */
 final class SimDaemon implements JournalStore, HostWatchdog.Publication {
   private static final int GRACE_SECONDS = 5;
@@ -108,7 +108,7 @@ final class SimDaemon implements JournalStore, HostWatchdog.Publication {
     try {
       manager =
           Optional.of(
-              new Recovery(
+              new DaemonRecovery(
                       this,
                       ports,
                       processes,
@@ -259,7 +259,7 @@ final class SimDaemon implements JournalStore, HostWatchdog.Publication {
 
   @Override
   public Path path() {
-    return Path.of("/run", Recovery.JOURNAL);
+    return Path.of("/run", DaemonRecovery.JOURNAL);
   }
 
   @Override

@@ -11,14 +11,14 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /** The open services of a daemon. Thread-safe. */
-public final class Services implements AutoCloseable {
+public final class OpenServices implements AutoCloseable {
   private static final Duration NEXT_TRY = Duration.ofSeconds(5);
 
   private final List<Service> open = new CopyOnWriteArrayList<>();
   private volatile boolean isClosed;
 
   /** Creates an empty set of services. */
-  public Services() {}
+  public OpenServices() {}
 
   /**
    * Starts services in order. While holders or the watchdog need renewals, a service that fails is

@@ -35,7 +35,7 @@ import java.util.stream.Collectors;
  * previous daemon of this boot has left (docs/internals/design.md, "Recovery after a crash"). All
  * I/O goes through ports, and the simulator starts its daemons with this class, too. Thread-safe.
  */
-public final class Recovery {
+public final class DaemonRecovery {
   /** Name of the journal in the directory of the daemon's run-time files. */
   public static final String JOURNAL = "leasehold.holders";
 
@@ -87,7 +87,7 @@ public final class Recovery {
    * @throws IOException if the journal cannot be read, or lacks holders that the guard knows. The
    *     guard then stays in charge
    */
-  public Recovery(
+  public DaemonRecovery(
       JournalStore file,
       WatchdogPorts ports,
       Processes processes,

@@ -51,7 +51,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 /** What becomes of the holders of a daemon that was killed, and that the next cannot go on with. */
 @Order(1)
 @Execution(ExecutionMode.CONCURRENT) // Each test has its own files, and mostly waits.
-class RecoveryTest {
+class DaemonRecoveryTest {
   private static final Name LS = Name.of("LS");
   private static final Member MEMBER = new Member(1, 1);
 
