@@ -66,8 +66,6 @@ final class WarmUpCommand implements Command {
       host_id = 1
       """;
 
-  private static final int TRIES = 200;
-
   @Override
   public CommandSpec spec() {
     return CommandSpec.of(NAME, "run the usual commands once")
@@ -132,8 +130,8 @@ final class WarmUpCommand implements Command {
     Account us = Account.current();
     String options = " -D -w 0 -L -1 -S -1 -U " + us.uid() + " -G " + us.gid();
     CompletableFuture<Void> daemon = start(() -> use(quiet, "sanlock daemon" + options));
-    for (int i = 0; i < TRIES && use(quiet, "sanlock client gets") != 0; i++) {
-      boolean _ = HostPorts.pause().sleep(Duration.ofMillis(20));
+    while (!daemon.isDone() && use(quiet, "sanlock client gets") != 0) {
+      boolean _ = HostPorts.pause().sleep(Duration.ofMillis(200));
     }
     WITH_DAEMON.replace("DIR", leases.toString()).lines().forEach(line -> use(quiet, line));
     daemon.join();

@@ -327,6 +327,9 @@ public interface Leases {
   /** All holders and leases at one moment. */
   ResourceSnapshot snapshot();
 
+  /** Whether a lease has a holder, or waits for the writes of a holder that has exited. */
+  boolean mayStillWrite();
+
   /**
    * Cancels every wait, so that running acquire commands end with EPERM; new ones are refused the
    * same way. Holders and leases stay as they are.

@@ -72,7 +72,12 @@ final class HostShutdown {
     // Persistent leases have no process that could be ended: a logical volume may still be in use.
     boolean onlyOrphans =
         resources.leases().stream().allMatch(lease -> lease.state() == ResourceState.ORPHAN);
-    return (holders.isEmpty() && onlyOrphans) || waited.compareTo(grace.plus(LIMIT)) > 0;
+    return (holders.isEmpty() && onlyOrphans) || isOverdue(now);
+  }
+
+  /** Whether the holders and their releases have had all their time, by the boot-time clock. */
+  boolean isOverdue(long now) {
+    return begin.filter(it -> now - it > grace.plus(LIMIT).toNanos()).isPresent();
   }
 
   private void stop(HolderSnapshot holder, Duration waited) {

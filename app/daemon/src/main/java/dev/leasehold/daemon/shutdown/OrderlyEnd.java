@@ -144,7 +144,10 @@ public final class OrderlyEnd {
       }
       // The snapshot was taken before leaveUnused, so leaveUnused has run after the last release.
       boolean givesUp = shutdown.poll(job, resources, context.clock().bootNanos());
-      if (givesUp && !resources.holdersOf(_ -> true).isEmpty() && context.watchdog().protects()) {
+      if (givesUp
+          && shutdown.isOverdue(context.clock().bootNanos())
+          && context.manager().leases().mayStillWrite()
+          && context.watchdog().protects()) {
         awaitReset();
       }
       if (givesUp || isReplaced(job)) {
@@ -167,7 +170,7 @@ public final class OrderlyEnd {
     context
         .log()
         .error(
-            "the watchdog resets this host within %d s, because the shutdown cannot end all holders of leases, or their writes"
+            "the watchdog resets this host in about %d s, because the shutdown cannot end all holders of leases, or their writes"
                 .formatted(timeout.toSeconds()));
     Duration wait = timeout.plus(MORE_TIME);
     service.extend(wait.plus(MORE_TIME));
@@ -192,13 +195,19 @@ public final class OrderlyEnd {
   }
 
   /**
-   * Whether a successor waits, and this daemon can make way for it. None starts while the host
-   * shuts down.
+   * Whether a successor waits, and this daemon can make way for it. The successor may give up while
+   * that is examined.
    */
   private boolean isReplaced(ServiceJob job) {
-    return (job == ServiceJob.RESTART || (job == ServiceJob.STOP && directory.isWanted()))
+    return hasSuccessor(job)
         && !isMissing()
-        && canExit();
+        && canExit()
+        && hasSuccessor(ServiceJob.now(context.environment().variables()));
+  }
+
+  /** Whether a successor waits. None starts while the host shuts down. */
+  private boolean hasSuccessor(ServiceJob job) {
+    return job == ServiceJob.RESTART || (job == ServiceJob.STOP && directory.isWanted());
   }
 
   /** Whether this process would be gone at once, so that a successor can start. */

@@ -153,6 +153,11 @@ public final class RunDirectory implements AutoCloseable {
         LockSupport.parkNanos(POLL_NANOS);
         locked = tryLock(channel);
       }
+      if (!locked) {
+        // The other daemon must not exit later for a successor that has given up.
+        Files.writeString(
+            offer, "", StandardOpenOption.TRUNCATE_EXISTING, LinkOption.NOFOLLOW_LINKS);
+      }
     }
     if (locked) {
       Files.deleteIfExists(offer);

@@ -576,12 +576,13 @@ public final class HostWatchdog implements Watchdog {
   }
 
   /**
-   * Lets all deadlines expire now, so that the host is reset within the fire timeout. No renewal
+   * Lets all deadlines expire, so that the host is reset after about the fire timeout. No renewal
    * can call that off.
    */
   public void letFire() {
-    long now = ports.clock().monotonicSeconds();
-    deadlines.forEach(deadline -> deadline.expire(now));
+    // The guard closes the device only before a deadline.
+    long soon = ports.clock().monotonicSeconds() + 2;
+    deadlines.forEach(deadline -> deadline.expire(soon));
     flush();
   }
 

@@ -100,10 +100,13 @@ final class LockspaceDeadline {
     }
   }
 
-  /** Moves the deadline to a time that has come, for good. */
-  synchronized void expire(long now) {
+  /**
+   * Moves the deadline to a time, unless it is earlier already. No renewal can change it
+   * afterwards.
+   */
+  synchronized void expire(long latest) {
     try {
-      set(renewal, now);
+      set(renewal, Math.min(expiry, latest));
     } catch (WatchdogException e) {
       // wdmd keeps the former deadline, which is not renewed any more.
     }

@@ -101,9 +101,12 @@ record RecoveryPlan(
    */
   private static int formerTimeout(
       Findings found, Optional<String> device, WatchdogSettings settings) {
+    // A device that was not claimed may run with a timeout that no other host knows.
+    boolean wasClaimed =
+        found.journal().stream().anyMatch(it -> it.guardedBy() == ResetKind.DEVICE);
     return Optional.of(found.guard().device().fireTimeout())
         .filter(it -> it > 0)
-        .or(() -> device.map(found.runningTimeouts()::get))
+        .or(() -> device.filter(_ -> wasClaimed).map(found.runningTimeouts()::get))
         .or(() -> found.note().map(WatchdogNote::fireTimeout))
         .or(() -> Optional.of(found.guard().orders().fireTimeout()).filter(it -> it > 0))
         .or(() -> found.wdmdTimeout().stream().boxed().findAny())

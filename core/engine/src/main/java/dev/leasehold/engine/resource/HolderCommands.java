@@ -525,6 +525,11 @@ public final class HolderCommands implements Leases {
   }
 
   @Override
+  public boolean mayStillWrite() {
+    return context.table().any(it -> !it.tokens().isEmpty() || !it.pendingWrites().isEmpty());
+  }
+
+  @Override
   public void stop() {
     context.waits().stop();
   }

@@ -74,7 +74,10 @@ public record KernelWatchdogs(Path root) implements WatchdogDevices {
         isStoppable,
         number(directory, "timeout"),
         flaw(identity, options, isStoppable)
-            .or(() -> flawOfRange(directory).filter(_ -> !isStoppable)));
+            .or(
+                () ->
+                    flawOfRange(directory)
+                        .filter(_ -> !isStoppable && timer != WatchdogFacts.Timer.RUNNING)));
   }
 
   /**
