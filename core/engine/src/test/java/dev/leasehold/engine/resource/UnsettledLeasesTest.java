@@ -39,9 +39,11 @@ class UnsettledLeasesTest {
           world.assertOwner("b", host);
           assertThat(process.wasCutOff()).isFalse();
           host.refused(host.holder(11), ErrorCode.EAGAIN, exclusive("a"));
+          assertThat(host.engine.mayStillWrite()).isTrue();
           process.writing(false);
           world.pass(2);
           world.assertFree("a", "b");
+          assertThat(host.engine.mayStillWrite()).isFalse();
           host.assertClean();
           assertThat(world.storage.openStores()).isZero();
         });
