@@ -17,6 +17,7 @@ import dev.leasehold.console.disk.DiskMode;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.OwnDirectory;
 import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.daemon.guard.GuardMain;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.run.local.LocalRuns;
@@ -123,6 +124,7 @@ final class WarmUpCommand implements Command {
       Files.createDirectories(leases);
       Files.createFile(leases.resolve("disk"));
       Files.createFile(leases.resolve(LeaseDirectory.LOCKSPACE));
+      GuardMain.startInThisProcess(Path.of(place.get()).toAbsolutePath());
     } catch (IOException e) {
       quiet.say("warm-up: " + Reason.of(e));
       return;

@@ -87,7 +87,9 @@ final class Daemon {
   private final Runnable whenReady;
   private final ServiceManager service;
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
+  private final CompletableFuture<OrderlyEnd> orderlyEnd = new CompletableFuture<>();
   private final OpenServices services = new OpenServices();
+  private boolean handlesSignals;
 
   /**
    * @param configuration the settings, with the services in the order in which they are opened
@@ -117,8 +119,11 @@ final class Daemon {
       HostLimits.raise().forEach(log::warn);
     }
     try (RunDirectory directory = RunDirectory.lock(environment.runDirectory())) {
+      if (ConfigurationFiles.isNeeded(environment)) {
+        // A signal must not end a daemon that guests wait for, so it is obeyed after the start.
+        handleSignals();
+      }
       keepConfiguration();
-
       if (environment.privileged() && isRoot(Account.current())) {
         act(account);
       }
@@ -254,7 +259,8 @@ final class Daemon {
     OrderlyEnd end = new OrderlyEnd(context, directory, troubles, services::retire);
     RestartTask restarts = new RestartTask(context, configuration, end, services, troubles);
     Threads.start("leasehold-restart", () -> restarts.run(ended::isDone));
-    Signals.handle(end::signalled, log::error);
+    orderlyEnd.complete(end);
+    handleSignals();
     UnprotectedGuests guests =
         new UnprotectedGuests(
             DiskLeases.World.GUESTS,
@@ -265,6 +271,13 @@ final class Daemon {
     context
         .tasks()
         .start("problems", () -> watch(context.recovery(), troubles, guests, context.tasks()));
+  }
+
+  private void handleSignals() {
+    if (!handlesSignals) {
+      handlesSignals = true;
+      Signals.handle(number -> orderlyEnd.join().signalled(number), log::error);
+    }
   }
 
   private void warnOfWatchdog(DaemonContext context) {

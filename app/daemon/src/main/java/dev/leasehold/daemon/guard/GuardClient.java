@@ -32,8 +32,13 @@ public final class GuardClient implements GuardLink, AutoCloseable {
    */
   private static final Duration ANSWER_TIMEOUT = Duration.ofSeconds(5);
 
-  private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
-  private static final long POLL_MILLIS = 20;
+  /** How long one call waits for a new guard, because the daemon has leases to renew. */
+  private static final Duration START_TIMEOUT = Duration.ofSeconds(20);
+
+  /** After this time a new guard that does not answer counts as hanging. */
+  private static final Duration MAX_START = Duration.ofMinutes(2);
+
+  private static final long POLL_MILLIS = 100;
 
   /** With a smaller initial heap, the JVM cannot load its start-up cache, and refuses to start. */
   private static final List<String> JVM_OPTIONS =
@@ -49,6 +54,11 @@ public final class GuardClient implements GuardLink, AutoCloseable {
   private final List<String> options;
   private final UnixSockets sockets = new UnixSockets();
   private final GuardState found;
+
+  /** A new guard that has not answered yet. */
+  private Optional<ChildProgram> starting = Optional.empty();
+
+  private long startedAt;
 
   /**
    * The connection, unless it has failed. A failed connection stays open, because the guard would
@@ -176,6 +186,19 @@ public final class GuardClient implements GuardLink, AutoCloseable {
 
   @Override
   public void replace(boolean mayKill) throws IOException {
+    // On a host that is short of processor time, each further guard would start as slowly.
+    boolean waitsOn =
+        starting.filter(ChildProgram::isAlive).isPresent()
+            && System.nanoTime() - startedAt < MAX_START.toNanos();
+    if (!waitsOn) {
+      starting = Optional.of(killAndStart(mayKill));
+      startedAt = System.nanoTime();
+    }
+    GuardState _ = connect(starting.orElseThrow()::isAlive, START_TIMEOUT);
+    starting = Optional.empty();
+  }
+
+  private ChildProgram killAndStart(boolean mayKill) throws IOException {
     long end = System.nanoTime() + ANSWER_TIMEOUT.toNanos();
     for (List<ProcessHandle> left = guards(); !left.isEmpty(); left = guards()) {
       if (!mayKill || System.nanoTime() - end > 0) {
@@ -189,8 +212,7 @@ public final class GuardClient implements GuardLink, AutoCloseable {
     List<String> line = commandLine();
     line.addAll(List.of(WatchdogUsers.GUARD, directory.toString()));
     line.addAll(options);
-    ChildProgram guard = ChildProgram.startWithoutOutput(line, System.getenv());
-    GuardState _ = connect(guard::isAlive, START_TIMEOUT);
+    return ChildProgram.startWithoutOutput(line, System.getenv());
   }
 
   private static List<String> commandLine() throws IOException {

@@ -92,15 +92,28 @@ public final class GuardMain {
     new GuardMain(Path.of(arguments[1])).run();
   }
 
-  private void run() throws IOException {
+  /**
+   * Runs a guard on threads of this process, until the process ends. That is for the training of
+   * the start-up cache.
+   */
+  public static void startInThisProcess(Path directory) throws IOException {
+    new GuardMain(directory).start();
+  }
+
+  private void start() throws IOException {
     UnixSockets sockets = new UnixSockets();
     SocketFile file = SocketFile.ownedByUs(directory.resolve(GuardProtocol.SOCKET));
     StreamListener listener =
         new LastingListener(sockets.listen(file), file, sockets, tasks, _ -> {});
-    Signals.handle(_ -> exitIfAlone(() -> true), GuardMain::log);
+
     tasks.startVital("feed", this::feed);
     tasks.startVital("stop holders", this::watch);
     tasks.startVital("accept", () -> accept(listener));
+  }
+
+  private void run() throws IOException {
+    Signals.handle(_ -> exitIfAlone(() -> true), GuardMain::log);
+    start();
     try {
       int _ = System.in.read();
     } finally {

@@ -14,6 +14,7 @@ import dev.leasehold.engine.LockspaceState;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.outage.PromiseMessage.Verdict;
+import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.linux.ServiceManager;
 import dev.leasehold.ondisk.ErrorCode;
@@ -121,10 +122,17 @@ public final class OrderlyEnd {
     String told = "";
     directory.offer().ifPresent(context.log()::warn);
     while (true) {
+      boolean knowsHolders = context.recovery().isDecided();
       ResourceSnapshot resources = context.manager().leases().snapshot();
       Optional<String> users = users();
       if (users.isEmpty()) {
-        leaveUnused();
+        Tasks.Task leaving = context.tasks().start("leave", this::leaveUnused);
+        // A storage may hang, and systemd must not kill this daemon while a write can land.
+        while (!leaving.join(POLL_INTERVAL)) {
+          if (context.manager().leases().mayStillWrite()) {
+            service.extend(MORE_TIME);
+          }
+        }
         users = users().or(this::used);
       }
       if (users.isEmpty()) {
@@ -143,10 +151,11 @@ public final class OrderlyEnd {
         context.manager().outages().depart();
       }
       // The snapshot was taken before leaveUnused, so leaveUnused has run after the last release.
-      boolean givesUp = shutdown.poll(job, resources, context.clock().bootNanos());
-      if (givesUp
-          && shutdown.isOverdue(context.clock().bootNanos())
-          && context.manager().leases().mayStillWrite()
+      long now = context.clock().bootNanos();
+      boolean givesUp =
+          shutdown.poll(job, resources, now) && (knowsHolders || shutdown.isOverdue(now));
+      if (shutdown.isOverdue(now)
+          && (!knowsHolders || context.manager().leases().mayStillWrite())
           && context.watchdog().protects()) {
         awaitReset();
       }
