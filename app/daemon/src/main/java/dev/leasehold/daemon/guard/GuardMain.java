@@ -112,8 +112,8 @@ public final class GuardMain {
   }
 
   private void run() throws IOException {
+    start(); // This comes first, because the handler of signals would keep a failed process alive.
     Signals.handle(_ -> exitIfAlone(() -> true), GuardMain::log);
-    start();
     try {
       int _ = System.in.read();
     } finally {
