@@ -170,11 +170,11 @@ final class Host implements AutoCloseable {
   }
 
   /**
-   * Kills the guard, unless it is frozen. The kernel's last ping for a frozen guard can delay a
-   * reset (docs/internals/safety.md).
+   * Kills the guard, unless it is frozen, or was at a deadline. The kernel's last ping for such a
+   * guard can delay a reset (docs/internals/safety.md).
    */
   void killGuard() {
-    guard.filter(it -> !it.isFrozen).ifPresent(SimGuard::end);
+    guard.filter(it -> !it.isFrozen && !it.wasFrozenAtDeadline).ifPresent(SimGuard::end);
   }
 
   /** Kills the daemon, and starts the next one after a second, as systemd does. */

@@ -29,6 +29,7 @@ final class SimGuard {
   private final HolderStopper stopper;
   private boolean hasDaemon;
   boolean isFrozen;
+  boolean wasFrozenAtDeadline;
 
   private SimGuard(Host host) {
     this.host = host;
@@ -47,6 +48,7 @@ final class SimGuard {
   }
 
   private void tick() {
+    wasFrozenAtDeadline |= isFrozen && feeder.orders().isExpiring(host.clock.monotonicSeconds());
     if (answers()) {
       feeder.feed();
       if (!hasDaemon) {
