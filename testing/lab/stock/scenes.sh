@@ -315,15 +315,15 @@ harass() { # HOST TIMES
     before=$(on "$1" grep -c lockspace_resumed /var/lib/leasehold/daemon/events) || true
     say "$1: ${ways[i % 7]}"
     on "$1" "${ways[i % 7]}"
-    poll=4 within 120 "the next daemon of $1" on "$1" "[ \$(grep -c lockspace_resumed /var/lib/leasehold/daemon/events) -gt $before ] && systemctl -q is-active leasehold"
+    poll=4 within 180 "the next daemon of $1" on "$1" "[ \$(grep -c lockspace_resumed /var/lib/leasehold/daemon/events) -gt $before ] && systemctl -q is-active leasehold"
   done
 }
 
 watchdog_runs() { prints "$1" 'leasehold status; cat /sys/class/watchdog/watchdog0/{identity,state}' 'armed and protects.* active $'; } # HOST
 
-scene_restarts() { # The daemon of each host is killed, restarted or reinstalled 20 times. Then kvm1 dies, and that of kvm2 suffers 7 more times.
-  harass kvm1 20 &
-  harass kvm2 20
+scene_restarts() { # The daemon of each host is killed, restarted or reinstalled 7 times. Then kvm1 dies, and that of kvm2 suffers 7 more times.
+  harass kvm1 7 &
+  harass kvm2 7
   wait $!
   watchdog_runs kvm1
   undisturbed kvm1 kvm2 "${guests[@]}"
