@@ -319,7 +319,7 @@ harass() { # HOST TIMES
   done
 }
 
-watchdog_runs() { prints "$1" 'leasehold status; cat /sys/class/watchdog/watchdog0/{identity,state}' 'armed and protects.* active $'; } # HOST
+watchdog_runs() { await_output "$1" 'leasehold status; cat /sys/class/watchdog/watchdog0/{identity,state}' 'armed and protects.* active $'; } # HOST
 
 scene_restarts() { # The daemon of each host is killed, restarted or reinstalled 7 times. Then kvm1 dies, and that of kvm2 suffers 7 more times.
   harass kvm1 7 &
