@@ -138,9 +138,7 @@ public final class Engine implements LeaseManager {
       throw ErrorCode.ENOSPC.fault(
           "lockspace " + name + " is lost; whoever has leases in it is stopped");
     }
-    if (space.used()) {
-      lockspaces.setUse(name, LockspaceUse.USED);
-    }
+
     if (space.usedByOrphans()) {
       lockspaces.setUse(name, LockspaceUse.USED_BY_ORPHANS);
     }

@@ -143,4 +143,7 @@ public interface LeaseListener {
 
   /** A one-line message for the administrator's log. */
   default void note(String words) {}
+
+  /** A client has set or cleared a flag that declares a lockspace as used. */
+  default void useChanged(Name lockspace) {}
 }

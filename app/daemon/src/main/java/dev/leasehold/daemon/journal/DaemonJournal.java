@@ -207,6 +207,11 @@ public final class DaemonJournal implements LeaseJournal, LeaseListener {
   }
 
   @Override
+  public void useChanged(Name lockspace) {
+    note(lockspace);
+  }
+
+  @Override
   public void prolonged(Name lockspace) {
     note(lockspace);
   }

@@ -127,9 +127,10 @@ public final class OrderlyEnd {
       Optional<String> users = users();
       if (users.isEmpty()) {
         Tasks.Task leaving = context.tasks().start("leave", this::leaveUnused);
-        // A storage may hang, and systemd must not kill this daemon while a write can land.
+        // A storage may hang, and systemd must not kill this daemon while a deadline is armed or a
+        // write can land.
         while (!leaving.join(POLL_INTERVAL)) {
-          if (context.manager().leases().mayStillWrite()) {
+          if (context.watchdog().armed() > 0 || context.manager().leases().mayStillWrite()) {
             service.extend(MORE_TIME);
           }
         }

@@ -2,7 +2,6 @@
 package dev.leasehold.daemon.watchdog;
 
 import dev.leasehold.cluster.config.Key;
-import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.WatchdogChoice;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.daemon.guard.DeviceState;
@@ -259,14 +258,14 @@ public final class HostWatchdog implements Watchdog {
   }
 
   /**
-   * Lists the devices that the guard may try. wdmd takes the first device by default. It closes
-   * that device to let it fire, and the guard must not open it then.
+   * Lists the devices that the guard may try. wdmd may have the configured one. It closes its
+   * device to let it fire, and the guard must not open it then.
    */
   private List<String> candidates(boolean wdmdRuns, DeviceState guard) {
     Predicate<String> mayBeOfWdmd =
         path ->
             wdmdRuns
-                && path.equals(LeaseholdConfig.USUAL_WATCHDOG_DEVICE)
+                && path.equals(settings.device())
                 && guard.path().filter(path::equals).isEmpty()
                 && ports.devices().facts(path).timer() == WatchdogFacts.Timer.RUNNING;
     return ports.devices().candidates(settings.device()).stream()

@@ -329,6 +329,7 @@ public final class LockspaceManager implements Lockspaces {
   public void setUse(Name lockspace, LockspaceUse use) throws LeaseException {
     Lockspace found = table.findJoined(lockspace).orElseThrow(() -> notJoined(lockspace));
     found.setUse(use);
+    services.tell(listener -> listener.useChanged(lockspace));
   }
 
   @Override
