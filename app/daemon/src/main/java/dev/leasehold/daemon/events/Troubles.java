@@ -25,6 +25,7 @@ public final class Troubles implements LeaseListener {
   private final EventLog events;
   private final Map<String, List<Problem>> open = new ConcurrentSkipListMap<>();
 
+  /** Creates an empty set of problems. */
   public Troubles(EventLog events) {
     this.events = events;
   }

@@ -70,7 +70,9 @@ public final class LibvirtService implements Service {
   /** The socket to which libvirt's system daemon connects. */
   public static final String SYSTEM_SOCKET = "/run/libvirt/virtlockd-sock";
 
+  /** The name under which systemd hands this service's socket over. */
   public static final String SYSTEMD_NAME = "virtlockd.socket";
+
   private static final int BACKLOG = 1024;
   private static final int OWNER_ONLY = 0600;
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);

@@ -43,6 +43,7 @@ public final class OutageReporter implements LeaseListener {
   private final ProtectionEvents protection;
   private final StorageSpace space;
 
+  /** Creates the reporter of a daemon's cluster, without starting it. */
   public OutageReporter(
       DaemonContext context,
       LeaseholdConfig config,
@@ -117,6 +118,7 @@ public final class OutageReporter implements LeaseListener {
                     .with(Field.REACHABLE, peer.answers()));
   }
 
+  /** Adds what this host knows of outages to the report. */
   public void report(Report.Builder report) {
     for (OutageStanding standing : cluster.outages()) {
       splits(standing).forEach(report::addProblem);

@@ -40,7 +40,10 @@ import java.util.OptionalInt;
  */
 public final class SanlockService implements Service {
   private static final String SOCKET = "sanlock.sock";
+
+  /** The name under which systemd hands this service's socket over. */
   public static final String SYSTEMD_NAME = "leasehold-sanlock.socket";
+
   private static final int MODE = 0660;
 
   /**

@@ -27,6 +27,7 @@ public final class Background {
 
   private Background() {}
 
+  /** Whether this process is the daemon that a starter has put into the background. */
   public static boolean isInside(Environment environment) {
     return environment.variables().containsKey(MARK);
   }

@@ -20,7 +20,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -258,6 +260,21 @@ class SanlockDaemonTest {
           .asString()
           .contains("cannot be understood");
       assertThat(journal.resolveSibling("leasehold.holders.unreadable")).hasBinaryContent(lease);
+    }
+  }
+
+  @Test
+  void aDryRunBesideADaemonSaysWhetherTheNextOneCouldStart() throws Exception {
+    try (TestDaemon daemon = TestDaemon.start(dir)) {
+      Map<String, String> environment = new HashMap<>(daemon.environment());
+      environment.put("LEASEHOLD_DRY_RUN", "1");
+      Path log = dir.resolve("dry-run");
+      List<String> command = List.of("sanlock", "daemon", "-D");
+      assertThat(TestDaemon.launch(environment, log, command).waitFor()).isZero();
+      Files.writeString(dir.resolve("run/leasehold.holders"), "leasehold-journal-99\n");
+      assertThat(TestDaemon.launch(environment, log, command).waitFor()).isOne();
+      assertThat(log).content().contains("cannot be understood");
+      assertThat(daemon.process().isAlive()).isTrue();
     }
   }
 
