@@ -115,7 +115,12 @@ final class RestartSite implements SelfRestart.Site {
                     context.manager().lockspaces(), context.clock().monotonicSeconds()))
         .or(() -> services.get().stream().flatMap(it -> it.restartObstacle().stream()).findFirst())
         .or(this::runningCommand)
+        .or(this::missingGuard)
         .or(this::hangingThread);
+  }
+
+  private Optional<String> missingGuard() {
+    return Optional.of("no guard feeds the watchdog").filter(_ -> watchdog.lacksGuard());
   }
 
   private Optional<String> hangingThread() {

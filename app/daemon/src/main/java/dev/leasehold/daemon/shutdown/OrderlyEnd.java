@@ -223,6 +223,11 @@ public final class OrderlyEnd {
   /** Whether this process would be gone at once, so that a successor can start. */
   private boolean canExit() {
     awaitTimeToRestart();
+    service.extend(MORE_TIME.multipliedBy(2));
+    if (context.watchdog().lacksGuard()) {
+      service.status("postpones its restart until a new guard feeds the watchdog");
+      return false;
+    }
     if (HangingThreads.exist(context.tasks())) {
       service.status("postpones its restart, because a storage does not answer; bring it back");
       return false;

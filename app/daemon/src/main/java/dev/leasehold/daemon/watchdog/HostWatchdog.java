@@ -587,6 +587,15 @@ public final class HostWatchdog implements Watchdog {
     flush();
   }
 
+  /**
+   * Runs a round, and returns whether a device runs that no guard feeds. The daemon must then stay,
+   * because it is starting one.
+   */
+  public boolean lacksGuard() {
+    Outcome now = awaitRound();
+    return now.runningDevice().isPresent() && now.guardFault().isPresent();
+  }
+
   /** Returns when the guard has the latest deadlines. A daemon calls this before it exits. */
   public void flush() {
     Outcome _ = awaitRound();
