@@ -109,8 +109,8 @@ public final class SanlockService implements Service {
         new SanlockServer(listener, context.manager(), new Side(), ServerLimits.DEFAULT);
     server = Optional.of(made);
     resume(made);
+    callProcess(); // A script may look for the process as soon as it has an answer.
     made.start();
-    callProcess();
   }
 
   /** Names this process "sanlock", because scripts look for a process of that name. */
