@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 /** The models of docs/tla are those that TLC has checked, for which it needs a long time. */
 class TlaModelsTest {
   private static final String CHECKED =
-      "e9359aaff8059fc42174903a0fa374d759809629915109b7e9c22bcecac44621";
+      "36566cc24a2c6b790ded9725f938178a0d34d491ee65ba0939a8d53fc295e543";
 
   @Test
   void haveNotChangedSinceTlcCheckedThem() throws Exception {

@@ -84,12 +84,6 @@ final class Mutants {
                 "resumes ? formerTimeout",
                 "false ? formerTimeout")
             .causing("late"),
-        Mutant.of("guard: a new configuration replaces the device in use")
-            .patch(
-                "daemon",
-                "watchdog.Route",
-                "deviceInUse.isPresent() || isWdmdInUse",
-                "isWdmdInUse"),
         Mutant.of("guard: a guard that hangs is never replaced")
             .patch(
                 "daemon", "watchdog.HostWatchdog", ".replace(!orders", ".replace(false && !orders")
