@@ -240,7 +240,7 @@ public final class GuardMain {
     }
   }
 
-  /** Exits after a bug, so that the daemon starts a guard that works. */
+  /** Ends the guard when one of its tasks has thrown, so that the daemon starts a new guard. */
   private static void taskFailed(String task, Throwable failure) {
     log("internal error in the task " + task + ": " + failure);
     Threads.sleep(DeviceFeeder.INTERVAL.toMillis());

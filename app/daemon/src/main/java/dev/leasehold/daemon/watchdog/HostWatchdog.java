@@ -56,7 +56,10 @@ public final class HostWatchdog implements Watchdog {
   private volatile Outcome outcome;
   private Optional<WatchdogNote> noted = Optional.empty();
 
-  /** Receives what the rest of the daemon must know. Its methods must not block. */
+  /**
+   * Is told when the host gains or loses its watchdog, and when a lockspace opens its watchdog
+   * test. Its methods must not block.
+   */
   public interface Listener {
     /** Tells whether the host is protected, at the start and at each change. */
     void protectionChanged(boolean isProtected, String message);
@@ -568,7 +571,10 @@ public final class HostWatchdog implements Watchdog {
     return false;
   }
 
-  /** Orders a timeout, and returns whether no device runs with another one. */
+  /**
+   * Sends the guard a fire timeout. Returns true if the guard has answered, and either its device
+   * has that timeout or no device runs.
+   */
   private boolean order(int seconds) {
     orderedTimeout = seconds;
     Outcome now = awaitRound();
@@ -581,7 +587,8 @@ public final class HostWatchdog implements Watchdog {
    * can call that off.
    */
   public void letFire() {
-    // The guard closes the device only before a deadline.
+    // The guard closes the device only before a deadline, so it gets two seconds for that.
+    // A device that stayed open would be pinged if the guard were killed.
     long soon = ports.clock().monotonicSeconds() + 2;
     deadlines.forEach(deadline -> deadline.expire(soon));
     flush();

@@ -21,7 +21,7 @@ record WatchdogNote(
   private static final String FILE = "leasehold.watchdog";
   private static final RecordKind KIND = new RecordKind("armed-timeout", 1);
 
-  /** Reads the note; empty if it is missing or damaged. */
+  /** Reads the previous daemon's note on the watchdog; empty if its file is missing or damaged. */
   static Optional<WatchdogNote> read(WatchdogPorts ports) {
     try {
       Optional<Fields> found = ports.runDirectory().read(FILE, KIND);
@@ -65,7 +65,7 @@ record WatchdogNote(
       try {
         ports.runDirectory().remove(FILE);
       } catch (IOException again) {
-        // The warning covers this, too.
+        // The warning above has already said that the file cannot be used.
       }
     }
   }

@@ -38,8 +38,8 @@ public record WatchdogUsers(Map<String, String> others, Set<String> ofGuard, boo
     Path proc = root.resolve("proc");
     for (Path process : entries(proc, "[0-9]*")) {
       try {
-        // /proc belongs to root. Other users can give any file a device's name in a mount
-        // namespace.
+        // Only processes of root, the owner of /proc, count. Other users can give any file
+        // the name of a device in a mount namespace of their own.
         List<String> files =
             Files.getOwner(process).equals(Files.getOwner(proc)) ? openFiles(process) : List.of();
         if (files.isEmpty()) {
