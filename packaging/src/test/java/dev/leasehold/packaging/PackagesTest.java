@@ -37,6 +37,7 @@ class PackagesTest {
           "/usr/lib/leasehold/leasehold.cdx.json",
           "/usr/lib/leasehold/make-cache",
           "/usr/lib/leasehold/take-over",
+          "/usr/lib/leasehold/cancel-stop",
           "/usr/lib/leasehold/give-socket",
           "/usr/lib/leasehold/restart",
           "/usr/lib/leasehold/before-removal",
