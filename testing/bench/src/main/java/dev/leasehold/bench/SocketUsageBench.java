@@ -2,6 +2,7 @@
 package dev.leasehold.bench;
 
 import dev.leasehold.interop.SanlockDaemon;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -123,14 +124,24 @@ final class SocketUsageBench {
     return used / 1e9 / (lockspaces * renewals);
   }
 
-  /** Returns the daemon's resident memory in MiB. */
-  private static double resident(SanlockDaemon daemon) throws Exception {
-    Path status = Path.of("/proc/" + daemon.process().pid() + "/status");
-    String line =
-        Files.readAllLines(status).stream()
-            .filter(one -> one.startsWith("VmRSS:"))
-            .findFirst()
-            .orElseThrow();
-    return Long.parseLong(line.replaceAll("[^0-9]", "")) / 1024.0;
+  /** Returns the resident memory in MiB of the daemon and its children, such as the guard. */
+  private static double resident(SanlockDaemon daemon) {
+    double sum = resident(daemon.process().pid());
+    for (ProcessHandle child : daemon.process().descendants().toList()) {
+      sum += resident(child.pid());
+    }
+    return sum;
+  }
+
+  private static double resident(long pid) {
+    Path status = Path.of("/proc/" + pid + "/status");
+    try {
+      return Files.readAllLines(status).stream()
+          .filter(line -> line.startsWith("VmRSS:"))
+          .mapToDouble(line -> Long.parseLong(line.replaceAll("[^0-9]", "")) / 1024.0)
+          .sum();
+    } catch (IOException e) {
+      return 0; // A child has exited meanwhile.
+    }
   }
 }
