@@ -147,7 +147,8 @@ class ReleaseRuns {
   private static void upgradeUnderGuests(DebianHost host) throws Exception {
     String unchanged = "pidof qemu-system-x86_64 && cat /etc/leasehold/leasehold.conf";
     String before = host.ok(unchanged);
-    host.ok("apt-get install -qq -y /mnt/share/*.deb </dev/null");
+    assertThat(host.ok("apt-get install -qq -y /mnt/share/*.deb </dev/null"))
+        .doesNotContain("RUNS ON");
     host.until("leasehold status --json | grep '\"version\": *\"" + Version.TEXT + "\"'");
     host.ok(CLUSTER_SETUP + " --dry-run");
     assertThat(host.ok(unchanged)).isEqualTo(before);

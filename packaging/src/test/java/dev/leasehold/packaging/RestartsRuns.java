@@ -49,6 +49,21 @@ class RestartsRuns {
         2 After as 1 libvirtd.service Before as 1 virt-guest-shutdown.target
       """;
 
+  /** Restarts the service. Its next process, and only that one, never becomes ready. */
+  private static final String BEGIN_SLOW_START =
+      """
+      set -e
+      mkdir -p /run/systemd/system/leasehold.service.d
+      cat >/run/systemd/system/leasehold.service.d/slow.conf <<END
+      [Service]
+      ExecStart=
+      ExecStart=/bin/sh -c 'rm /run/slow && exec sleep 99; exec /usr/lib/leasehold/daemon'
+      END
+      touch /run/slow
+      systemctl daemon-reload
+      systemctl restart --no-block leasehold
+      """;
+
   private static void setUp(DebianHost host) throws Exception {
     host.ok("truncate -s 10M /srv/a.img");
     host.ok("apt-get install -qq -y /mnt/share/leasehold*.deb");
@@ -87,6 +102,7 @@ class RestartsRuns {
         home.until(
             "sanlock client status | grep -c '^r ' | grep -x 2"); // the guest's, the client's
       }
+      stopsAreCancelled(home);
       String daemon = home.ok("systemctl show -p MainPID leasehold");
       away.ok("leasehold settings restart_first web1");
       home.until("leasehold settings | grep '^kvm1 .* web1$'");
@@ -107,10 +123,37 @@ class RestartsRuns {
       // What it holds is given back as ever.
       home.ok("pkill -x sleep && virsh destroy web1");
       home.until("! sanlock client status | grep '^r '");
+      home.ok("timeout 120 systemctl stop leasehold"); // fails if the stop is cancelled
+      assertThat(home.type("systemctl is-active leasehold").out())
+          .containsAnyOf("inactive", "failed");
       home.ok("virsh create /mnt/share/web1.xml");
       away.until("virsh create /mnt/share/web1.xml 2>&1 | grep 'is in use by guest web1'");
       rebootsUnderRunningGuests(home, away);
     }
+  }
+
+  /** The daemon is killed while a stop waits, and then stopped while it starts. */
+  private static void stopsAreCancelled(DebianHost host) throws Exception {
+    for (String unit : List.of("leasehold", "sanlock")) {
+      host.until("systemctl is-active leasehold && systemctl is-active sanlock");
+      host.ok("systemctl stop --no-block " + unit);
+      host.until("systemctl show -p StatusText leasehold | grep 'keeps running for'");
+      assertCancelsStop(host, "systemctl kill --kill-whom=main --signal=KILL leasehold");
+    }
+    host.ok(BEGIN_SLOW_START);
+    host.until("test ! -e /run/slow");
+    assertCancelsStop(host, "! systemctl stop leasehold");
+    host.ok("rm /run/systemd/system/leasehold.service.d/slow.conf && systemctl daemon-reload");
+  }
+
+  /** Connects only after the daemon is back, because a connection would start the daemon, too. */
+  private static void assertCancelsStop(DebianHost host, String command) throws Exception {
+    String count = "journalctl -t leasehold | grep -c 'the stop is cancelled'";
+    int before = Integer.parseInt(host.type(count).out().strip());
+    host.ok(command);
+    host.until(count + " | grep -x " + (before + 1));
+    host.until("systemctl is-active leasehold && systemctl is-active sanlock");
+    host.until("sanlock client status | grep -c '^r ' | grep -x 2");
   }
 
   /** libvirt-guests is off. systemd ends the first guest by its scope; the second has no scope. */
