@@ -126,6 +126,7 @@ class RestartsRuns {
       home.ok("timeout 120 systemctl stop leasehold"); // fails if the stop is cancelled
       assertThat(home.type("systemctl is-active leasehold").out())
           .containsAnyOf("inactive", "failed");
+      home.ok("systemctl start leasehold"); // virtlockd.socket has been inactive since its restart
       home.ok("virsh create /mnt/share/web1.xml");
       away.until("virsh create /mnt/share/web1.xml 2>&1 | grep 'is in use by guest web1'");
       rebootsUnderRunningGuests(home, away);
