@@ -60,6 +60,11 @@ final class HeldFirmware {
         : kept.archive();
   }
 
+  /** Whether {@link #save} would read the file that now has the guest's UEFI variables. */
+  synchronized boolean holdsCurrentVariables(GuestRecord record) {
+    return isAwaitedBy(record) && held.orElseThrow().files().holdsCurrentVariables();
+  }
+
   /**
    * Closes the held firmware files if the guest's process has exited. They stay open while the
    * guest's record still lacks the last state of that process.

@@ -68,6 +68,12 @@ public interface LocalDefinitions {
     /** Returns the archive with the content of the open files of these kinds. */
     GuestArchive save(GuestArchive archive, Set<FirmwareKind> kinds) throws IOException;
 
+    /**
+     * Whether the UEFI variables are open, and their path still leads to that same file. At a
+     * guest's end libvirt may give the file to root, and it cannot be opened again then.
+     */
+    boolean holdsCurrentVariables();
+
     /** Closes the files. The content of a deleted file is then gone. */
     void close();
   }

@@ -438,12 +438,18 @@ final class StopRecorder {
     }
     // libvirt has deleted each file that is no longer the run's own, and may have made an empty one
     // in its place. The last state of such a file is read from the descriptor that is still open.
-    Set<FirmwareKind> deleted = EnumSet.allOf(FirmwareKind.class);
-    own.forEach(copy -> deleted.remove(copy.kind()));
+    Set<FirmwareKind> byDescriptor = EnumSet.allOf(FirmwareKind.class);
+    own.forEach(copy -> byDescriptor.remove(copy.kind()));
+    Set<FirmwareKind> byPath = EnumSet.noneOf(FirmwareKind.class);
+    byPath.addAll(changed.keySet());
+    // The UEFI variables are read from their descriptor, too, because they may be root's by now.
+    if (runs.heldFirmware().holdsCurrentVariables(kept.record())
+        && byPath.remove(FirmwareKind.UEFI_VARIABLES)) {
+      byDescriptor.add(FirmwareKind.UEFI_VARIABLES);
+    }
     try {
-      GuestArchive withDeleted = runs.heldFirmware().save(kept, deleted);
-      GuestArchive archive =
-          changed.isEmpty() ? withDeleted : files.save(withDeleted, changed.keySet());
+      GuestArchive withHeld = runs.heldFirmware().save(kept, byDescriptor);
+      GuestArchive archive = byPath.isEmpty() ? withHeld : files.save(withHeld, byPath);
       // Files that have outlived an edit of the definition were not removed with that definition.
       Instant until = definedAt.filter(_ -> own.size() == copies.size()).orElse(version.until());
       return new RecordWithArchive(

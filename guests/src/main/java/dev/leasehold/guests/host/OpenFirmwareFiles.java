@@ -39,7 +39,15 @@ final class OpenFirmwareFiles implements LocalDefinitions.OpenFirmware {
   private final List<Closeable> others = new ArrayList<>();
 
   private final Consumer<String> log;
+  private Optional<OpenVariables> variables = Optional.empty();
   private boolean isClosed;
+
+  /** The UEFI variables as they were opened. No other file gets the inode of an open file. */
+  private record OpenVariables(FirmwareFile file, long inode) {
+    boolean isCurrent() {
+      return file.describe().filter(it -> it.inode() == inode).isPresent();
+    }
+  }
 
   /**
    * Opens those of the files that are local and can be read.
@@ -59,7 +67,12 @@ final class OpenFirmwareFiles implements LocalDefinitions.OpenFirmware {
         others.removeLast().close();
         return;
       }
-      if (file.kind() != FirmwareKind.TPM_STATE || watch(file, directory)) {
+      if (file.kind() == FirmwareKind.UEFI_VARIABLES) {
+        Optional<OpenVariables> found =
+            file.describe().map(it -> new OpenVariables(file, it.inode()));
+        reopen(file, directory);
+        variables = found.filter(OpenVariables::isCurrent);
+      } else if (watch(file, directory)) {
         reopen(file, directory);
       }
     } catch (IOException e) {
@@ -111,6 +124,12 @@ final class OpenFirmwareFiles implements LocalDefinitions.OpenFirmware {
       }
     }
     return parts.isEmpty() ? archive : archive.with(parts);
+  }
+
+  @Override
+  public synchronized boolean holdsCurrentVariables() {
+    return channels.containsKey(FirmwareKind.UEFI_VARIABLES)
+        && variables.filter(OpenVariables::isCurrent).isPresent();
   }
 
   @Override

@@ -180,6 +180,14 @@ final class HostFiles implements LocalDefinitions {
       }
 
       @Override
+      public boolean holdsCurrentVariables() {
+        FirmwareFile held = files.get(FirmwareKind.UEFI_VARIABLES);
+        return held != null
+            && held.equals(firmwareOf(guest.uuid()).get(FirmwareKind.UEFI_VARIABLES))
+            && !guest.has(Vm.Trait.UNREADABLE_FIRMWARE);
+      }
+
+      @Override
       public void close() {}
     };
   }
