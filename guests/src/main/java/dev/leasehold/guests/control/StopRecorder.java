@@ -458,7 +458,7 @@ final class StopRecorder {
       if (!warnedOfRun.equals(Optional.of(version.run()))) {
         warnedOfRun = Optional.of(version.run());
         ports.warn(
-            "guest %s has %s, so other hosts do not start it"
+            "guest %s has %s, so other hosts lack its newest state; start it on this host"
                 .formatted(kept.record().guest().name(), Reason.of(e)));
       }
       return kept;

@@ -108,9 +108,34 @@ class OpenFirmwareFilesTest {
 
     Files.writeString(file, "last");
     Files.delete(file);
+    assertThat(files.holdsCurrentVariables()).as("deleted").isFalse();
     Files.writeString(file, "empty");
 
+    assertThat(files.holdsCurrentVariables()).as("replaced").isFalse();
     assertThat(saved(files, VARIABLES)).isEqualTo("last");
+    files.close();
+  }
+
+  @Test
+  void variablesThatCannotBeOpenedAgainStayCurrentUntilTheyAreClosed() throws IOException {
+    Path file = Files.createDirectories(top.resolve("qemu/nvram")).resolve("web_VARS.fd");
+    OpenFirmwareFiles files = open(VARIABLES, Files.writeString(file, "first"));
+
+    Files.setPosixFilePermissions(Files.writeString(file, "last"), Set.of());
+
+    assertThat(files.holdsCurrentVariables()).isTrue();
+    assertThat(saved(files, VARIABLES)).isEqualTo("last");
+    files.close();
+    assertThat(files.holdsCurrentVariables()).isFalse();
+  }
+
+  @Test
+  void aLinkInThePlaceOfTheVariablesIsNotHeld() throws IOException {
+    Path file = Files.createDirectories(top.resolve("qemu/nvram")).resolve("web_VARS.fd");
+    Path victim = Files.writeString(top.resolve("shadow"), "root's own");
+    OpenFirmwareFiles files = open(VARIABLES, Files.createSymbolicLink(file, victim));
+
+    assertThat(files.holdsCurrentVariables()).isFalse();
     files.close();
   }
 }
