@@ -148,8 +148,8 @@ final class Mutants {
             .patch(
                 "guests",
                 "control.StopRecorder",
-                "changed.isEmpty() ? withDeleted :",
-                "true ? withDeleted :")
+                "byPath.addAll(changed.keySet());",
+                "byPath.addAll(EnumSet.noneOf(FirmwareKind.class));")
             .causing("old-firmware"),
         Mutant.of("guests: a stop on purpose is taken for a crash")
             .patch(
