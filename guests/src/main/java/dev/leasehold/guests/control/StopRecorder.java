@@ -442,7 +442,8 @@ final class StopRecorder {
     own.forEach(copy -> byDescriptor.remove(copy.kind()));
     Set<FirmwareKind> byPath = EnumSet.noneOf(FirmwareKind.class);
     byPath.addAll(changed.keySet());
-    // The UEFI variables are read from their descriptor, too, because they may be root's by now.
+    // The UEFI variables are read from their open descriptor, too. libvirt may have given their
+    // file to root, and the daemon opens that file only with the rights of QEMU's user.
     if (runs.heldFirmware().holdsCurrentVariables(kept.record())
         && byPath.remove(FirmwareKind.UEFI_VARIABLES)) {
       byDescriptor.add(FirmwareKind.UEFI_VARIABLES);

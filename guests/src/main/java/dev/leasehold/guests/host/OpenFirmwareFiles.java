@@ -42,7 +42,7 @@ final class OpenFirmwareFiles implements LocalDefinitions.OpenFirmware {
   private Optional<OpenVariables> variables = Optional.empty();
   private boolean isClosed;
 
-  /** The UEFI variables as they were opened. No other file gets the inode of an open file. */
+  /** The open file of the UEFI variables. Its inode tells whether the file was replaced since. */
   private record OpenVariables(FirmwareFile file, long inode) {
     boolean isCurrent() {
       return file.describe().filter(it -> it.inode() == inode).isPresent();
