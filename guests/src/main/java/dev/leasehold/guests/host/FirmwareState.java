@@ -110,13 +110,19 @@ public final class FirmwareState implements FirmwareFiles {
     return FirmwareFile.withoutUser(domain).stream().map(it -> it.place().toString()).toList();
   }
 
+  /**
+   * The directory entry of one file, and whether that file has changed too recently to be settled.
+   */
+  record FileVersion(Optional<DirectoryEntry> entry, boolean isRecent) {}
+
   /** A value that changes whenever one of the files does, and once more when it has settled. */
-  static List<Object> version(Domain domain) {
+  static List<FileVersion> version(Domain domain) {
     Instant recently = Instant.now().minus(SETTLED);
     return entries(domain).stream()
-        .<Object>map(
+        .map(
             entry ->
-                List.of(entry, entry.filter(it -> it.modified().isAfter(recently)).isPresent()))
+                new FileVersion(
+                    entry, entry.filter(it -> it.modified().isAfter(recently)).isPresent()))
         .toList();
   }
 

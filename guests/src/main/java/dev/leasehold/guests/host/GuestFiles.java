@@ -10,6 +10,7 @@ import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.control.GuestProcess;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.domain.Domain.Feature;
+import dev.leasehold.guests.domain.DomainDisk;
 import dev.leasehold.guests.domain.DomainStatus;
 import dev.leasehold.guests.domain.DomainXml;
 import dev.leasehold.guests.domain.LibvirtFiles;
@@ -34,6 +35,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.stream.Stream;
 
@@ -60,10 +62,6 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
   /** A definition with more paths gets no record, because each of them is searched for links. */
   private static final int MAX_PATHS = 2000;
 
-  /**
-   * The most messages in a guest's archive that name a device or setting which the vetting has
-   * removed.
-   */
   private static final String XML = ".xml";
 
   private static final DiskFacts FACTS = new DiskFacts();
@@ -261,14 +259,32 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
     return domain.nvram().filter(path -> VARIABLES.equals(path.getParent()));
   }
 
-  /** See {@link GuestProcess#details}. Reads the contents of no file. */
-  public List<Object> details() {
-    return List.of(this, FirmwareState.version(domain()), changed(SnapshotList.directoryOf(name)));
+  /** See {@link GuestProcess#details}. */
+  record Details(
+      GuestFiles files,
+      List<FirmwareState.FileVersion> firmware,
+      Optional<Instant> snapshotsChanged) {}
+
+  /** Returns the present details. Reads the contents of no file. */
+  Details details() {
+    return new Details(
+        this, FirmwareState.version(domain()), changed(SnapshotList.directoryOf(name)));
   }
 
   /** See {@link GuestProcess#outline}. */
-  public List<Object> outline() {
-    return List.of(
+  record Outline(
+      int pid,
+      List<DomainDisk> disks,
+      List<String> unidentifiedDisks,
+      List<String> directories,
+      List<String> backupFiles,
+      Set<Domain.Feature> features,
+      boolean isSuspended,
+      boolean autostart,
+      Optional<Instant> definitionChanged) {}
+
+  Outline outline() {
+    return new Outline(
         pid(),
         domain().disks(),
         domain().unidentifiedDisks(),
