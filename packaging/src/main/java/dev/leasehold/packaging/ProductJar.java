@@ -4,7 +4,10 @@ package dev.leasehold.packaging;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.lang.classfile.ClassFile;
+import java.lang.classfile.ClassHierarchyResolver;
+import java.lang.classfile.ClassModel;
 import java.lang.classfile.ClassTransform;
+import java.lang.classfile.CodeTransform;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -36,6 +39,13 @@ final class ProductJar {
           "META-INF/(MANIFEST.MF|maven/.*|versions/.*)|.*(module|package)-info\\.class");
 
   private static final Pattern NOTICE = Pattern.compile("META-INF/[^/]*(LICENSE|NOTICE)[^/]*");
+
+  private static final ClassFile FORMAT =
+      ClassFile.of(
+          ClassFile.DebugElementsOption.DROP_DEBUG,
+          ClassFile.StackMapsOption.GENERATE_STACK_MAPS,
+          ClassFile.ClassHierarchyResolverOption.of(
+              ClassHierarchyResolver.ofClassLoading(ProductJar.class.getClassLoader())));
 
   private ProductJar() {}
 
@@ -79,7 +89,7 @@ final class ProductJar {
                       .put((byte) '\n')
                       .put(b)
                       .array());
-        } else if (entries.putIfAbsent(name, stripped(name, bytes)) != null
+        } else if (entries.putIfAbsent(name, rewritten(name, bytes)) != null
             && name.endsWith(".class")) {
           throw new IOException("two jars have " + name + ", one is " + jar);
         }
@@ -89,14 +99,21 @@ final class ProductJar {
 
   /**
    * Removes the names of local variables from a class, which only a debugger needs. Line numbers
-   * stay.
+   * stay. A class in the format of Java 5, as picocli has it, gets the format of Java 7 with its
+   * stack maps, because the JVM's start-up cache leaves older classes out.
    */
-  private static byte[] stripped(String name, byte[] bytes) {
+  private static byte[] rewritten(String name, byte[] bytes) {
     if (!name.endsWith(".class")) {
       return bytes;
     }
-    ClassFile format = ClassFile.of(ClassFile.DebugElementsOption.DROP_DEBUG);
-    return format.transformClass(format.parse(bytes), ClassTransform.ACCEPT_ALL);
+    ClassModel model = FORMAT.parse(bytes);
+    if (model.majorVersion() >= ClassFile.JAVA_7_VERSION) {
+      return FORMAT.transformClass(model, ClassTransform.ACCEPT_ALL);
+    }
+    return FORMAT.transformClass(
+        model,
+        ClassTransform.transformingMethodBodies(CodeTransform.ACCEPT_ALL)
+            .andThen(ClassTransform.endHandler(it -> it.withVersion(ClassFile.JAVA_7_VERSION, 0))));
   }
 
   private static void put(JarOutputStream out, String name, byte[] bytes, Instant time)

@@ -68,6 +68,9 @@ class FreshDebianTest {
     underTheGuest(host, "dpkg -r leasehold-runtime");
     assertThat(host.ok(USES_THE_CACHE)).contains(" in /usr/lib/jvm/");
     host.ok("grep -q /start-.*aot /proc/$(cat /run/sanlock/sanlock.pid)/maps");
+    assertThat(host.ok("LEASEHOLD_JAVA_OPTS=-Xlog:class+load leasehold status --help"))
+        .as("picocli comes from the cache, although its own jar has too old a format")
+        .contains("picocli.CommandLine source: shared objects file");
   }
 
   /** The guest runs, and has its lease of our daemon. */

@@ -27,6 +27,8 @@ public final class JvmCommand {
           "-XX:+UnlockDiagnosticVMOptions",
           "-XX:ArchiveRelocationMode=0",
           "-XX:-AOTReplayTraining",
+          "-XX:CompileThresholdScaling=10",
+          "-Djdk.reflect.useNativeAccessorOnly=true",
           "--enable-native-access=ALL-UNNAMED");
 
   private JvmCommand() {}
