@@ -28,6 +28,7 @@ import org.junit.jupiter.api.parallel.Isolated;
 /** Whoever reaches the port of the metrics, and means no good. */
 @Isolated("it counts the threads and descriptors of the whole JVM")
 class HostileReadersTest {
+  private static final String SCRAPE = "GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n";
   private static final String WATCH = "GET /live HTTP/1.1\r\nHost: localhost\r\n\r\n";
 
   private final List<Socket> open = new ArrayList<>();
@@ -91,7 +92,7 @@ class HostileReadersTest {
       }
     }
     assertThat(firstLine(send(WATCH))).startsWith("HTTP/1.1 200");
-    assertThat(firstLine(send("GET /metrics HTTP/1.1\r\n\r\n"))).startsWith("HTTP/1.1 200");
+    assertThat(firstLine(send(SCRAPE))).startsWith("HTTP/1.1 200");
   }
 
   @Test
@@ -99,7 +100,7 @@ class HostileReadersTest {
     for (int i = 0; i < HttpListener.MAX_CONNECTIONS / 2; i++) {
       Socket _ = send("");
     }
-    assertThat(firstLine(send("GET /metrics HTTP/1.1\r\n\r\n"))).startsWith("HTTP/1.1 200");
+    assertThat(firstLine(send(SCRAPE))).startsWith("HTTP/1.1 200");
   }
 
   @Test
