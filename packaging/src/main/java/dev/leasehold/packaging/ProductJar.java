@@ -102,7 +102,7 @@ final class ProductJar {
    * stay. A class in the format of Java 5, as picocli has it, gets the format of Java 7 with its
    * stack maps, because the JVM's start-up cache leaves older classes out.
    */
-  private static byte[] rewritten(String name, byte[] bytes) {
+  private static byte[] rewritten(String name, byte[] bytes) throws IOException {
     if (!name.endsWith(".class")) {
       return bytes;
     }
@@ -110,10 +110,11 @@ final class ProductJar {
     if (model.majorVersion() >= ClassFile.JAVA_7_VERSION) {
       return FORMAT.transformClass(model, ClassTransform.ACCEPT_ALL);
     }
-    return FORMAT.transformClass(
-        model,
-        ClassTransform.transformingMethodBodies(CodeTransform.ACCEPT_ALL)
+    byte[] converted = FORMAT.transformClass( model, ClassTransform.transformingMethodBodies(CodeTransform.ACCEPT_ALL)
             .andThen(ClassTransform.endHandler(it -> it.withVersion(ClassFile.JAVA_7_VERSION, 0))));
+List<VerifyError> errors = FORMAT.verify(converted);
+if (!errors.isEmpty()) { throw new IOException(name + " is invalid in the format of Java 7: " + errors); }
+return converted;
   }
 
   private static void put(JarOutputStream out, String name, byte[] bytes, Instant time)
