@@ -565,7 +565,7 @@ final class StoreMembership implements AutoCloseable {
       } else if (now.phase() == Phase.ENDED) {
         throw LeaseFailure.unavailable("the lock daemon is ending; try again when it runs");
       } else if (now.failures() > failures && now.obstacle().isPresent()) {
-        throw LeaseFailure.unavailable(now.obstacle().get().words());
+        throw LeaseFailure.unavailable(now.obstacle().get().message());
       } else if (!left.isPositive()) {
         throw LeaseFailure.unavailable(
             ("the lockspace %s is still being joined after %s s (it waits for a host id that was"

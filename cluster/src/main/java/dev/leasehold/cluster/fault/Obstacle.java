@@ -4,7 +4,7 @@ package dev.leasehold.cluster.fault;
 /**
  * The reason why this host cannot join a lease store, so that no guest can be started.
  *
- * @param words the cause and the remedy, as a message
+ * @param message the cause and the remedy
  * @param hangs whether the cause is storage that does not answer
  */
-public record Obstacle(String words, boolean hangs) {}
+public record Obstacle(String message, boolean hangs) {}

@@ -856,7 +856,8 @@ public final class GuestStore implements GuestRecords {
       }
       throw e;
     }
-    List<Object> keys = List.of(files.key().ids(), files.cluster());
+    record Keys(List<String> ids, UUID cluster) {}
+    Keys keys = new Keys(files.key().ids(), files.cluster());
     return cache.update(listed, stamps, keys, name -> decoder.read(files, name));
   }
 }

@@ -221,14 +221,14 @@ public final class CleanupCommand extends Subcommand {
   }
 
   private static String line(Item item, boolean dryRun) {
-    String words = item.message().isEmpty() ? "" : ": " + item.message();
+    String message = item.message().isEmpty() ? "" : ": " + item.message();
     return Printable.line(
             item.name()
                 + "  "
                 + outcome(item.outcome(), dryRun)
                 + item.disk().map(disk -> "  disk " + disk).orElse("")
                 + (item.diskState() == Item.DiskState.GONE ? " (does not exist)" : "")
-                + words)
+                + message)
         + "\n";
   }
 
@@ -296,7 +296,7 @@ public final class CleanupCommand extends Subcommand {
         item.disk(),
         item.diskState(),
         item.bytes(),
-        Optional.of(item.message()).filter(words -> !words.isEmpty()));
+        Optional.of(item.message()).filter(message -> !message.isEmpty()));
   }
 
   record CleanupJson(

@@ -149,9 +149,9 @@ public final class CheckCommand extends Subcommand {
           outage.hasLeaseholdFormat()
               ? outage.obstacle().isPresent() && config.outages().tolerance().isPositive()
               : config.outages().isolation().isPositive();
-      String words =
+      String message =
           "an outage of the storage of " + outage.store() + " " + OutageText.outlook(outage);
-      found.add(new Finding(isFault ? Level.WARNING : Level.OK, Topic.OUTAGE, words, ""));
+      found.add(new Finding(isFault ? Level.WARNING : Level.OK, Topic.OUTAGE, message, ""));
       // In sanlock's format, a host that has never answered is no fault: it may run sanlock, or the
       // port may be closed on purpose. In Leasehold's format, a failover to it can take minutes
       // more.
@@ -225,9 +225,9 @@ public final class CheckCommand extends Subcommand {
     List<Finding> found = new ArrayList<>();
     facts
         .flatMap(DaemonReport::obstacle)
-        .map(Obstacle::words)
-        .filter(words -> known.stream().noneMatch(finding -> words.equals(finding.message())))
-        .map(words -> Finding.warning(Topic.DAEMON, words, "no guest can be started here"))
+        .map(Obstacle::message)
+        .filter(message -> known.stream().noneMatch(finding -> message.equals(finding.message())))
+        .map(message -> Finding.warning(Topic.DAEMON, message, "no guest can be started here"))
         .ifPresent(found::add);
     facts.map(DaemonReport::watchdog).flatMap(CheckCommand::upcomingReset).ifPresent(found::add);
     host.abandoned()

@@ -51,7 +51,7 @@ public final class WatchedRead {
     LeaseDirectory store = new LeaseDirectory(config.diskLeaseDir(), LeaseDirectory.Origin.DAEMON);
     Optional<StoreReport> reported = reported(store);
     if (reported.isEmpty() && LocalHost.ask(store).storageHangs()) {
-      return Optional.of(StoreReport.Fault.hanging(store.path()).words());
+      return Optional.of(StoreReport.Fault.hanging(store.path()).message());
     }
     Optional<String> outage = reported.flatMap(WatchedRead::outage);
     return outage.isPresent() ? outage : begin(store, read);
@@ -103,6 +103,6 @@ public final class WatchedRead {
         throw (E) Objects.requireNonNull(e.getCause());
       }
     }
-    return Optional.of(StoreReport.Fault.hanging(store).words());
+    return Optional.of(StoreReport.Fault.hanging(store).message());
   }
 }

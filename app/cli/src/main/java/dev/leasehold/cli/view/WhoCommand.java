@@ -93,7 +93,7 @@ public final class WhoCommand extends Subcommand {
                   directory,
                   new ViewJson.Lease(
                       asked.lease(), asked.disk(), "local", List.of(), Optional.empty()));
-      return new Answer(ExitCode.OK, json ? Json.indented(fields) : local.get().words() + "\n");
+      return new Answer(ExitCode.OK, json ? Json.indented(fields) : local.get().message() + "\n");
     }
     View first = asked.search(terminal);
     List<Failure> unread = new ArrayList<>();

@@ -261,11 +261,11 @@ public final class WhyCommand extends Subcommand {
     newer.ifPresent(reasons::addFirst);
     Optional<StatusVerdict> stopped = stopped(subject, view, leases, now);
     if (!reasons.isEmpty()) {
-      stopped.map(past -> StatusVerdict.ok(past.words(), "")).ifPresent(reasons::add);
+      stopped.map(past -> StatusVerdict.ok(past.message(), "")).ifPresent(reasons::add);
       return StatusVerdict.worstFirst(reasons);
     }
     if (stopped.isPresent()) {
-      return StatusVerdict.ok(stopped.get().words(), stopped.get().remedy());
+      return StatusVerdict.ok(stopped.get().message(), stopped.get().remedy());
     }
     if (isGuest) {
       return StatusVerdict.ok(
@@ -331,7 +331,7 @@ public final class WhyCommand extends Subcommand {
     }
     return here.isOk() && stopped.isPresent()
         ? stopped.get()
-        : here.with(stopped.stream().map(past -> StatusVerdict.warning(past.words(), "")).toList());
+        : here.with(stopped.stream().map(past -> StatusVerdict.warning(past.message(), "")).toList());
   }
 
   /**

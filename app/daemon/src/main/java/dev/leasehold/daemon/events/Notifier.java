@@ -131,7 +131,7 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
   }
 
   private String text(DaemonEvent event) {
-    String text = Printable.line(event.words());
+    String text = Printable.line(event.message());
     if (age(event).compareTo(LATE) >= 0) {
       String at = ClockTime.of(event.at(), clock.wallTime());
       text += " (this was at " + at + " and could not be told before)";

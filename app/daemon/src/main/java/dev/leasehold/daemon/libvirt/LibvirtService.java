@@ -473,7 +473,7 @@ public final class LibvirtService implements Service {
           ProblemKind.STORE_UNAVAILABLE
               .problem()
               .with(Field.STORE, store.path())
-              .because(obstacle.words())
+              .because(obstacle.message())
               .withSeverity(wasMember ? Severity.CRITICAL : Severity.WARNING);
       case ClusterFault.RecordFailure(String cause) ->
           ProblemKind.RECORD_FAILS.problem().because(cause);

@@ -326,7 +326,7 @@ class EventLogTest {
         LS,
         "the lockspace /srv/l/__LIBVIRT__DISKS__ cannot be joined: host id 1 of lockspace"
             + " __LIBVIRT__DISKS__ is in use");
-    assertThat(events.last().getFirst().words())
+    assertThat(events.last().getFirst().message())
         .endsWith(
             "the lockspace of /srv/l cannot be joined: host id 1 of the lease store is in use");
   }

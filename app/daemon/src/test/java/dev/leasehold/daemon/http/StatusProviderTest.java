@@ -128,9 +128,9 @@ class StatusProviderTest {
     Waiting.until(
         "the death of " + web,
         TIMEOUT,
-        () -> askUntilRead(daemon, Detail.VERDICT).verdict().words().startsWith(down));
-    assertThat(daemon.current().verdict().words()).startsWith(down);
-    assertThat(askUntilRead(daemon, Detail.VERDICT).own().words()).doesNotContain("kvm2");
+        () -> askUntilRead(daemon, Detail.VERDICT).verdict().message().startsWith(down));
+    assertThat(daemon.current().verdict().message()).startsWith(down);
+    assertThat(askUntilRead(daemon, Detail.VERDICT).own().message()).doesNotContain("kvm2");
     LeaseQuery ofWeb = new LeaseQuery(List.of(LeaseName.ofPath("/root/web")), Optional.of("web"));
     FullReport found = askUntilRead(daemon, Detail.QUERY, ofWeb);
     assertThat(holders(found)).contains("/srv/web 2 web");
@@ -142,7 +142,7 @@ class StatusProviderTest {
     Waiting.until(
         "a first answer to the page that names the guest",
         TIMEOUT,
-        () -> here.statusProvider().current().verdict().words().startsWith(down));
+        () -> here.statusProvider().current().verdict().message().startsWith(down));
   }
 
   @Test
@@ -246,7 +246,7 @@ class StatusProviderTest {
     Waiting.until(
         "the loss of the guest",
         TIMEOUT,
-        () -> askUntilRead(daemon, Detail.VERDICT).verdict().words().startsWith("GUESTS DOWN"));
+        () -> askUntilRead(daemon, Detail.VERDICT).verdict().message().startsWith("GUESTS DOWN"));
 
     assertThat(ask(here.statusProvider(), Detail.LIVE).verdict().isOk()).isFalse();
   }

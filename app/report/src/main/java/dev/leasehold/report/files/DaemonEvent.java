@@ -16,10 +16,10 @@ import java.util.regex.Pattern;
  *
  * @param lockspace the name of the lockspace; {@code -} if the event is not about one
  * @param facts the event's fields, texts and numbers, in the order in which they are written
- * @param words a sentence for people, which needs nothing else to be understood
+ * @param message a sentence for people, which needs nothing else to be understood
  */
 public record DaemonEvent(
-    Instant at, EventName name, String lockspace, Map<String, Object> facts, String words) {
+    Instant at, EventName name, String lockspace, Map<String, Object> facts, String message) {
   /** The subject key of events about the watchdog; see {@link #about}. */
   public static final String WATCHDOG = "watchdog";
 
@@ -97,7 +97,7 @@ public record DaemonEvent(
   public DaemonEvent with(String key, Object value) {
     Map<String, Object> all = new LinkedHashMap<>(facts);
     all.put(key, value);
-    return new DaemonEvent(at, name, lockspace, all, words);
+    return new DaemonEvent(at, name, lockspace, all, message);
   }
 
   /** The subject key of events about a split of the storage. */
@@ -130,7 +130,7 @@ public record DaemonEvent(
     StringBuilder line =
         new StringBuilder(EVENT + "=" + name.text() + written(LOCKSPACE, lockspace));
     facts.forEach((key, value) -> line.append(written(key, value)));
-    return line + written(MESSAGE, words);
+    return line + written(MESSAGE, message);
   }
 
   private static String written(String key, Object value) {
@@ -162,8 +162,8 @@ public record DaemonEvent(
       }
       String name = String.valueOf(facts.remove(EVENT)).toUpperCase(Locale.ROOT);
       String lockspace = String.valueOf(facts.remove(LOCKSPACE));
-      String words = String.valueOf(facts.remove(MESSAGE));
-      return Optional.of(new DaemonEvent(at, EventName.valueOf(name), lockspace, facts, words));
+      String message = String.valueOf(facts.remove(MESSAGE));
+      return Optional.of(new DaemonEvent(at, EventName.valueOf(name), lockspace, facts, message));
     } catch (IllegalArgumentException e) {
       return Optional.empty();
     }
@@ -182,6 +182,6 @@ public record DaemonEvent(
   public AsJson json() {
     Map<String, Object> plain = new LinkedHashMap<>(facts);
     plain.replaceAll((_, value) -> value instanceof Number ? value : value.toString());
-    return new AsJson(at, name, name.level(), lockspace, plain, words);
+    return new AsJson(at, name, name.level(), lockspace, plain, message);
   }
 }

@@ -64,7 +64,7 @@ public final class ReportJson {
     forms.mapAs(
         Obstacle.class,
         ObstacleForm.class,
-        it -> new ObstacleForm(it.words(), it.hangs()),
+        it -> new ObstacleForm(it.message(), it.hangs()),
         it -> new Obstacle(it.cause(), it.storageHangs()));
     forms.setMixInAnnotation(Report.Outage.class, OutageNames.class);
     forms.setMixInAnnotation(Report.Guest.class, GuestNames.class);

@@ -59,10 +59,10 @@ public record StoreReport(
   /**
    * Why a store cannot be read.
    *
-   * @param words a message with its remedy, for people
+   * @param message the cause with its remedy, for people
    * @param hangs whether the storage gives the daemon no answer at all, not even an error
    */
-  public record Fault(ExitCode code, String words, boolean hangs) {
+  public record Fault(ExitCode code, String message, boolean hangs) {
     /** Returns the fault of a store whose storage does not answer. */
     public static Fault hanging(String store) {
       return unanswered(store, /* hangs= */ true);
@@ -75,7 +75,7 @@ public record StoreReport(
 
     /** Returns the fault as the error of a command. */
     public Failure failure() {
-      return new Failure(code, words);
+      return new Failure(code, message);
     }
   }
 

@@ -109,7 +109,7 @@ public record HostStanding(
       return StatusVerdict.warning(
           StatusVerdict.PROTECTED
               + ", but no other guest can be started: "
-              + StoreText.reworded(obstacle.get().words()),
+              + StoreText.reworded(obstacle.get().message()),
           "");
     }
     if (slow) {
@@ -149,7 +149,7 @@ public record HostStanding(
     }
     return new StatusVerdict(
         verdict.level(),
-        verdict.words() + where,
+        verdict.message() + where,
         isOver ? again : verdict.remedy(),
         List.of(),
         verdict.claim());
@@ -189,13 +189,13 @@ public record HostStanding(
     }
     return obstacle.get().hangs()
         ? "check the storage: this host joins again by itself when the storage answers"
-        : StoreText.reworded(obstacle.get().words());
+        : StoreText.reworded(obstacle.get().message());
   }
 
   private StatusVerdict notJoined(Instant now, String noStart) {
     if (obstacle.isPresent()) {
       return StatusVerdict.critical(
-          ProblemText.NOT_PROTECTED + noStart + StoreText.reworded(obstacle.get().words()), "");
+          ProblemText.NOT_PROTECTED + noStart + StoreText.reworded(obstacle.get().message()), "");
     }
     if (joinedBy.isPresent()) {
       return joining(joinedBy.get(), now);

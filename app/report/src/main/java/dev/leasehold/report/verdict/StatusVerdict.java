@@ -12,13 +12,13 @@ import java.util.Optional;
 /**
  * A verdict of {@code status} or {@code why}, in one line.
  *
- * @param words the state, and what is wrong if something is
+ * @param message the state, and what is wrong if something is
  * @param remedy what to do now; empty if nothing is to be done
  * @param also the less urgent verdicts
  * @param claim what the words assert, for code that combines verdicts
  */
 public record StatusVerdict(
-    Level level, String words, String remedy, List<StatusVerdict> also, Claim claim) {
+    Level level, String message, String remedy, List<StatusVerdict> also, Claim claim) {
   /** The beginning of {@link #words} when the guests' disks are protected. */
   public static final String PROTECTED = "protected";
 
@@ -63,28 +63,28 @@ public record StatusVerdict(
   }
 
   /** Returns a verdict that calls for action at once. */
-  public static StatusVerdict critical(String words, String remedy) {
-    return new StatusVerdict(Level.CRITICAL, words, remedy, List.of(), Claim.NONE);
+  public static StatusVerdict critical(String message, String remedy) {
+    return new StatusVerdict(Level.CRITICAL, message, remedy, List.of(), Claim.NONE);
   }
 
   /** Returns a verdict that calls for action, but not urgently. */
-  public static StatusVerdict warning(String words, String remedy) {
-    return new StatusVerdict(Level.WARNING, words, remedy, List.of(), Claim.NONE);
+  public static StatusVerdict warning(String message, String remedy) {
+    return new StatusVerdict(Level.WARNING, message, remedy, List.of(), Claim.NONE);
   }
 
   /** Returns the warning that this host has not joined its lease store yet, or is leaving it. */
-  public static StatusVerdict notReady(String words, String remedy) {
-    return warning("NOT READY: " + words, remedy).claiming(Claim.NOT_READY);
+  public static StatusVerdict notReady(String message, String remedy) {
+    return warning("NOT READY: " + message, remedy).claiming(Claim.NOT_READY);
   }
 
   /** Returns a verdict that all is well. */
-  public static StatusVerdict ok(String words, String remedy) {
-    return new StatusVerdict(Level.OK, words, remedy, List.of(), Claim.NONE);
+  public static StatusVerdict ok(String message, String remedy) {
+    return new StatusVerdict(Level.OK, message, remedy, List.of(), Claim.NONE);
   }
 
   /** Returns a verdict that the state cannot be found out. */
-  public static StatusVerdict unknown(String words, String remedy) {
-    return new StatusVerdict(Level.UNKNOWN, words, remedy, List.of(), Claim.NONE);
+  public static StatusVerdict unknown(String message, String remedy) {
+    return new StatusVerdict(Level.UNKNOWN, message, remedy, List.of(), Claim.NONE);
   }
 
   /** Returns the verdict on a host whose lease directory cannot be read. */
@@ -103,7 +103,7 @@ public record StatusVerdict(
 
   /** Returns this verdict with a claim. */
   public StatusVerdict claiming(Claim asserted) {
-    return new StatusVerdict(level, words, remedy, also, asserted);
+    return new StatusVerdict(level, message, remedy, also, asserted);
   }
 
   /**
@@ -111,7 +111,7 @@ public record StatusVerdict(
    * engine's messages quote names from the storage.
    */
   public String line() {
-    return Printable.lines(remedy.isEmpty() ? words : words + "; " + remedy);
+    return Printable.lines(remedy.isEmpty() ? message : message + "; " + remedy);
   }
 
   /** Returns {@link #line}, followed by one line for each less urgent verdict. */
@@ -147,7 +147,7 @@ public record StatusVerdict(
 
   /** Returns a copy with these less urgent verdicts instead of its own. */
   public StatusVerdict with(List<StatusVerdict> others) {
-    return new StatusVerdict(level, words, remedy, others, claim);
+    return new StatusVerdict(level, message, remedy, others, claim);
   }
 
   /**
@@ -169,14 +169,14 @@ public record StatusVerdict(
       return with(all);
     }
     StatusVerdict first = all.removeFirst();
-    String brief = claim == Claim.PROTECTED ? PROTECTED : words;
+    String brief = claim == Claim.PROTECTED ? PROTECTED : message;
     return new StatusVerdict(
-        Level.WARNING, brief + ", but " + first.words, first.remedy, all, claim);
+        Level.WARNING, brief + ", but " + first.message, first.remedy, all, claim);
   }
 
   /** Whether an alarm repeats this warning, apart from the alarm's label. */
   private boolean isRepeatedBy(StatusVerdict alarm) {
-    return alarm.words.endsWith(": " + words);
+    return alarm.message.endsWith(": " + message);
   }
 
   /**
@@ -184,7 +184,7 @@ public record StatusVerdict(
    * would seem to contradict the alarm.
    */
   private StatusVerdict withoutProtectedPrefix() {
-    String matter = words.replaceFirst("^" + PROTECTED + ", but ", "");
+    String matter = message.replaceFirst("^" + PROTECTED + ", but ", "");
     return new StatusVerdict(level, matter, remedy, List.of(), claim);
   }
 
@@ -195,7 +195,7 @@ public record StatusVerdict(
   public AsJson json() {
     return new AsJson(
         level,
-        words,
+        message,
         Optional.of(remedy).filter(text -> !text.isEmpty()),
         also.stream().map(StatusVerdict::json).toList());
   }

@@ -77,7 +77,7 @@ class DaemonStandingTest {
   void aLockspaceOfOthersCountsAsMuch() {
     HostStanding well = standing(space("disks", Health.WELL, 3));
     HostStanding risk = standing(space("vdsm", Health.AT_RISK, 45));
-    assertThat(verdict(well, risk).words())
+    assertThat(verdict(well, risk).message())
         .startsWith("AT RISK: no renewal has succeeded for 45 s; guest web1 is stopped at ")
         .endsWith(" unless one does (lockspace vdsm)");
     assertThat(verdict(well, risk).also()).isEmpty();
@@ -121,7 +121,7 @@ class DaemonStandingTest {
   @Test
   void aLeaseDirectoryThatNobodyUsesIsNotMissed() {
     HostStanding none = standing(Optional.empty());
-    assertThat(verdict(none).words()).startsWith("NOT READY: ");
+    assertThat(verdict(none).message()).startsWith("NOT READY: ");
     HostStanding well = standing(space("vdsm", Health.WELL, 3));
     assertThat(verdict(none, well).line()).isEqualTo("protected: guest web1");
     LossReport loss =
@@ -169,7 +169,7 @@ class DaemonStandingTest {
         .doesNotContain("fenced");
     assertThat(joiningBy(NOW.plusSeconds(60)).isSuccess()).isFalse();
     assertThat(joiningBy(NOW.plusSeconds(1000)).remedy()).contains("leasehold fenced");
-    assertThat(joiningBy(NOW.minusSeconds(1)).words())
+    assertThat(joiningBy(NOW.minusSeconds(1)).message())
         .contains("should have ended")
         .doesNotContain("at the latest");
     assertThat(verdict(standing(space("disks", Health.WELL, 3))).isSuccess()).isTrue();
@@ -185,7 +185,7 @@ class DaemonStandingTest {
                 .with(Problem.Field.HOST, "kvm1")
                 .because("is unresponsive"));
     HostStanding well = standing(space("disks", Health.WELL, 3));
-    assertThat(new DaemonStanding(well, List.of(), problems).verdict(NOW).words())
+    assertThat(new DaemonStanding(well, List.of(), problems).verdict(NOW).message())
         .startsWith("protected, but host kvm1 is unresponsive; the failover");
   }
 
@@ -201,7 +201,7 @@ class DaemonStandingTest {
             Optional.empty(),
             "the lockspace file " + file + " was replaced",
             List.of());
-    assertThat(verdict(standing(Optional.empty(), loss)).words())
+    assertThat(verdict(standing(Optional.empty(), loss)).message())
         .endsWith(": the lockspace of /srv/leases was replaced");
   }
 
@@ -210,7 +210,7 @@ class DaemonStandingTest {
   void anOutageIsNeverShownAsProtected() {
     StatusVerdict outage = verdict(standing(space("disks", Health.OUTAGE, 35)));
     assertThat(outage.level()).isEqualTo(Level.CRITICAL);
-    assertThat(outage.words()).startsWith("STORAGE OUTAGE: ");
+    assertThat(outage.message()).startsWith("STORAGE OUTAGE: ");
   }
 
   @Test

@@ -166,7 +166,7 @@ class RecordedGuestsTest {
     }
     RecordedGuests recorded = recorded();
     for (int i = 0; i < 500; i++) {
-      assertThat(recorded.why("web" + i, NOW).map(StatusVerdict::words))
+      assertThat(recorded.why("web" + i, NOW).map(StatusVerdict::message))
           .hasValue("guest web" + i + ", lost with host kvm1, is DOWN: cause " + i);
     }
     assertThat(recorded.why("web", NOW)).isEmpty();

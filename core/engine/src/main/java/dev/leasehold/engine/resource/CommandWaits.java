@@ -51,7 +51,7 @@ final class CommandWaits {
     /** Another lease of the same command was refused. */
     OTHER_REFUSED(ErrorCode.EPERM, "another lease of the request was refused"),
     /** The caller does not want to wait any longer. */
-    PATIENCE_OVER(ErrorCode.ACQUIRE_OWNED_RETRY, "the time to wait is over"),
+    TIMED_OUT(ErrorCode.ACQUIRE_OWNED_RETRY, "the time to wait is over"),
     /** The storage has split, so no wait can prove that the owner is gone. */
     STORAGE_SPLIT(ErrorCode.ACQUIRE_OWNED_RETRY, "the storage has split"),
     /** The owner's outage terms would make the wait last for many minutes. */
@@ -71,7 +71,7 @@ final class CommandWaits {
    * reason for that exists already.
    *
    * @param members the lockspaces that the command needs
-   * @param deadline the boot-time nanoseconds at which the caller's patience is over, or {@link
+   * @param deadline the boot-time nanoseconds at which the caller's wait times out, or {@link
    *     #NO_LIMIT}
    */
   Wait begin(HolderId holder, List<MemberLockspace> members, long deadline) {
@@ -167,7 +167,7 @@ final class CommandWaits {
     /** Why the waits were cancelled; empty if they were not. */
     Optional<Reason> reason() {
       if (deadline != NO_LIMIT && clock.bootNanos() >= deadline) {
-        cancel(Reason.PATIENCE_OVER);
+        cancel(Reason.TIMED_OUT);
       }
       return Optional.ofNullable(reason);
     }

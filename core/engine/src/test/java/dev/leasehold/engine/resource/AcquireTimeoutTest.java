@@ -99,7 +99,7 @@ class AcquireTimeoutTest {
   }
 
   @Test
-  void patienceEnds() throws Exception {
+  void theWaitTimesOut() throws Exception {
     World.run(
         world -> {
           world.format("a");
@@ -151,7 +151,7 @@ class AcquireTimeoutTest {
   }
 
   @Test
-  void patienceBoundsTheWaitForADeadOwner() throws Exception {
+  void theTimeoutBoundsTheWaitForADeadOwner() throws Exception {
     World.run(
         world -> {
           world.format("a");
@@ -176,7 +176,7 @@ class AcquireTimeoutTest {
   }
 
   @Test
-  void theEndOfTheHolderEndsThePatience() throws Exception {
+  void theEndOfTheHolderEndsTheWait() throws Exception {
     World.run(
         world -> {
           world.format("a");

@@ -159,7 +159,7 @@ class SharedDirectoryTest {
     assertThat(one.manager.state().resources().leases()).as("its guest runs on").hasSize(1);
     // Nobody has leases on the other host: it looks for the directory anew, and says what is wrong.
     eventually(() -> two.cluster.obstacle().isPresent());
-    String message = two.cluster.obstacle().map(Obstacle::words).orElseThrow();
+    String message = two.cluster.obstacle().map(Obstacle::message).orElseThrow();
     assertThat(message).contains("there is none now").contains("leasehold setup --recover");
     assertThat(start(two, "web")).contains("there is none now");
     assertThat(files(storage)).as("nothing was made").isEmpty();
