@@ -110,11 +110,17 @@ final class ProductJar {
     if (model.majorVersion() >= ClassFile.JAVA_7_VERSION) {
       return FORMAT.transformClass(model, ClassTransform.ACCEPT_ALL);
     }
-    byte[] converted = FORMAT.transformClass( model, ClassTransform.transformingMethodBodies(CodeTransform.ACCEPT_ALL)
-            .andThen(ClassTransform.endHandler(it -> it.withVersion(ClassFile.JAVA_7_VERSION, 0))));
-List<VerifyError> errors = FORMAT.verify(converted);
-if (!errors.isEmpty()) { throw new IOException(name + " is invalid in the format of Java 7: " + errors); }
-return converted;
+    byte[] converted =
+        FORMAT.transformClass(
+            model,
+            ClassTransform.transformingMethodBodies(CodeTransform.ACCEPT_ALL)
+                .andThen(
+                    ClassTransform.endHandler(it -> it.withVersion(ClassFile.JAVA_7_VERSION, 0))));
+    List<VerifyError> errors = FORMAT.verify(converted);
+    if (!errors.isEmpty()) {
+      throw new IOException(name + " is invalid in the format of Java 7: " + errors);
+    }
+    return converted;
   }
 
   private static void put(JarOutputStream out, String name, byte[] bytes, Instant time)

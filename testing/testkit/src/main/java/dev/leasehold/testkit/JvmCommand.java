@@ -27,7 +27,6 @@ public final class JvmCommand {
           "-XX:+UnlockDiagnosticVMOptions",
           "-XX:ArchiveRelocationMode=0",
           "-XX:-AOTReplayTraining",
-          
           "-Djdk.reflect.useNativeAccessorOnly=true",
           "--enable-native-access=ALL-UNNAMED");
 
@@ -41,11 +40,12 @@ public final class JvmCommand {
   /** Returns the command line for any main class on this class path. */
   public static List<String> command(String mainClass, List<String> arguments) {
     List<String> command = java();
-    // As in the launchers, a daemon does not get this option. Callers may append "daemon" to "sanlock".
-if (!arguments.contains("daemon") && !arguments.equals(List.of("sanlock"))) {
-command.add("-XX:CompileThresholdScaling=10");
-}
-command.addAll(StartUpCache.OPTIONS);
+    // As in the launchers, a daemon does not get this option. Callers may append "daemon" to
+    // "sanlock".
+    if (!arguments.contains("daemon") && !arguments.equals(List.of("sanlock"))) {
+      command.add("-XX:CompileThresholdScaling=10");
+    }
+    command.addAll(StartUpCache.OPTIONS);
     command.add(mainClass);
     command.addAll(arguments);
     return command;

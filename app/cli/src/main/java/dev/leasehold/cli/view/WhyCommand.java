@@ -331,7 +331,8 @@ public final class WhyCommand extends Subcommand {
     }
     return here.isOk() && stopped.isPresent()
         ? stopped.get()
-        : here.with(stopped.stream().map(past -> StatusVerdict.warning(past.message(), "")).toList());
+        : here.with(
+            stopped.stream().map(past -> StatusVerdict.warning(past.message(), "")).toList());
   }
 
   /**

@@ -367,7 +367,8 @@ class HttpServiceTest {
     try (var channel =
         java.nio.channels.SocketChannel.open(java.net.UnixDomainSocketAddress.of(socket))) {
       channel.write(
-          java.nio.ByteBuffer.wrap((request + "\r\nHost: localhost\r\n\r\n").getBytes(StandardCharsets.UTF_8)));
+          java.nio.ByteBuffer.wrap(
+              (request + "\r\nHost: localhost\r\n\r\n").getBytes(StandardCharsets.UTF_8)));
       return new String(
           java.nio.channels.Channels.newInputStream(channel).readAllBytes(),
           StandardCharsets.UTF_8);

@@ -264,7 +264,10 @@ class SeveralStoresTest {
       delete(near.resolve("b/state/lease-directories"));
       until(
           () ->
-              b.cluster.obstacle().filter(it -> it.message().contains("stores of this")).isPresent());
+              b.cluster
+                  .obstacle()
+                  .filter(it -> it.message().contains("stores of this"))
+                  .isPresent());
       moveDiskBesideTheFirst();
       assertThat(refusal(b, "twin")).contains("leasehold stores add " + second);
 
