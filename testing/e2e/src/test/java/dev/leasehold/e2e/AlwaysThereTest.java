@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.report.files.JournalFile;
 import dev.leasehold.testkit.Needs;
+import dev.leasehold.testkit.Slow;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.LocalTime;
@@ -21,6 +22,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** A daemon that is restarted is the same one to other hosts, to libvirt, and to itself. */
 @Execution(ExecutionMode.CONCURRENT)
+@Slow
 class AlwaysThereTest {
   private static final String NO_WATCHDOG = "watchdog = \"none\"";
   private static final long DAY = ChronoUnit.DAYS.getDuration().toSeconds();

@@ -9,6 +9,7 @@ import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.Records;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** {@code leasehold settings} with real daemons. */
 @Execution(ExecutionMode.CONCURRENT)
+@Slow
 class ClusterSettingsCommandTest {
   private static final String MIGRATING =
       """

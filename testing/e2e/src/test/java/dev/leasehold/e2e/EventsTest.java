@@ -4,6 +4,7 @@ package dev.leasehold.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.JsonReader;
+import dev.leasehold.testkit.Slow;
 import dev.leasehold.testkit.Waiting;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -20,6 +21,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** What has happened, for who comes later, and for who is woken by {@code notify_command}. */
 @Execution(ExecutionMode.CONCURRENT)
+@Slow
 class EventsTest {
   private static final String TIME = "[0-9-]{10} [0-9:]{8}";
   private static final String CLOCK = "[0-9]{2}:[0-9]{2}:[0-9]{2}";

@@ -14,6 +14,7 @@ import dev.leasehold.report.ProblemKind;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.json.ReportJson;
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
 import java.nio.charset.StandardCharsets;
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.Test;
  * Runs {@code status} and {@code why} beside a real daemon, whose report socket the test has
  * replaced by a socket that reports 500 guests as down.
  */
+@Slow
 class ManyGuestsDownTest {
   private static final int GUESTS = 500;
 

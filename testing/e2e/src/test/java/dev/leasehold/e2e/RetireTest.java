@@ -3,12 +3,14 @@ package dev.leasehold.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.Slow;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** {@code leasehold retire} with real daemons. */
 @Execution(ExecutionMode.CONCURRENT)
+@Slow
 class RetireTest {
   @Test
   void aHostThatHasDiedIsFencedAndThenNamedNowhereUntilItJoinsAgain() throws Exception {

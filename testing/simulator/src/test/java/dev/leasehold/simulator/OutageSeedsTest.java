@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.simulator.cluster.ClusterRun;
 import dev.leasehold.simulator.cluster.Fault;
 import dev.leasehold.simulator.kernel.Dice;
+import dev.leasehold.testkit.Slow;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.Test;
  * -Dleasehold.simulate.outages=20000} runs so many seeds of each kind, from {@code
  * -Dleasehold.simulate.seed}.
  */
+@Slow
 class OutageSeedsTest {
   private static final long FIRST = Long.getLong("leasehold.simulate.seed", 1);
   private static final long SEEDS = Long.getLong("leasehold.simulate.outages", 12);

@@ -27,6 +27,7 @@ import dev.leasehold.linux.NoWatchdog;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
+import dev.leasehold.testkit.Slow;
 import dev.leasehold.testkit.Waiting;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -46,6 +47,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 /** What a real engine on real files leads to in the log. */
 @Order(1) // This class mostly waits, so it begins first and runs beside the others.
 @Execution(ExecutionMode.CONCURRENT)
+@Slow
 class EventsOfAnEngineTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(5);
   private static final Name LS = Name.of("LS");

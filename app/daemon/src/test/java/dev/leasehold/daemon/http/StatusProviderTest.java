@@ -25,6 +25,7 @@ import dev.leasehold.report.status.StatusSocket.Question;
 import dev.leasehold.report.status.StoreReport;
 import dev.leasehold.report.verdict.HostAge;
 import dev.leasehold.report.verdict.SeenHost;
+import dev.leasehold.testkit.Slow;
 import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -45,6 +46,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 /** What a daemon answers to commands, with a live host, a vanished host, and hanging storage. */
 @Order(1) // This class mostly waits, so it begins first and runs beside the others.
 @Execution(ExecutionMode.CONCURRENT)
+@Slow
 class StatusProviderTest {
   private static final Duration TIMEOUT = Duration.ofMinutes(5);
 

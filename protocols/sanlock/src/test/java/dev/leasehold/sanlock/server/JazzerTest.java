@@ -3,6 +3,7 @@ package dev.leasehold.sanlock.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.Slow;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  */
 @Order(1) // Jazzer has a process of its own, so it begins first and runs beside the other tests.
 @Execution(ExecutionMode.CONCURRENT)
+@Slow
 class JazzerTest {
   private static final int SECONDS = Integer.getInteger("leasehold.jazzer.seconds", 0);
   private static final String LIMIT = SECONDS > 0 ? "-max_total_time=" + SECONDS : "-runs=2000";

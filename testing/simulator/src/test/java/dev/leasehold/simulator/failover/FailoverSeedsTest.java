@@ -4,6 +4,7 @@ package dev.leasehold.simulator.failover;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.simulator.kernel.Trace;
+import dev.leasehold.testkit.Slow;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -15,6 +16,7 @@ import org.junit.jupiter.api.Test;
  * {@code -Dleasehold.simulate.failovers.from=SEED} the first seed. The timeline of the first seed
  * that fails is printed.
  */
+@Slow
 class FailoverSeedsTest {
   private static final long FIRST = Long.getLong("leasehold.simulate.failovers.from", 1);
   private static final int DEFAULT_SEEDS = 200;

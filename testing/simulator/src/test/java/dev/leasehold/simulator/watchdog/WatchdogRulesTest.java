@@ -3,6 +3,7 @@ package dev.leasehold.simulator.watchdog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.Slow;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,6 +21,7 @@ import org.junit.jupiter.params.provider.MethodSource;
  * Checks the rules of {@link Host}. {@code -Dleasehold.simulate.watchdogs=N} sets the number of
  * seeds, and {@code -Dleasehold.simulate.watchdogs.from=SEED} the first one.
  */
+@Slow
 class WatchdogRulesTest {
   private static final long FIRST = Long.getLong("leasehold.simulate.watchdogs.from", 1);
   private static final int DEFAULT_SEEDS = 300;
