@@ -60,7 +60,11 @@ snapshot() { # booted|plain|protected
     flock 9
     if [ ! -e "$directory/made" ]; then
       say "making the snapshot $directory, which takes some minutes" >&2
-      isolated "$directory" make_stage "$1" "$former" || { echo "That has failed: see $directory/log" >&2; return 1; }
+      if ! isolated "$directory" make_stage "$1" "$former"; then
+        cat "$directory/log" >>"$directory.failures" # The next scene tries again, and empties the directory.
+        echo "That has failed: see $directory.failures" >&2
+        return 1
+      fi
     fi
   } 9>"$directory.lock"
   echo "$directory"
