@@ -30,6 +30,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 
 /** Waits until the changes of a setup have taken effect, so that its last line is true. */
 final class Settling {
@@ -54,8 +55,7 @@ final class Settling {
    */
   boolean awaitJoin() {
     terminal.progress("joining the other hosts, which takes some ten seconds");
-    await(TIMEOUT, daemon -> hasObstacle(daemon) || isHealthy(daemon));
-    DaemonAnswer daemon = ask();
+    DaemonAnswer daemon = await(TIMEOUT, it -> hasObstacle(it) || isHealthy(it));
     return isHealthy(daemon) && !hasObstacle(daemon);
   }
 
@@ -219,9 +219,25 @@ final class Settling {
     return DaemonInquiry.ask(leases, System.getenv());
   }
 
-  private void await(Duration timeout, Predicate<DaemonAnswer> condition) {
+  private DaemonAnswer await(Duration timeout, Predicate<DaemonAnswer> condition) {
+    return await(timeout, condition, this::ask);
+  }
+
+  /**
+   * Returns the first answer that meets a condition, or the last one after the timeout. A busy
+   * daemon that gives no answer reports no problems either, so it meets no condition.
+   */
+  static DaemonAnswer await(
+      Duration timeout, Predicate<DaemonAnswer> condition, Supplier<DaemonAnswer> daemon) {
     long end = System.nanoTime() + timeout.toNanos();
-    while (!condition.test(ask()) && System.nanoTime() < end) {
+    while (true) {
+      DaemonAnswer answer = daemon.get();
+      boolean isMissing =
+          answer instanceof DaemonAnswer.NoAnswer
+              || !answer.problems(ProblemKind.REPORT_UNAVAILABLE).isEmpty();
+      if ((!isMissing && condition.test(answer)) || System.nanoTime() >= end) {
+        return answer;
+      }
       HostPorts.pause().sleep(POLL);
     }
   }
