@@ -116,8 +116,10 @@ final class RunRecorder {
   }
 
   /**
-   * Whether a process is the start by hand of a lost guest, and has replaced that guest's record,
-   * but was not seen to run. If that start fails, the guest is still to be restarted.
+   * Whether a process is the start of a lost guest, and has replaced that guest's record, but was
+   * not seen to run. If that start fails, the guest is still to be restarted. That includes this
+   * daemon's own restarts, because {@link Starter} cannot put the record back once it has given a
+   * start up, or while the storage fails.
    */
   boolean isRescue(RunId process) {
     return rescue.filter(process::matches).isPresent();
@@ -312,7 +314,7 @@ final class RunRecorder {
       if (mayRunElsewhere || (before.isEmpty() && process.isHelper())) {
         return stored;
       }
-      if (!process.isStarting() || process.migrates() || ledger.note().restart().isPresent()) {
+      if (!process.isStarting() || process.migrates()) {
         rescue = Optional.empty();
       } else if (own.isEmpty() && stored.filter(this::isSurelyLost).isPresent()) {
         rescue = Optional.of(process.id());
