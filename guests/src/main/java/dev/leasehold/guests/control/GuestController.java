@@ -285,6 +285,7 @@ final class GuestController {
     Optional<GuestProcess> complete = now.filter(it -> !it.isStarting() && !it.isArriving());
     if (complete.isPresent()) {
       ports.definitions().hasStarted(uuid);
+      runs.hasStarted(complete.get().id());
       int pid = complete.get().guest().pid();
       if (!inProgress.isStart()
           && note()

@@ -125,6 +125,15 @@ final class RunRecorder {
     return rescue.filter(process::matches).isPresent();
   }
 
+  /**
+   * Notes that a process was seen to run, so that a later failed start is not taken for its own.
+   */
+  void hasStarted(RunId process) {
+    if (isRescue(process)) {
+      rescue = Optional.empty();
+    }
+  }
+
   /** Returns the last record that this daemon has written of any process of the guest. */
   Optional<GuestRecord> written() {
     return written;
