@@ -278,7 +278,7 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
       List<String> unidentifiedDisks,
       List<String> directories,
       List<String> backupFiles,
-      Set<Domain.Feature> features,
+      Set<Feature> features,
       boolean isSuspended,
       boolean autostart,
       Optional<Instant> definitionChanged) {}

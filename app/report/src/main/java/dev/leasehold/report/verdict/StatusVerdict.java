@@ -19,7 +19,7 @@ import java.util.Optional;
  */
 public record StatusVerdict(
     Level level, String message, String remedy, List<StatusVerdict> also, Claim claim) {
-  /** The beginning of {@link #words} when the guests' disks are protected. */
+  /** The beginning of {@link #message} when the guests' disks are protected. */
   public static final String PROTECTED = "protected";
 
   /** What a verdict asserts beyond its level. */
