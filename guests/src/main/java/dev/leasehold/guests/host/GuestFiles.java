@@ -259,19 +259,19 @@ public record GuestFiles(String name, DomainStatus status, RunId id) {
     return domain.nvram().filter(path -> VARIABLES.equals(path.getParent()));
   }
 
-  /** See {@link GuestProcess#details}. */
+  /** The facts whose changes may reach the guest's record later ({@link GuestProcess#details}). */
   record Details(
       GuestFiles files,
       List<FirmwareState.FileVersion> firmware,
       Optional<Instant> snapshotsChanged) {}
 
-  /** Returns the present details. Reads the contents of no file. */
+  /** Returns the guest's {@link Details} from the metadata of its files, without reading them. */
   Details details() {
     return new Details(
         this, FirmwareState.version(domain()), changed(SnapshotList.directoryOf(name)));
   }
 
-  /** See {@link GuestProcess#outline}. */
+  /** The facts whose changes must be recorded at once ({@link GuestProcess#outline}). */
   record Outline(
       int pid,
       List<DomainDisk> disks,

@@ -40,8 +40,8 @@ public final class JvmCommand {
   /** Returns the command line for any main class on this class path. */
   public static List<String> command(String mainClass, List<String> arguments) {
     List<String> command = java();
-    // As in the launchers, a daemon does not get this option. Callers may append "daemon" to
-    // "sanlock".
+    // The launchers delay compilation for commands, but not for daemons. The single argument
+    // "sanlock" counts as a daemon, because the caller may append "daemon" to that command line.
     if (!arguments.contains("daemon") && !arguments.equals(List.of("sanlock"))) {
       command.add("-XX:CompileThresholdScaling=10");
     }
