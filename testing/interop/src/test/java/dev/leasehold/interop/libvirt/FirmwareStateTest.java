@@ -45,6 +45,12 @@ class FirmwareStateTest {
   /** libvirt deletes the TPM of a transient guest at its end, just after the guest's last write. */
   private void itEndsAsATransientGuestAndIsDefinedThere() throws IOException {
     lab.run("migrate", "a", GUEST).succeeded();
+    // Host b opens the TPM's file when it records the arrival. If the guest ends before that, its
+    // newest state is gone, and its next start is rightly refused (docs/reference/limits.md).
+    cluster.awaitReport(
+        "b",
+        "the record of the guest's arrival",
+        report -> HaCluster.guest(report, GUEST).path("host").asText().equals("labb"));
     checkAndWrite("b");
     lab.virsh("b", "shutdown", GUEST).succeeded();
     cluster.await("b", "the guest's end", () -> lab.virsh("b", "domstate", GUEST).code() != 0);
