@@ -4,6 +4,7 @@ package dev.leasehold.simulator.stores;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.simulator.kernel.Trace;
+import dev.leasehold.testkit.Slow;
 import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
@@ -13,6 +14,7 @@ import org.junit.jupiter.api.Test;
  * -Dleasehold.simulate.sites.from=SEED} the first seed. The timeline of a seed that fails is
  * printed.
  */
+@Slow
 class SiteTest {
   private static final long FIRST = Long.getLong("leasehold.simulate.sites.from", 1);
   private static final int DEFAULT_SEEDS = 16;
