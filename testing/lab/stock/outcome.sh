@@ -8,7 +8,7 @@ declare -A column=([owner]=2 [boots]=3 [writes]=4 [errors]=5 [uefi_boots]=6 [tpm
 say() { echo "$(date +%T) $*"; }
 note() { say "$*"; echo "$*" >>notes; } # also for the table of results
 fail() { note "$*"; exit 1; }
-is_plain() { [ -n "$plain" ]; }
+is_plain() { [ "$site" = plain ]; }
 
 within() { # SECONDS WHAT COMMAND...: repeats the command until it succeeds
   local end=$((SECONDS + $1))
@@ -22,8 +22,8 @@ prints() { # HOST COMMAND PATTERN: whether the command's output has the pattern,
   on "$1" "$2" >printed 2>&1 || true
   tr -s ' \n' ' ' <printed | grep -qE -- "$3" && cat printed
 }
-# Each command takes an emulated host some seconds, so it is not repeated often.
-await_output() { poll=10 within "${4:-300}" "\"$3\" from \"$2\" on $1" prints "$1" "$2" "$3"; } # HOST COMMAND PATTERN [SECONDS]
+# Each command takes a host some seconds, so it is not repeated often.
+await_output() { poll=20 within "${4:-300}" "\"$3\" from \"$2\" on $1" prints "$1" "$2" "$3"; } # HOST COMMAND PATTERN [SECONDS]
 
 count() { # GUEST COLUMN: the last value that the NAS has seen
   awk -v guest="$1" -v column="${column[$2]}" 'BEGIN { last = 0 } $1 == guest && NF >= 7 { last = $column } END { print last }' disks
@@ -38,9 +38,9 @@ all_write() {
   for guest in "${guests[@]}"; do within 600 "writes of $guest" exceeds "$guest" writes $((had[$guest] + 1)); done
 }
 
-await_restart() { # GUEST
-  local from=$SECONDS
-  within 600 "a restart of $1" exceeds "$1" boots "$(count "$1" boots)"
+await_restart() { # GUEST [SECOND-OF-THE-FAULT]
+  local from=${2:-$SECONDS}
+  within 600 "a restart of $1" has_booted "$1"
   note "$1 restarted after $((SECONDS - from)) s"
 }
 
@@ -56,21 +56,30 @@ await_protection() {
   await_output kvm2 'leasehold status' 'because kvm1 promise'
 }
 
-# The clocks jump when a snapshot is loaded, so for up to a minute each host takes the other's offer for outdated.
+# Waits until each host has published what it offers to the guests of the other.
 await_offers() { await_output kvm1 'leasehold check' '3 of 3 HA guests would fail over'; }
 
-has_booted() { [ "$(boots "$1")" -gt 0 ]; } # HOST
+declare -A boots_before # the boots of each host and guest before the present scene
+
+begin_counting() {
+  local name
+  for name in kvm1 kvm2; do boots_before[$name]=$(kernel_starts $name); done
+  for name in "${guests[@]}"; do boots_before[$name]=$(count $name boots); done
+}
+
+boots() { # HOST-OR-GUEST: prints how often it has booted during the scene
+  case $1 in
+    kvm?) echo $(($(kernel_starts "$1") - boots_before[$1])) ;;
+    *) echo $(($(count "$1" boots) - boots_before[$1])) ;;
+  esac
+}
+has_booted() { [ "$(boots "$1")" -gt 0 ]; } # HOST-OR-GUEST
 runs() { on "$1" "pgrep -f 'name gues[t]=$2,'" >/dev/null; } # HOST GUEST
 defined() { on "$1" virsh list --all --persistent --name "${@:2}" | sort | xargs; } # HOST [OPTION]: prints the names of its guests
 
 undisturbed() { # HOST-OR-GUEST...: fails if one of them has booted during the scene
   local name
-  for name; do
-    case $name in
-      kvm?) ! has_booted "$name" || fail "$name was reset" ;;
-      *) ! exceeds "$name" boots 1 || fail "$name was restarted" ;;
-    esac
-  done
+  for name; do ! has_booted "$name" || fail "$name has booted anew"; done
 }
 
 # A guest's counters only rise, unless its disk is restored. If they fall, a write of an earlier QEMU has landed on top of a later one.
@@ -80,7 +89,7 @@ late_writes() {
 
 judge_disks() {
   local guest
-  [ -z "$(late_writes)" ] || fail "a late write has landed on $(late_writes)"
+  [ "$(late_writes)" = "${expected_late_writes-}" ] || fail "a late write has landed on $(late_writes)"
   for guest in "${guests[@]}"; do
     [ "$(count "$guest" owner)" = libvirt-qemu ] || fail "the image of $guest belongs to $(count "$guest" owner)"
   done
@@ -93,11 +102,14 @@ judge() {
   all_write
   judge_disks
   for host in kvm1 kvm2; do
-    ! kill -0 "$(cat $host.pid)" 2>/dev/null || processes+=$(on $host 'ps -eo args')
+    is_off $host || processes+=$(on $host 'ps -eo args')
   done
   for guest in "${guests[@]}"; do
     ! exceeds "$guest" errors 0 || fail "$guest has had $(count "$guest" errors) I/O errors"
     [ "$(grep -c -- "-name guest=$guest," <<<"$processes")" = 1 ] || fail "$guest does not have exactly one QEMU"
   done
-  note "boots of kvm1 and kvm2: $(boots kvm1), $(boots kvm2)"
+  for host in kvm1 kvm2; do
+    [ "$(boots $host)" -le 1 ] || fail "$host has booted $(boots $host) times"
+    ! has_booted $host || note "$host has booted"
+  done
 }

@@ -3,40 +3,60 @@
 # The scenes. Each begins with web1 and vault on kvm1 and db2 on kvm2, ends at its first failed command, and is then judged (outcome.sh).
 # The comment behind a function's name is its line in the help.
 
-release=(
-  {setup,drain,reboot,power-cut,storage-cable,switch-off}{,@squash} {storage-cable,switch-off}@nfs3 late-write{,@nfs3}
-  nas-last local-guest rollback new-nas patch-day short-cable nas-cable nas-reboot reinstall restarts frozen-daemon forced-reboot image-owner removed-files confined uefi fast-failover switch-reboot isolated-host two-stores lvmlockd compare-and-write
+# The chains that need no snapshot with Leasehold come first, and play while it is made. Among the others, long chains begin early.
+# HA restarts a guest only three times within an hour, which limits a chain.
+gate=(
+  setup+confined+removed-files+new-lease+patch-day+power-cut+nas-last
+  setup+storage-cable@squash
+  late-write@nfs3
+  nas-cable+nas-reboot+late-write+switch-off
+  restarts
+  upgrade
+  hardware-watchdog
+  frozen-daemon+rollback
+  late-write@plain
 )
 comparable=(storage-cable short-cable switch-off switch-reboot late-write nas-cable nas-reboot) # These can be played with plain libvirt, too.
-without_site=(lvmlockd compare-and-write) # These begin with machines that have only booted.
+# These leave other settings or guests behind.
+last_of_chain=(nas-last local-guest rollback new-nas uefi fast-failover switch-reboot isolated-host two-stores)
+# These cannot be chained, and begin with a site of this stage.
+declare -A own_site=([upgrade]=plain [hardware-watchdog]=protected [lvmlockd]=installed [compare-and-write]=installed)
+
+# Between two scenes of a chain, hosts that are off boot, and guests migrate to where a scene expects them.
+restore_site() {
+  local host guest
+  for host in kvm1 kvm2; do ! is_off $host || { power_on $host; await_protection; }; done
+  for guest in "${guests[@]}"; do
+    ! runs "${home[$guest]}" $guest || continue
+    if [ "${home[$guest]}" = kvm1 ]; then host=kvm2; else host=kvm1; fi
+    await_offers
+    on $host leasehold migrate $guest "${home[$guest]}"
+  done
+}
+
+refuses_second_start() {
+  on kvm2 virsh dumpxml --inactive db2 | on kvm1 virsh define /dev/stdin
+  prints kvm1 'virsh start db2' 'in use by guest db2.* kvm2' || fail 'a second start of db2 was not refused by its lease'
+  on kvm1 virsh undefine db2
+}
 
 scene_setup() { # After the README's two commands, "check" has nothing to add, and a second start is refused.
   await_offers
-  on_both 'leasehold check' | tee checked
+  on_both 'leasehold check' >checked || fail "check has failed: see $PWD/checked"
   ! grep -qiE '^ *(warning|unsafe)' checked || fail 'check leaves something to do by hand'
-  on kvm2 virsh dumpxml --inactive db2 | on kvm1 virsh define /dev/stdin
-  prints kvm1 'virsh start db2' 'in use by guest db2.* kvm2' || fail 'a second start of db2 was not refused by its lease'
+  nothing_is_delegated
+  refuses_second_start
   undisturbed "${guests[@]}"
 }
 
 scene_confined() { # A process under the AppArmor profile of web1 tries what an escaped QEMU would (docs/reference/security.md).
   local allowed
   on kvm1 'cat >/root/escape.py' <"$here/stock/escape.py"
-  # shellcheck disable=SC2016 # for the shell of the host
   on kvm1 'python3 /root/escape.py "libvirt-$(virsh domuuid web1)"' | tee attempts
   allowed=$(sed -n 's/^allowed //p' attempts | paste -sd ,)
   note "$(grep -c ^denied attempts) attempts were denied; allowed: $allowed"
   [ "$allowed" = 'own header,link as own image,link in own directory,link as variables' ] || fail 'the profile is not as the documents say'
   ! on kvm1 leasehold status | grep 'not confined' || fail 'status does not see the confinement'
-}
-
-scene_drain() { # kvm1 is drained, and its guests migrate.
-  await_offers
-  on kvm1 leasehold drain
-  runs kvm2 web1
-  runs kvm2 vault
-  all_write
-  undisturbed "${guests[@]}"
 }
 
 scene_patch_day() { # One host after the other is drained and rebooted, and gets its guests back.
@@ -74,7 +94,7 @@ scene_power_cut() { # kvm2 loses its power, and boots after the failover.
 scene_storage_cable() { # kvm2 loses its storage cable, and gets it back after the failover and a boot without the share.
   cable kvm2 san off
   if is_plain; then sleep 150; else await_restart db2; fi
-  ! has_booted kvm2 || within 400 'the end of the boot of kvm2' grep -aq 'Started.*libvirtd.service' kvm2.console
+  ! has_booted kvm2 || poll=10 within 400 'the end of the boot of kvm2' on kvm2 systemctl --quiet is-active libvirtd
   cable kvm2 san on
   await_protection
   await_output kvm2 'virsh pool-list' 'images active' 60
@@ -99,30 +119,41 @@ scene_switch_off() { # The one switch is off for 150 s.
 }
 
 # A program that writes counters like a guest. Unlike QEMU it locks nothing, so no file server would refuse its late write.
-start_job() { # HOST ITS-NUMBER-OF-BOOTS
-  local disk=/mnt/share/images/job.qcow2 run=
-  is_plain || run="leasehold run --lease-dir /mnt/share/leases --disk $disk --wait 10m --"
+start_job() { # HOST
+  local disk=/mnt/share/images/job.qcow2 lease='' booted
+  is_plain || lease="leasehold run --lease-dir /mnt/share/leases --disk $disk --wait 10m --"
+  booted=$(count job boots)
+  [ $booted != 0 ] || on nas 'umask 0; truncate -s 1M /srv/share/images/job.qcow2'
   on "$1" 'install /dev/stdin /usr/local/bin/write-counters' <"$here/stock/write-counters"
-  on "$1" "systemd-run --unit job $run write-counters $disk $2"
-  within 600 "a write of the job on $1" exceeds job boots $(($2 - 1))
+  on "$1" "systemd-run --collect --unit job $lease write-counters $disk $((booted + 1))"
+  within 600 "a write of the job on $1" exceeds job boots $booted
 }
 
-scene_late_write() { # kvm1 loses its cable while writes of guests and of a "leasehold run" are pending. Plain libvirt fails here.
-  on nas 'umask 0; truncate -s 1M /srv/share/images/job.qcow2'
-  start_job kvm1 1
-  cable kvm1 san off
-  if is_plain; then on kvm1 'sleep 10; systemctl kill -s KILL job'; else await_restart web1; fi
-  start_job kvm2 2
+# Starts the job of kvm1 on kvm2, reconnects kvm1, and gives its pending writes the time to land.
+invite_late_write() {
+  start_job kvm2
   cable kvm1 san on
+  cable kvm1 lan on
   sleep 130 # The longest pause between two retransmissions of TCP is 120 s.
+  on kvm2 systemctl stop job
   await_protection
   undisturbed kvm2 db2
 }
 
+scene_late_write() { # kvm1 loses its cable while writes of guests and of a "leasehold run" are pending. With @plain, a write must land late.
+  start_job kvm1
+  cable kvm1 san off
+  if is_plain; then on kvm1 'sleep 10; systemctl kill -s KILL job'; else await_restart web1; fi
+  invite_late_write
+  is_plain || return 0
+  [ -n "$(late_writes)" ] || fail 'no write has landed late even without Leasehold, so this scene proves nothing'
+  expected_late_writes=job
+  note 'this is the control: without Leasehold, a late write has damaged the disk'
+}
+
 scene_forced_reboot() { # kvm1 loses its cable while writes are pending. Its daemon is killed, and an impatient administrator forces a reboot.
   local from
-  on nas 'umask 0; truncate -s 1M /srv/share/images/job.qcow2'
-  start_job kvm1 1
+  start_job kvm1
   prints kvm1 'systemctl show -p RebootWatchdogUSec' '=0 $' || fail 'systemd would take the watchdog'
   cable kvm1 san off
   from=$SECONDS
@@ -130,12 +161,8 @@ scene_forced_reboot() { # kvm1 loses its cable while writes are pending. Its dae
   within 140 'the reset of kvm1' has_booted kvm1
   note "kvm1 booted after $((SECONDS - from)) s"
   undisturbed web1 vault
-  within 600 'a restart of web1' exceeds web1 boots 1
-  note "web1 restarted after $((SECONDS - from)) s"
-  start_job kvm2 2
-  cable kvm1 san on
-  await_protection
-  undisturbed kvm2 db2
+  await_restart web1 $from
+  invite_late_write
 }
 
 tolerate_isolation() { # SECONDS THE-SHORT-TIME-THAT-FOLLOWS
@@ -164,8 +191,7 @@ scene_switch_reboot() { # With isolation_tolerance, the one switch is off for 15
 scene_isolated_host() { # With isolation_tolerance, kvm1 loses both cables while writes are pending, and its daemon is killed meanwhile.
   local from
   tolerate_isolation 90 222
-  on nas 'umask 0; truncate -s 1M /srv/share/images/job.qcow2'
-  start_job kvm1 1
+  start_job kvm1
   cable kvm1 san off
   cable kvm1 lan off
   from=$SECONDS
@@ -174,16 +200,10 @@ scene_isolated_host() { # With isolation_tolerance, kvm1 loses both cables while
   sleep $((from + 170 - SECONDS)) # Without the setting, kvm1 would have been reset by now.
   undisturbed kvm1 web1 vault
   { runs kvm1 web1 && runs kvm1 vault; } || fail 'kvm1 has not kept its guests'
-  within 600 'a restart of web1' exceeds web1 boots 1
-  note "web1 restarted after $((SECONDS - from)) s"
+  await_restart web1 $from
   # The leases are free 282 s after the last renewal, which may be 30 s older than the fault.
   [ $((SECONDS - from)) -ge 252 ] || fail 'that is before its lease has expired'
-  start_job kvm2 2
-  cable kvm1 san on
-  cable kvm1 lan on
-  sleep 130 # The longest pause between two retransmissions of TCP is 120 s.
-  await_protection
-  undisturbed kvm2 db2
+  invite_late_write
 }
 
 scene_nas_cable() { # The NAS loses its cable for 150 s, and both daemons are killed meanwhile.
@@ -211,15 +231,15 @@ create_router() { # HOST
   on "$1" leasehold setup --yes --local /var/lib/libvirt/images /mnt/share/leases
   make_boot_sector
   on "$1" 'cat >/var/lib/libvirt/images/router.raw && truncate -s 16M /var/lib/libvirt/images/router.raw' <guest.raw
-  on "$1" 'virt-install --name router --memory 128 --import --osinfo debian12 --noautoconsole --autostart --disk /var/lib/libvirt/images/router.raw && sync'
+  on "$1" virt-install "$lean_guest" '--name router --memory 128 --import --osinfo debian12 --noautoconsole --autostart --disk /var/lib/libvirt/images/router.raw && sync'
   poll=3 within 120 'a write of router' router_writes "$1"
 }
 
-router_writes() { # HOST
-  [ "$(on "$1" 'for i in 1 2; do od -An -j 512 -N 4 /var/lib/libvirt/images/router.raw; sleep 3; done' 2>/dev/null | uniq | wc -l)" = 2 ]
+router_writes() { # HOST: the guest writes every 5 s
+  [ "$(on "$1" 'for pause in 8 0; do od -An -j 512 -N 4 /var/lib/libvirt/images/router.raw; sleep $pause; done' 2>/dev/null | uniq | wc -l)" = 2 ]
 }
 
-has_any_booted() { exceeds web1 boots 1 || exceeds vault boots 1 || exceeds db2 boots 1; }
+has_any_booted() { has_booted web1 || has_booted vault || has_booted db2; }
 
 scene_nas_last() { # All machines lose their power, and the NAS boots ten minutes late. A local guest runs before it.
   local machine from
@@ -267,9 +287,7 @@ back_up_and_go_on() {
 
 # Files keep their inodes, as in a rollback of ZFS.
 roll_back() {
-  # shellcheck disable=SC2016 # for the shells of the machines
   on_both 'for guest in $(virsh list --name); do virsh destroy $guest; done; sleep 10'
-  # shellcheck disable=SC2016
   on nas 'cd /srv/share && for file in $(find . -type f); do [ -e /srv/backup/$file ] || rm -f $file; done; cd /srv/backup &&
     for file in $(find . -type f); do dd if=$file of=/srv/share/$file bs=8M conv=notrunc status=none; truncate -r $file /srv/share/$file; touch -r $file /srv/share/$file; done'
 }
@@ -309,20 +327,25 @@ scene_new_nas() { # A new NAS is restored from a backup, and "setup" recovers th
   recover_site
 }
 
-scene_reinstall() { # kvm2 dies with its share mounted. On kvm1 the package is reinstalled, and the daemon restarted and killed.
+# A dead host cannot return a delegation, and the NAS keeps the other hosts waiting for it.
+nothing_is_delegated() {
   local delegated
-  on kvm2 leasehold check
-  # shellcheck disable=SC2016 # for the shell of the NAS
-  delegated=$(on nas 'for inode in $(awk -F "[ :]+" "/DELEG/ { print \$8 }" /proc/locks); do find /srv/share/leases -inum $inode; done')
-  echo "$delegated"
-  cut_power kvm2
-  on kvm1 'systemctl restart leasehold && sleep 20 && systemctl restart leasehold && apt-get install -y --reinstall /root/packages/leasehold_*.deb' ||
-    fail 'kvm1 has not completed the restarts'
-  all_write
-  on kvm1 'systemctl kill -s KILL --kill-whom=main leasehold'
-  sleep 70 # A watchdog that nobody feeds has fired by then.
-  undisturbed kvm1 web1 vault
-  [ -z "$delegated" ] || fail "the hosts had $(wc -l <<<"$delegated") delegations in the lease directory"
+  on_both 'ls -R /mnt/share/leases >/dev/null'
+  delegated=$(on nas 'for inode in $(awk -F "[ :]+" "/DELEG/ { print \$8 }" /proc/locks); do find /srv/share/leases -inum $inode; done' | xargs)
+  [ -z "$delegated" ] || fail "the hosts have delegations of $delegated"
+}
+
+scene_new_lease() { # kvm2 is cut off from the NAS for a moment, and kvm1 creates a lease file meanwhile, as in a guest's first failover.
+  local disk=/var/tmp/disk$RANDOM from
+  sleep 65 # The NAS grants no delegation of a directory soon after it has recalled one.
+  nothing_is_delegated
+  cable kvm2 san off
+  from=$SECONDS
+  on kvm1 "touch $disk && timeout 45 leasehold run --lease-dir /mnt/share/leases --disk $disk -- true"
+  cable kvm2 san on
+  note "the lease was created within $((SECONDS - from)) s"
+  await_protection
+  undisturbed kvm1 kvm2 "${guests[@]}"
 }
 
 # Ends the daemon of a host in seven ways, one after the other, and waits each time until the next daemon has renewed.
@@ -361,41 +384,51 @@ scene_restarts() { # The daemon of each host is killed, restarted or reinstalled
 }
 
 # Stops a daemon with SIGSTOP. The host then writes its clock to the console, so that the last line there tells when it was reset.
-freeze_daemon() { # HOST ITS-GUEST
-  local renewed last booted
-  booted=$(count "$2" boots)
-  # shellcheck disable=SC2016 # for the shell of the host
+freeze_daemon() { # HOST
+  local renewed last
   renewed=$(on "$1" 'systemctl kill -s STOP --kill-whom=main leasehold && awk "/^lockspace / { last = \$9 } END { print last }" /run/sanlock/leasehold.holders')
-  on "$1" systemd-run chrt 1 sh -c "'while sleep 0.3; do sed s/^/uptime=/ /proc/uptime >/dev/ttyS0; done'"
+  on "$1" systemd-run chrt 1 perl -e "'open O, q(>/dev/ttyS0); while (open U, q(/proc/uptime)) { syswrite O, q(uptime=) . <U>; select undef, undef, undef, 0.3 }'"
   within 200 "the reset of $1" has_booted "$1"
   last=$(grep -ao 'uptime=[0-9]*[.]' "$1.console" | tail -n 1 | tr -dc 0-9)
   note "$1 was reset $((last - renewed)) s after its last renewal"
+  [ $((last - renewed)) -ge 80 ] || fail 'its leases were still valid then'
   [ $((last - renewed)) -lt 140 ] || fail 'its leases were free by then'
-  within 600 "a restart of $2" exceeds "$2" boots "$booted"
-  await_protection
 }
 
-scene_frozen_daemon() { # The daemon of kvm2 freezes, and later that of kvm1. Softdog and the hardware must reset them before their leases are free.
-  freeze_daemon kvm2 db2
+scene_frozen_daemon() { # The daemon of kvm2 freezes. Softdog must reset the host before its leases are free.
+  local from=$SECONDS
+  freeze_daemon kvm2
+  await_restart db2 $from
+  await_protection
   undisturbed kvm1 web1 vault
-  freeze_daemon kvm1 web1
 }
 
-scene_upgrade() { # Both hosts are set up with the packages in the folder OLD_PACKAGES, and are upgraded under their guests. Then kvm2 dies.
-  PACKAGES=${OLD_PACKAGES:?names no folder} install_packages
-  on kvm1 leasehold setup --yes /mnt/share/leases
-  on kvm1 leasehold key export | on kvm2 'umask 077; cat >key'
-  on kvm2 leasehold setup --yes --key-file key /mnt/share/leases
-  await_protection
-  on_both 'rm -r packages'
-  copy_packages kvm1
-  copy_packages kvm2
-  on kvm1 'dpkg -i /root/packages/*.deb'
-  on kvm2 'dpkg -i /root/packages/*.deb'
+scene_hardware_watchdog() { # The same on kvm1, which runs in QEMU for this scene, with Debian 13's own kernel and an i6300esb.
+  local from=$SECONDS
+  prints kvm1 'cat /sys/class/watchdog/watchdog*/{identity,state}' '^i6300ESB timer active $' || fail 'the hardware is not the only watchdog of kvm1'
+  note "kernel $(on kvm1 uname -r)"
+  freeze_daemon kvm1
+  cut_power kvm1 # An emulated boot would take minutes.
+  await_restart web1 $from
+  undisturbed kvm2 db2
+}
+
+daemon_pid() { on "$1" systemctl show --value -p MainPID leasehold; } # HOST
+
+scene_upgrade() { # Both hosts are set up with the previous version, and are upgraded under their guests. Then kvm2 dies.
+  local host former
+  stage_protected "$run/earlier"
+  note "from $(dpkg-deb -f "$run"/earlier/leasehold_*.deb Version)"
+  for host in kvm1 kvm2; do
+    former=$(daemon_pid $host)
+    install_packages $host
+    [ "$(daemon_pid $host)" != "$former" ] || fail "$host still runs the daemon of the previous version"
+  done
   sleep 100 # The former guard, or a device that nobody feeds, would have struck by then.
   watchdog_runs kvm1
   watchdog_runs kvm2
   on_both 'test -S /run/sanlock/guard.sock && pgrep -cf "leasehold-daemon-[g]uard" | grep -x 1'
+  nothing_is_delegated
   undisturbed kvm1 kvm2 "${guests[@]}"
   cut_power kvm2
   await_restart db2
@@ -427,8 +460,7 @@ scene_removed_files() { # A job on the NAS deletes the lease of db2, and then re
   note "the lease was back after $((SECONDS - from)) s"
   poll=3 within 60 'the alarm' on kvm2 'grep image_removed /var/lib/leasehold/daemon/events'
   on nas mv $image.old $image
-  on kvm2 virsh dumpxml --inactive db2 | on kvm1 virsh define /dev/stdin
-  prints kvm1 'virsh start db2' 'in use by guest db2.* kvm2' || fail 'a second start of db2 was not refused by its lease'
+  refuses_second_start
   undisturbed "${guests[@]}"
 }
 
@@ -437,10 +469,10 @@ scene_uefi() { # A guest with UEFI and a TPM fails over under AppArmor, and find
   make_uefi_disk
   on kvm2 virsh destroy db2
   guests=(web1 vault uefi)
-  # This guest runs without KVM, because the emulator of its host aborts at an assertion when OVMF runs under nested KVM (QEMU 7.2).
-  create_guest kvm2 uefi uefi.raw --virt-type qemu --vcpus 1 --memory 256 --tpm default --network none --graphics none --controller usb,model=none \
+  lean_guest='' create_guest kvm2 uefi uefi.raw --vcpus 1 --memory 256 --tpm default --network none --graphics none --controller usb,model=none \
     --boot uefi,firmware.feature0.name=secure-boot,firmware.feature0.enabled=no
   all_write
+  begin_counting
   resets=$(count uefi tpm_resets)
   sleep 60 # The manual allows a minute for a change of firmware state to be recorded.
   cut_power kvm2
@@ -465,8 +497,7 @@ scene_fast_failover() { # With fast_failover, kvm1 loses both cables, and its ha
   within 120 'the reset of kvm1' has_booted kvm1
   undisturbed web1 vault
   note "kvm1 booted after $((SECONDS - from)) s"
-  within 600 'a restart of web1' exceeds web1 boots 1
-  note "web1 restarted after $((SECONDS - from)) s"
+  await_restart web1 $from
   cable kvm1 san on
   cable kvm1 lan on
   await_protection
@@ -479,7 +510,7 @@ scene_two_stores() { # A second store on a logical volume fails on kvm1. Its gue
   on kvm1 leasehold stores add /dev/vg/leases
   make_boot_sector
   on kvm1 dd of=/dev/vg/mail conv=fsync <guest.raw
-  on kvm1 virt-install --name mail --memory 128 --import --osinfo debian12 --noautoconsole --disk /dev/vg/mail
+  on kvm1 virt-install "$lean_guest" --name mail --memory 128 --import --osinfo debian12 --noautoconsole --disk /dev/vg/mail
   await_output kvm2 'leasehold check' '4 of 4 HA guests would fail over'
   sleep 60 # A host that has just joined a store leaves the guests of other hosts alone.
   on kvm1 dmsetup wipe_table --force vg-leases
@@ -490,9 +521,10 @@ scene_two_stores() { # A second store on a logical volume fails on kvm1. Its gue
 
 scene_lvmlockd() { # lvmlockd uses Leasehold on kvm1 and sanlock's daemon on kvm2. The daemon of kvm1 is killed, and then kvm1 dies.
   local host from
-  copy_packages kvm1
   on_both '{ [ -e /dev/watchdog ] || modprobe softdog; } && apt-get install -y --no-install-recommends sanlock lvm2-lockd'
-  on kvm1 'systemctl stop lvmlockd sanlock && apt-get install -y /root/packages/*.deb && /usr/lib/leasehold/take-over sanlock'
+  on kvm1 systemctl stop lvmlockd sanlock
+  install_packages kvm1
+  on kvm1 /usr/lib/leasehold/take-over sanlock
   for host in kvm1 kvm2; do
     on $host "echo 'local { host_id = ${number[$host]} } global { use_lvmlockd = 1 }' >/etc/lvm/lvmlocal.conf && systemctl start wdmd sanlock lvmlockd"
   done
@@ -512,8 +544,7 @@ scene_lvmlockd() { # lvmlockd uses Leasehold on kvm1 and sanlock's daemon on kvm
 }
 
 scene_compare_and_write() { # Leasehold and sanlock 5 exclude each other on a SCSI disk that has COMPARE AND WRITE.
-  copy_packages kvm1
-  on kvm1 'apt-get install -y /root/packages/*.deb'
+  install_packages kvm1
   tar -c -C "$("$here/packages.sh" sid)" . | on kvm1 'mkdir /opt/five && tar -x -C /opt/five'
   on kvm1 'cat >compare-and-write && bash compare-and-write' <"$here/stock/compare-and-write"
 }

@@ -1,20 +1,38 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash
-# What an administrator does with the three machines, in three stages. The lab keeps a snapshot of each stage.
+# What an administrator does with the three machines. A site has three stages: installed (machines.sh), plain and protected.
 
-# The machines have booted, and root can log in from host to host.
-stage_booted() {
-  local machine keys
-  install_machines
-  for machine in "${machines[@]}"; do power_on "$machine"; done
-  for machine in "${machines[@]}"; do await_ssh "$machine"; done
-  keys=$(on_both 'ssh-keygen -q -t ed25519 -N "" -f .ssh/id_ed25519 && cat .ssh/id_ed25519.pub')
-  on_both "echo '$keys' >>.ssh/authorized_keys && ssh-keyscan -T 60 -t ed25519 kvm1 kvm2 >.ssh/known_hosts &&
-    virsh net-autostart default && virsh net-start default && virsh domcapabilities >/dev/null"
+declare -A home=([web1]=kvm1 [vault]=kvm1 [db2]=kvm2)
+
+# Boots a copy of a snapshot, and starts the guest that has no autostart.
+boot_site() { # STAGE
+  local machine
+  make_network
+  copy_machines "$(snapshot_of "$1")"
+  say 'the machines boot'
+  power_on nas
+  [ "$1" = installed ] || await_ssh nas
+  for machine in kvm1 kvm2; do power_on $machine; done
+  for machine in "${machines[@]}"; do await_ssh $machine; done
+  say 'the machines have booted'
+  [ "$1" != installed ] || return 0
+  within 900 'the autostart of web1' exceeds web1 boots 0
+  on kvm1 virsh start vault
+  all_write
+  [ "$1" = plain ] || await_protection
+}
+
+# Shuts the site down, and sets the guests' counters to 0. The disks in the working directory are then a snapshot.
+shut_site_down() {
+  say 'the site shuts down'
+  on_both 'for guest in $(virsh list --name); do virsh destroy $guest; done'
+  shut_down kvm1 kvm2
+  on nas 'for image in /srv/share/images/*.qcow2; do dd if=/dev/zero of=$image seek=641 count=1 conv=notrunc status=none; done'
+  shut_down nas
 }
 
 # The share is mounted, and guests run under plain libvirt: web1 and vault on kvm1, and db2 on kvm2.
-# They have the defaults of virt-install, except that web1 uses direct I/O, and that vault has a TPM and no autostart.
+# Their disks have the defaults of virt-install, except that web1 uses direct I/O. vault has a TPM and no autostart.
 stage_plain() {
   export_share
   on_both "mkdir /mnt/share && echo '$(fstab_line)' >>/etc/fstab && systemctl daemon-reload && mount /mnt/share"
@@ -27,8 +45,12 @@ stage_plain() {
 }
 
 # The two commands of the README have run on each host.
-stage_protected() {
-  install_packages
+stage_protected() { # [FOLDER-OF-PACKAGES]
+  say 'Leasehold is installed'
+  install_packages kvm1 "$@" &
+  install_packages kvm2 "$@"
+  wait $!
+  say 'Leasehold is set up'
   on kvm1 leasehold setup --yes /mnt/share/leases
   on kvm2 leasehold setup --yes /mnt/share/leases --join kvm1
   await_protection
@@ -38,14 +60,14 @@ stage_protected() {
 fstab_line() {
   local line
   line=$(grep -o 'nas:/srv/share .* 0 0$' "$here/../../README.md")
-  [ "$share" != nfs3 ] || line=${line/ 0 0/,vers=3,nolock 0 0}
+  [ "$site" != nfs3 ] || line=${line/ 0 0/,vers=3,nolock 0 0}
   echo "$line"
 }
 
 export_share() {
   local squash=no_root_squash
   on nas mkdir -p /srv/share/images
-  if [ "$share" = squash ]; then
+  if [ "$site" = squash ]; then
     squash=root_squash
     on nas 'install -d -o nobody -g nogroup /srv/share/leases && chown libvirt-qemu: /srv/share/images'
   fi
@@ -71,23 +93,22 @@ make_uefi_disk() {
   mcopy -i uefi.raw BOOTX64.EFI ::EFI/BOOT
 }
 
+# SPICE and a clock that catches up wake an idle QEMU more than a hundred times a second, and each device slows its start.
+lean_guest='--machine pc --vcpus 1 --graphics none --controller usb,model=none --clock rtc_tickpolicy=delay'
+
 create_guest() { # HOST GUEST RAW-IMAGE OPTION-OF-VIRT-INSTALL...
   local rights='-m 600'
   # Where root is squashed, libvirt cannot give an image to QEMU's user, and virt-install reads the image as nobody.
-  [ "$share" != squash ] || rights='-m 644 -o libvirt-qemu -g libvirt-qemu'
+  [ "$site" != squash ] || rights='-m 644 -o libvirt-qemu -g libvirt-qemu'
   qemu-img convert -f raw -O qcow2 "$3" "$2.image"
   qemu-img resize -q "$2.image" 1G
   on nas "install $rights /dev/stdin /srv/share/images/$2.qcow2" <"$2.image"
-  on "$1" virt-install --name "$2" --memory 128 --import --osinfo debian12 --noautoconsole \
+  on "$1" virt-install --name "$2" --memory 128 --import --osinfo debian12 --noautoconsole "$lean_guest" \
     --disk "/mnt/share/images/$2.qcow2${disk_options-}" "${@:4}"
 }
 
-copy_packages() { # HOST
-  (cd "$PACKAGES" && tar -c ./*.deb) | on "$1" 'mkdir -p packages && tar -x -C packages'
-}
-
-install_packages() {
-  copy_packages kvm1
-  copy_packages kvm2
-  on_both 'apt-get install -y /root/packages/*.deb'
+# apt would skip a build that has the version number of the installed one, unless it is told to reinstall.
+install_packages() { # HOST [FOLDER]
+  (cd "${2:-$run/packages}" && tar -c ./*.deb) | on "$1" 'rm -rf packages && mkdir packages && tar -x -C packages'
+  on "$1" 'apt-get install -y --reinstall /root/packages/*.deb'
 }

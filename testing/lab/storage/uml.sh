@@ -2,39 +2,23 @@
 # shellcheck shell=bash disable=SC2154,SC2034 # the files of storage.sh share their variables
 # KVM hosts with a kernel of their own, for storage that needs drivers: iSCSI, the device mapper, DRBD and RBD.
 #
-# Each host is a process of user-mode Linux on stor, with the kernel's softdog as its watchdog. Its root file system is an
+# Each host is a process of user-mode Linux on stor, as in the stock lab (../uml), with softdog as its watchdog. Its root is an
 # overlay of stor's own, so no disk image has to be built, and the packages are installed once, at full speed.
 # A third cable, which is never pulled, brings the commands of the lab to the host: kvmN is 10.9.N.2.
 
-# Downloads the kernel once, and prints its directory. That of Debian 13 is too slow, because it lacks "seccomp=on".
-uml_kernel() {
-  local trees=${TREES:-${XDG_CACHE_HOME:-$HOME/.cache}/leasehold}
-  local kernel=$trees/user-mode-linux work=$trees/user-mode-linux.work
-  local apt=(apt-get -qq -o "Dir::Etc::SourceList=$work/sources.list" -o Dir::Etc::SourceParts=/dev/null
-    -o "Dir::State::lists=$work/lists" -o "Dir::Cache=$work/cache" -o APT::Sandbox::User=root)
-  (
-    flock 9
-    [ ! -d "$kernel" ] || exit 0
-    rm -rf "$work" && mkdir -p "$work"/{lists,cache/archives}/partial && cd "$work" &&
-      echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $("$here/mirror.sh") forky main" >sources.list &&
-      "${apt[@]}" update && "${apt[@]}" download user-mode-linux &&
-      dpkg -x user-mode-linux_*.deb unpacked && mv unpacked "$kernel" && rm -rf "$work"
-  ) 9>"$kernel.lock" >&2 && echo "$kernel"
-}
-
 host_create() {
   local kernel
-  kernel=$(uml_kernel) || broken 'the package user-mode-linux cannot be downloaded'
+  kernel=$("$here/uml/fetch-kernel") || broken 'user-mode Linux cannot be fetched'
   (
     flock 9 # both hosts are created at the same time
     [ ! -e "$share/kernel" ] || exit 0
-    cp -a "$kernel/usr" "$share/kernel"
-    gcc -O2 -shared -fPIC -o "$share/lab/coarse-clock.so" "$here/storage/coarse-clock.c" || broken 'it needs gcc and libc6-dev'
+    install -D "$kernel/bin/linux.uml" "$here/uml/boot" -t "$share/kernel/bin"
     # libvirt probes QEMU here, where that is fast, and the hosts inherit its cache.
     must stor 'dpkg -i /mnt/share/lab/*.deb; mkdir -p /dev/net; mknod /dev/net/tun c 10 200
       systemctl start libvirtd; virsh capabilities >/dev/null; systemctl -q stop libvirtd{,.socket,-ro.socket,-admin.socket}'
   ) 9>"$LAB/kernel.lock" || exit 2
   must stor "/mnt/share/lab/uml-create ${1#kvm} $fire_timeout $io_timeout"
+  "$here/uml/adapt-root" "/proc/$(container_init stor)/root/srv/$1" || broken "the root file system of $1 cannot be prepared"
   host_boot "$1"
 }
 
@@ -45,11 +29,9 @@ host_boot() {
   # The play restarts the daemon once the storage is attached. On a busy machine, a restart can outlast the short timeouts
   # of the lab, and the watchdog would reset the host. So the daemon does not start at the boot.
   must stor "rm -f /srv/$1/etc/systemd/system/multi-user.target.wants/leasehold.service"
-  # With soft_panic, the process exits when the watchdog fires. Each system call in the host is a switch between two
-  # processes, which is much faster if both stay on one processor.
-  must stor "systemd-run -q --collect -u $1 -p CPUAffinity=$((number % $(nproc))) -p TasksMax=infinity -p KillSignal=9 -p LimitCORE=0 -p StandardOutput=truncate:/mnt/share/$1.console \
-    -E TMPDIR=/dev/shm -E HOME=/tmp /mnt/share/kernel/bin/linux.uml mem=1200M seccomp=on mitigations=off loglevel=5 con0=null,fd:1 con=null ssl=null \
-    root=/dev/root rootfstype=hostfs rootflags=/srv/$1 rw ubd0=/mnt/share/$1.disk softdog.soft_panic=1 systemd.default_timeout_start_sec=300 \
+  must stor "systemd-run -q --collect -u $1 -p TasksMax=infinity -p KillSignal=9 -p StandardOutput=truncate:/mnt/share/$1.console \
+    /mnt/share/kernel/bin/boot /mnt/share/kernel / $number mem=1200M loglevel=5 \
+    root=/dev/root rootfstype=hostfs rootflags=/srv/$1 rw ubd0=/mnt/share/$1.disk systemd.default_timeout_start_sec=300 \
     vec0:transport=tap,ifname=st$number,gro=1,mac=52:54:00:00:07:0$number vec1:transport=tap,ifname=hb$number,gro=1,mac=52:54:00:00:08:0$number \
     vec2:transport=tap,ifname=lab$number,gro=1,mac=52:54:00:00:09:0$number"
   await 300 host_run "$1" 'systemctl is-active multi-user.target' || broken "$1 does not boot: $(tail "$share/$1.console")"
