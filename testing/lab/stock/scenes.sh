@@ -405,7 +405,8 @@ scene_frozen_daemon() { # The daemon of kvm2 freezes. Softdog must reset the hos
 
 scene_hardware_watchdog() { # The same on kvm1, which runs in QEMU for this scene, with Debian 13's own kernel and an i6300esb.
   local from=$SECONDS
-  prints kvm1 'cat /sys/class/watchdog/watchdog*/{identity,state}' '^i6300ESB timer active $' || fail 'the hardware is not the only watchdog of kvm1'
+  prints kvm1 'cat /sys/class/watchdog/watchdog*/{identity,state}' '^i6300ESB timer (Software Watchdog active in)?active $' ||
+    fail 'the hardware is not the only active watchdog of kvm1'
   note "kernel $(on kvm1 uname -r)"
   freeze_daemon kvm1
   cut_power kvm1 # An emulated boot would take minutes.
