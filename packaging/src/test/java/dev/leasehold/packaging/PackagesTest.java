@@ -54,6 +54,8 @@ class PackagesTest {
           "/usr/lib/systemd/system/leasehold-watchdog@.service",
           "/usr/lib/systemd/system.conf.d/50-leasehold.conf",
           "/usr/lib/systemd/sleep.conf.d/50-leasehold-no-sleep.conf",
+          "/usr/lib/modprobe.d/leasehold-nfs.conf",
+          "/usr/lib/tmpfiles.d/leasehold-nfs.conf",
           "/usr/share/leasehold/leasehold.conf",
           "/usr/share/augeas/lenses/leasehold.aug",
           "/usr/share/leasehold/monitoring/leasehold-alerts.yml",

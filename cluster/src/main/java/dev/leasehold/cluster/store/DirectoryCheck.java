@@ -9,6 +9,7 @@ import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.linux.OpenDirectory.DirectoryEntry;
+import dev.leasehold.linux.ProcFile;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.NewFile;
@@ -47,12 +48,15 @@ record DirectoryCheck(
   private static final int OTHERS_WRITE = 0002;
   private static final int GROUP_WRITE = 0020;
   private static final int STICKY = 01000;
+  private static final Path DIRECTORY_DELEGATIONS =
+      Path.of("/sys/module/nfsv4/parameters/directory_delegations");
 
   /** Checks the directory, and returns whether the lockspace can be checked next. */
   boolean check() {
     try (OpenDirectory leases = OpenDirectory.onStorage(Path.of(directory))) {
       found.ok(Topic.DIRECTORY, "the lease directory " + directory + " is there");
       fileSystem(directory, verified).forEach(found::add);
+      delegations(leases).ifPresent(found::add);
       permissions(leases);
       probe(leases);
       return true;
@@ -82,6 +86,32 @@ record DirectoryCheck(
               "the file system of " + directory + " cannot be determined: " + Reason.of(e),
               "check /proc/mounts"));
     }
+  }
+
+  private static Optional<Finding> delegations(OpenDirectory leases) {
+    try {
+      return delegations(leases.fileSystemType(), DIRECTORY_DELEGATIONS);
+    } catch (IOException e) {
+      return Optional.empty(); // The check of the file system has reported the error.
+    }
+  }
+
+  /**
+   * Warns if the NFS client asks for delegations of directories (docs/spec/nfs.md 4).
+   *
+   * @param parameter the kernel's parameter for those delegations, which older kernels lack
+   */
+  static Optional<Finding> delegations(String fileSystemType, Path parameter) {
+    if (!fileSystemType.equals("nfs4") || !ProcFile.textOrEmpty(parameter).equals("Y")) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        Finding.warning(
+            Topic.DIRECTORY,
+            "NFS directory delegations are on, so if this host dies, the other hosts may be unable"
+                + " to create leases and restart its guests for 90 s or longer",
+            "run \"echo 0 >%s\", and set \"options nfsv4 directory_delegations=0\" in /etc/modprobe.d"
+                .formatted(parameter)));
   }
 
   /** A warning if there is no room for another lease. */

@@ -39,6 +39,18 @@ class DirectoryCheckTest {
     assertThat(store.withoutSharingBit("nfs4")).isEmpty();
   }
 
+  @Test
+  void warnsOfDirectoryDelegationsOnNfs4(@TempDir Path parameters) throws IOException {
+    Path parameter = parameters.resolve("directory_delegations");
+    assertThat(DirectoryCheck.delegations("nfs4", parameter)).as("an older kernel").isEmpty();
+    Files.writeString(parameter, "N\n");
+    assertThat(DirectoryCheck.delegations("nfs4", parameter)).isEmpty();
+    Files.writeString(parameter, "Y\n");
+    assertThat(DirectoryCheck.delegations("nfs", parameter)).isEmpty();
+    assertThat(DirectoryCheck.delegations("nfs4", parameter).orElseThrow().remedy())
+        .contains("echo 0 >" + parameter);
+  }
+
   /** The directory is empty while its file server boots, or while it is not mounted. */
   @Test
   void recordsDoNotSeemRemovedWhileTheLockspaceIsMissing(@TempDir Path top) throws Exception {
