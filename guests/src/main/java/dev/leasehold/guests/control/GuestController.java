@@ -602,9 +602,6 @@ final class GuestController {
     if (wasLost.isPresent() && lost.filter(wasLost.get()::isSameRun).isEmpty()) {
       attempts = GuestView.Attempts.NONE;
     }
-    if (wasLost.isPresent() && lost.isEmpty()) {
-      starter.resetTimeout();
-    }
     alarm.update(next);
   }
 

@@ -6,7 +6,6 @@ import dev.leasehold.guests.libvirt.LibvirtException;
 import dev.leasehold.guests.record.Definition;
 import dev.leasehold.guests.record.GuestStore.RecordWithArchive;
 import java.io.IOException;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -43,13 +42,8 @@ public interface GuestStarts {
     /** Returns what the guest had and does not get, each as a clause for people. */
     List<String> leftOut();
 
-    /**
-     * Starts the guest, and gives up when that start hangs. libvirt may still continue it then.
-     *
-     * @param idleTimeout a start hangs if its QEMU has done nothing for this long, or does not
-     *     exist by then
-     */
-    void run(Duration idleTimeout) throws LibvirtException;
+    /** Starts the guest, and gives up when that start hangs. libvirt may still continue it then. */
+    void run() throws LibvirtException;
 
     /**
      * Kills the process of a start that libvirt has not answered, because its leases would keep

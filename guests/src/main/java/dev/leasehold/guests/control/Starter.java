@@ -32,25 +32,12 @@ final class Starter {
   /** For this long after a daemon has given up or ended, libvirt may still carry out its start. */
   private static final Duration LATE_START = Duration.ofMinutes(10);
 
-  /** A restart without progress is given up after this time, so that another host gets its turn. */
-  private static final Duration IDLE_TIMEOUT = Duration.ofSeconds(80);
-
-  /**
-   * The timeout once a restart has been given up on this host. An overloaded libvirt is slow in
-   * each attempt, so the usual timeout would keep the last host of a site from starting the guest
-   * at all.
-   */
-  private static final Duration RETRY_IDLE_TIMEOUT = Duration.ofMinutes(5);
-
   private final Ports ports;
   private final GuestLedger ledger;
   private final ClusterReader cluster;
 
   /** When a restart was last left without an answer, by this daemon or by the previous one. */
   private volatile Optional<Long> givenUpAt;
-
-  /** The timeout of the next restart. */
-  private volatile Duration idleTimeout = IDLE_TIMEOUT;
 
   Starter(Ports ports, GuestLedger ledger, ClusterReader cluster) {
     this.ports = ports;
@@ -67,11 +54,6 @@ final class Starter {
     if (ledger.note().restart().isEmpty()) {
       givenUpAt = Optional.empty();
     }
-  }
-
-  /** Gives the next restart the usual timeout again, because the guest's downtime is over. */
-  void resetTimeout() {
-    idleTimeout = IDLE_TIMEOUT;
   }
 
   // ---- from the guest's record ----
@@ -182,11 +164,10 @@ final class Starter {
     firmware.restore(kept.archive(), fromRecord);
     ledger.change(it -> it.withRestart(Optional.of(begun)));
     try {
-      restart.run(idleTimeout);
+      restart.run();
     } catch (LibvirtException e) {
       if (!e.isRefusal()) {
         givenUpAt = Optional.of(ports.nanos());
-        idleTimeout = RETRY_IDLE_TIMEOUT;
       } else if (givenUpAt.isEmpty()) { // Otherwise an earlier restart may still hang in libvirt.
         ledger.change(it -> it.withRestart(Optional.empty()));
       }

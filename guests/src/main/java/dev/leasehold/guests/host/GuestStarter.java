@@ -36,6 +36,7 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /**
  * Has libvirt make the starts that the controllers decide on. It first saves a copy of any
@@ -150,10 +151,12 @@ public record GuestStarter(
     }
 
     @Override
-    public void run(Duration idleTimeout) throws LibvirtException {
+    public void run() throws LibvirtException {
       StartDeadline deadline =
           new StartDeadline(
-              idleTimeout, starter.engine.clock()::bootNanos, () -> starter.usedTicks(record));
+              starter.engine.clock()::bootNanos,
+              () -> starter.holdersOf(record).anyMatch(HolderSnapshot::commandActive),
+              () -> starter.usedTicks(record));
       BooleanSupplier isGivenUp = () -> starter.isCancelled.getAsBoolean() || deadline.isOver();
       if (how == RebootStart.CREATE) {
         starter.libvirt.create(plan.xml(), isGivenUp);
@@ -169,12 +172,14 @@ public record GuestStarter(
   }
 
   /** The processes that libvirt has registered for a guest. No file of QEMU's user names them. */
-  private List<ProcessId> processesOf(GuestRecord guest) {
+  private Stream<HolderSnapshot> holdersOf(GuestRecord guest) {
     return manager.leases().snapshot().holders().stream()
         .filter(holder -> !holder.ended() && holder.label().name().equals(guest.guest().name()))
-        .filter(holder -> holder.label().guestUuid().equals(Optional.of(guest.uuid())))
-        .map(HolderSnapshot::process)
-        .toList();
+        .filter(holder -> holder.label().guestUuid().equals(Optional.of(guest.uuid())));
+  }
+
+  private List<ProcessId> processesOf(GuestRecord guest) {
+    return holdersOf(guest).map(HolderSnapshot::process).toList();
   }
 
   private long usedTicks(GuestRecord guest) {

@@ -20,7 +20,6 @@ import dev.leasehold.guests.record.GuestStore.RecordWithArchive;
 import dev.leasehold.guests.record.RunId;
 import dev.leasehold.run.local.Origin;
 import java.io.IOException;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -50,7 +49,7 @@ record DemoLibvirt(DemoLibvirt.Starter starter)
   }
 
   @Override
-  public void run(Duration idleTimeout) throws LibvirtException {
+  public void run() throws LibvirtException {
     starter.start();
   }
 

@@ -60,7 +60,7 @@ final class GuestMover {
   /** How long libvirt has to start a guest. */
   private static final Duration START = Duration.ofMinutes(10);
 
-  /** How long the other hosts have to start a guest that was handed over to them. */
+  /** How long the other hosts have to begin the start of a guest that was handed over to them. */
   private static final Duration HAND_OVER = Duration.ofMinutes(3);
 
   /**
@@ -281,6 +281,10 @@ final class GuestMover {
         return failure;
       }
       failure = awaitStart(record, HAND_OVER);
+      if (failure.isPresent() && hasStartBegun(record)) {
+        // A slow or hanging start may hold the leases, so this host cannot take the guest back yet.
+        failure = awaitStart(record, START);
+      }
     } finally {
       endHandOver();
     }
@@ -319,6 +323,16 @@ final class GuestMover {
       return Optional.of("no other host has started it; the log of the daemon there says why");
     } catch (IOException e) {
       return Optional.of("its record cannot be read: " + Reason.of(e));
+    }
+  }
+
+  private boolean hasStartBegun(GuestRecord left) {
+    try {
+      return record()
+          .filter(it -> it.tried() || !it.run().machine().equals(left.run().machine()))
+          .isPresent();
+    } catch (IOException e) {
+      return false; // The caller takes the guest back, and the leases prevent a second start.
     }
   }
 

@@ -24,7 +24,7 @@ import java.util.stream.StreamSupport;
  * fail. It tells a test which QEMU processes exist, and what the hosts report as JSON and events.
  */
 record HaCluster(LibvirtLab lab, List<String> hosts) implements AutoCloseable {
-  /** This is less than the ten minutes after which any start is given up. */
+  /** This is less than the five minutes after which a hanging start is given up. */
   private static final Duration TIMEOUT = Duration.ofMinutes(4);
 
   private static final JsonMapper JSON = new JsonMapper();

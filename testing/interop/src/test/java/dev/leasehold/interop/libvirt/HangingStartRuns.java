@@ -4,8 +4,10 @@ package dev.leasehold.interop.libvirt;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.testkit.NeedsRoot;
+import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -59,7 +61,7 @@ class HangingStartRuns {
     try (HaCluster cluster = HaCluster.up("a", "b")) {
       LibvirtLab lab = cluster.lab();
       crashIntoHangingStart(cluster, IN_A_HOOK);
-      cluster.awaitEvent("b", "guest_restarted", "web");
+      awaitRestartOnB(cluster);
       lab.virsh("b", "destroy web").succeeded();
       lab.run("stop-svc", "a", "virtlockd").succeeded();
       lab.run("start-svc", "a", "virtlockd").succeeded();
@@ -89,13 +91,22 @@ class HangingStartRuns {
       LibvirtLab lab = cluster.lab();
       crashIntoHangingStart(cluster, trap);
 
-      cluster.awaitEvent("b", "guest_restarted", "web");
+      awaitRestartOnB(cluster);
       lab.sh("a", "rm /run/hang");
       cluster.await("a", "the end of the start", () -> lab.sh("a", "virsh list --name").isEmpty());
       cluster.awaitState("web", "running");
       assertThat(cluster.processes("web")).containsExactly("b");
       assertThat(cluster.events("a", "web")).doesNotContain("guest_restarted");
     }
+  }
+
+  /** Host a gives its start up after five minutes, which the tests wait out side by side. */
+  private static void awaitRestartOnB(HaCluster cluster) {
+    Waiting.whileRunning(
+        cluster.lab().file("b", "/virtlockd.out"),
+        "the restart of guest web on host b",
+        Duration.ofMinutes(7),
+        () -> cluster.events("b", "web").contains("guest_restarted"));
   }
 
   private static void crashIntoHangingStart(HaCluster cluster, String trap) {

@@ -13,6 +13,7 @@ import dev.leasehold.guests.control.GuestProcess;
 import dev.leasehold.guests.control.GuestStarts;
 import dev.leasehold.guests.control.LocalProcesses;
 import dev.leasehold.guests.control.RecordedLeases;
+import dev.leasehold.guests.host.StartDeadline;
 import dev.leasehold.guests.leases.Guest;
 import dev.leasehold.guests.libvirt.GuestWatch;
 import dev.leasehold.guests.libvirt.Halt;
@@ -39,6 +40,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 
 /**
@@ -533,8 +535,8 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
       }
 
       @Override
-      public void run(Duration idleTimeout) throws LibvirtException {
-        restart(definition, idleTimeout);
+      public void run() throws LibvirtException {
+        restart(definition);
       }
 
       @Override
@@ -544,7 +546,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     };
   }
 
-  private void restart(SimDefinition definition, Duration idleTimeout) throws LibvirtException {
+  private void restart(SimDefinition definition) throws LibvirtException {
     if (faults.contains(Fault.DELAYS_STARTS)) {
       daemon.spawn(
           "late start",
@@ -558,13 +560,10 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
               host.report("libvirt: " + e.getMessage());
             }
           });
-      throw unansweredAfter(idleTimeout);
+      awaitAnswer(Duration.ofDays(1));
     }
     if (faults.contains(Fault.OVERLOADED)) {
-      if (idleTimeout.compareTo(OVERLOADED_START) < 0) {
-        throw unansweredAfter(idleTimeout);
-      }
-      daemon.tasks().sleep(OVERLOADED_START);
+      awaitAnswer(OVERLOADED_START);
     }
     int interventions = definition.guest().interventions();
     try {
@@ -575,9 +574,18 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     }
   }
 
-  private LibvirtException unansweredAfter(Duration timeout) {
-    daemon.tasks().sleep(timeout);
-    return LibvirtException.unanswered("libvirt has not answered");
+  /** Waits for a libvirt that needs this long, unless the daemon gives the start up before. */
+  private void awaitAnswer(Duration needed) throws LibvirtException {
+    AtomicLong waited = new AtomicLong();
+    StartDeadline deadline = new StartDeadline(waited::get, () -> false, () -> 0);
+    Duration poll = Duration.ofSeconds(10);
+    while (waited.get() < needed.toNanos()) {
+      if (deadline.isOver()) {
+        throw LibvirtException.unanswered("libvirt has not answered");
+      }
+      daemon.tasks().sleep(poll);
+      waited.addAndGet(poll.toNanos());
+    }
   }
 
   private void startForDaemon(SimDefinition definition, Vm.Start how) throws LibvirtException {
