@@ -109,6 +109,9 @@ play_chain() { # NUMBER CHAIN
   ! is_plain || stage=plain
   origin=$stage
   ! is_among "$site" squash nfs3 || origin=installed # A snapshot of these sites would be used only once.
+  # An emulated host needs a whole processor, so its site plays alone.
+  exec 6>"$run/processors.lock"
+  if [ "${scenes[0]}" = hardware-watchdog ] && ! has_kvm; then flock 6; else flock --shared 6; fi
   for i in "${!scenes[@]}"; do
     [ ! -e "$run/$1.$i.row" ] || continue
     provide_snapshot $origin || return 0

@@ -12,9 +12,9 @@ gate=(
   nas-cable+nas-reboot+late-write+switch-off
   restarts
   upgrade
-  hardware-watchdog
   frozen-daemon+rollback
   late-write@plain
+  hardware-watchdog
 )
 comparable=(storage-cable short-cable switch-off switch-reboot late-write nas-cable nas-reboot) # These can be played with plain libvirt, too.
 # These leave other settings or guests behind.
