@@ -36,7 +36,9 @@ restore_site() {
 
 refuses_second_start() {
   on kvm2 virsh dumpxml --inactive db2 | on kvm1 virsh define /dev/stdin
-  prints kvm1 'virsh start db2' 'in use by guest db2.* kvm2' || fail 'a second start of db2 was not refused by its lease'
+  # libvirt's own error sometimes lacks the cause, which it reads from the guest's log a moment too early.
+  prints kvm1 'rm -f /var/log/libvirt/qemu/db2.log; virsh start db2 || tail /var/log/libvirt/qemu/db2.log' 'in use by guest db2.* kvm2' ||
+    fail 'a second start of db2 was not refused by its lease'
   on kvm1 virsh undefine db2
 }
 
@@ -424,6 +426,8 @@ scene_upgrade() { # Both hosts are set up with the previous version, and are upg
     former=$(daemon_pid $host)
     install_packages $host
     [ "$(daemon_pid $host)" != "$former" ] || fail "$host still runs the daemon of the previous version"
+    await_protection # After the first round, the hosts have different versions.
+    refuses_second_start
   done
   sleep 100 # The former guard, or a device that nobody feeds, would have struck by then.
   watchdog_runs kvm1
