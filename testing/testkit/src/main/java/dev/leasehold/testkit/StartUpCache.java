@@ -4,6 +4,13 @@ package dev.leasehold.testkit;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.lang.classfile.ClassFile;
+import java.lang.classfile.ClassHierarchyResolver;
+import java.lang.classfile.ClassModel;
+import java.lang.classfile.ClassTransform;
+import java.lang.classfile.CodeTransform;
+import java.nio.file.FileSystem;
+import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -47,7 +54,9 @@ final class StartUpCache {
   private static String jars(Path directory) throws IOException {
     List<String> jars = new ArrayList<>();
     for (String entry : System.getProperty("java.class.path").split(File.pathSeparator, -1)) {
-      if (Files.isRegularFile(Path.of(entry))) {
+      if (entry.matches(".*/picocli-[^/]*[.]jar")) {
+        jars.add(inFormatOfJava7(Path.of(entry), directory).toString());
+      } else if (Files.isRegularFile(Path.of(entry))) {
         jars.add(entry);
       } else if (!entry.isEmpty() && Files.isDirectory(Path.of(entry))) {
         String jar = directory.resolve(jars.size() + ".jar").toString();
@@ -59,6 +68,34 @@ final class StartUpCache {
       }
     }
     return String.join(File.pathSeparator, jars);
+  }
+
+  /**
+   * Copies a jar into the directory, and converts its classes as the build of the packages does.
+   * The cache leaves out classes in the format of Java 5, and a command would spend a fifth of its
+   * time on loading those of picocli.
+   */
+  private static Path inFormatOfJava7(Path jar, Path directory) throws IOException {
+    Path copy = Files.copy(jar, directory.resolve(jar.getFileName()));
+    ClassFile format =
+        ClassFile.of(
+            ClassFile.StackMapsOption.GENERATE_STACK_MAPS,
+            ClassFile.ClassHierarchyResolverOption.of(
+                ClassHierarchyResolver.ofResourceParsing(StartUpCache.class.getClassLoader())
+                    .cached()));
+    ClassTransform conversion =
+        ClassTransform.transformingMethodBodies(CodeTransform.ACCEPT_ALL)
+            .andThen(ClassTransform.endHandler(it -> it.withVersion(ClassFile.JAVA_7_VERSION, 0)));
+    try (FileSystem entries = FileSystems.newFileSystem(copy);
+        Stream<Path> files = Files.walk(entries.getPath("/"))) {
+      for (Path file : files.filter(it -> it.toString().endsWith(".class")).toList()) {
+        ClassModel model = format.parse(file);
+        if (model.majorVersion() < ClassFile.JAVA_7_VERSION) {
+          Files.write(file, format.transformClass(model, conversion));
+        }
+      }
+    }
+    return copy;
   }
 
   private static boolean train(Path cache, String classPath)
