@@ -71,8 +71,8 @@ other() { if [ "$1" = a ]; then echo b; else echo a; fi; }
 
 hostpid() { cat "$LAB/$1/pid" 2>/dev/null; }
 on() { # on HOST CMD...
-    local h=$1 p; shift
-    p=$(hostpid "$h") || true
+    local h=$1 p=''; shift
+    read -r p 2>/dev/null <"$LAB/$h/pid" || true
     [ -n "$p" ] && [ -d "/proc/$p" ] || die "host $h is not up"
     nsenter -t "$p" -m -p -n -u -r -- env HOME=/root "$@"
 }
@@ -156,16 +156,16 @@ boot() { # boot HOST : create the namespaces
     pgrep -P "$(cat "$H/unshare.pid")" | head -1 > "$H/pid"
     if [ -n "${LEASES_FS:-}" ]; then
         svc_spawn "$h" leases "$LEASES_FS" "$SHARED/leases" /var/lib/libvirt/sanlock
-        wait_for "$h" leases 60 test -e /var/lib/libvirt/sanlock/.fault || die "no $LEASES_FS on $h"
+        wait_for "$h" leases 180 test -e /var/lib/libvirt/sanlock/.fault || die "no $LEASES_FS on $h"
         # Beside leases in FUSE, images on a local file system would count as disks that no other host sees.
         if [ "${IMAGES:-shared}" = shared ]; then
             svc_spawn "$h" images "$LEASES_FS" "$SHARED/images" /var/lib/libvirt/images allow_other,default_permissions
-            wait_for "$h" images 60 test -e /var/lib/libvirt/images/.fault || die "no $LEASES_FS on $h"
+            wait_for "$h" images 180 test -e /var/lib/libvirt/images/.fault || die "no $LEASES_FS on $h"
         fi
     fi
     if [ -n "${WDMD_FIRE:-}" ]; then
         svc_spawn "$h" wdmd python3 "$HERE/fakewdmd.py" "$WDMD_FIRE"
-        wait_for "$h" wdmd 60 grep -q "$LISTENS/wdmd.sock\$" /proc/net/unix || die "no watchdog on $h"
+        wait_for "$h" wdmd 180 grep -q "$LISTENS/wdmd.sock\$" /proc/net/unix || die "no watchdog on $h"
     fi
 }
 start_locks() { # start_locks HOST
@@ -188,10 +188,10 @@ svc_ended() { # svc_ended HOST SVC : it has started, and is gone
 }
 wait_for() { # wait_for HOST SVC SECONDS TEST-COMMAND... ; fails early if SVC exits
     local h=$1 s=$2 t=$3 i; shift 3
-    for i in $(seq $((t*10))); do
+    for i in $(seq $((t*3))); do
         on "$h" "$@" >/dev/null 2>&1 && return 0
         svc_ended "$h" "$s" && return 1
-        sleep 0.1
+        sleep 0.33 # each poll starts several programs, which take processor time from the service
     done
     return 1
 }
@@ -204,7 +204,7 @@ start_svc() { # start_svc HOST SVC
         on "$h" rm -f /run/libvirt/virtlockd-sock  # of one that was killed
         cmd=LOCKD_CMD_$up; cmd=${!cmd:-${LOCKD_CMD:-/usr/sbin/virtlockd}}
         svc_spawn "$h" virtlockd sh -c "exec $cmd"
-        wait_for "$h" virtlockd 60 grep -q "$LISTENS/virtlockd-sock\$" /proc/net/unix || { tail -20 "$LAB/$h/virtlockd.out" >&2; die "lock daemon on $h: no socket"; } ;;
+        wait_for "$h" virtlockd 180 grep -q "$LISTENS/virtlockd-sock\$" /proc/net/unix || { tail -20 "$LAB/$h/virtlockd.out" >&2; die "lock daemon on $h: no socket"; } ;;
     sanlock)
         cmd=SANLOCK_CMD_$up
         cmd=${!cmd:-${SANLOCK_CMD:-/usr/sbin/sanlock daemon -D -w 0 -U root -G root -h 0 -l 0 -L 7 -S -1 -e HOST}}
@@ -213,7 +213,7 @@ start_svc() { # start_svc HOST SVC
         [ "$unpriv" = auto ] && [ -e "$LAB/unpriv" ] && unpriv=1
         if [ "$unpriv" != 1 ]; then
             svc_spawn "$h" sanlock sh -c "exec $cmd"
-            if wait_for "$h" sanlock 60 ${SANLOCK_READY:-sanlock client status}; then
+            if wait_for "$h" sanlock 180 ${SANLOCK_READY:-sanlock client status}; then
                 echo "lab: sanlock on $h up after $(since $t0)s"; return 0
             fi
             [ "$unpriv" = 0 ] && { tail -5 "$LAB/$h/sanlock.out" >&2; die "sanlock on $h does not answer"; }
@@ -221,12 +221,12 @@ start_svc() { # start_svc HOST SVC
             : > "$LAB/unpriv"
         fi
         svc_spawn "$h" sanlock env SANLOCK_PRIVILEGED=0 SANLOCK_RUN_DIR=/run/sanlock sh -c "exec $cmd"
-        wait_for "$h" sanlock 60 ${SANLOCK_READY:-sanlock client status} || { tail -5 "$LAB/$h/sanlock.out" >&2; die "sanlock on $h does not answer"; }
+        wait_for "$h" sanlock 180 ${SANLOCK_READY:-sanlock client status} || { tail -5 "$LAB/$h/sanlock.out" >&2; die "sanlock on $h does not answer"; }
         echo "lab: sanlock on $h up after $(since $t0)s (SANLOCK_PRIVILEGED=0)"; return 0 ;;
     libvirtd)
         on "$h" rm -f /run/libvirt/libvirt-sock
         svc_spawn "$h" libvirtd /usr/sbin/libvirtd
-        wait_for "$h" libvirtd 60 grep -q "$LISTENS/libvirt-sock\$" /proc/net/unix || { libvirtd_errors $h; die "libvirtd on $h: no socket"; }
+        wait_for "$h" libvirtd 180 grep -q "$LISTENS/libvirt-sock\$" /proc/net/unix || { libvirtd_errors $h; die "libvirtd on $h: no socket"; }
         # the first connection blocks until the qemu driver (and with sanlock the
         # lockspace join) is initialised; libvirtd exits if that fails
         virsh_on "$h" uri >/dev/null || { libvirtd_errors $h; die "libvirtd on $h does not answer"; } ;;
