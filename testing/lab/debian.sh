@@ -7,7 +7,6 @@
 #   debian.sh up HOST             succeeds if the host is running
 #   debian.sh halt HOST           types "systemctl reboot" there, and waits until the host is down; "boot" starts it again
 #   debian.sh connect HOST HOST   plugs a network cable into two hosts, which become 10.9.0.1 and 10.9.0.2
-#   debian.sh watchdog HOST       starts a stand-in for wdmd there, until the host ends; needs python3 on this machine
 #   debian.sh cut HOST            cuts the power of a host
 #   debian.sh end HOST            ends a host and forgets its changes
 # Hosts see the directory $LAB/share as /mnt/share, all of them, and have no network unless they are connected. Trees are kept in $TREES.
@@ -30,7 +29,7 @@ stock='linux-image-amd64 initramfs-tools lz4 udev kmod e2fsprogs apparmor ifupdo
   nfs-common nfs-kernel-server swtpm swtpm-tools ovmf ipxe-qemu virt-install qemu-system-modules-spice netcat-openbsd attr lvm2 strace'
 stock_services='nfs-server nfs-blkmap fsidd apt-daily.timer apt-daily-upgrade.timer e2scrub_reap e2scrub_all.timer fstrim.timer'
 
-usage() { sed -nE '3,15s/^# ?//p' "$0"; exit 64; }
+usage() { sed -nE '3,14s/^# ?//p' "$0"; exit 64; }
 group() { stat -c "lab-%i" "$LAB/$1"; } # its control group; other labs may have a host of the same name
 first() { # its process 1. pgrep would read all processes of this machine, for each command that a test types.
   local parent child=
@@ -152,10 +151,6 @@ connect)
   ip link add lan netns "$(first "$1")" type veth peer name lan netns "$(first "$2")"
   "$0" in "$1" sh -c 'ip addr add 10.9.0.1/24 dev lan && ip link set lan up'
   "$0" in "$2" sh -c 'ip addr add 10.9.0.2/24 dev lan && ip link set lan up' ;;
-watchdog) # The trees have no Python, so it runs among the host's processes, but with the files of this machine.
-  "$0" in "$1" touch /run/lab-wdmd.pid
-  setsid nsenter --target "$(first "$1")" --pid python3 "$here/pair/fakewdmd.py" 60 "/proc/$(first "$1")/root" \
-    </dev/null >"$LAB/$1/watchdog" 2>&1 & ;;
 up) is_up "$1" ;;
 cut) cut "$1" ;;
 end) cut "$1"; rm -rf --one-file-system "${LAB:?}/$1" ;;

@@ -2,18 +2,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """wdmd for a host of the lab (docs/spec/algorithms.md 6): its reset kills every process of that host.
 
-usage: fakewdmd.py FIRE_SECONDS [ROOT], among the processes of a host of the lab, whose files are below ROOT
+usage: fakewdmd.py FIRE_SECONDS, among the processes of a host of the lab
 """
 import os, select, signal, socket, struct, sys, time
 
 SIZE, REGISTER, TEST_LIVE, STATUS, DUMP_DEBUG = 176, 1, 4, 5, 6
 fire = int(sys.argv[1])
-root = sys.argv[2] if len(sys.argv) > 2 else ""
-if not os.path.exists(root + "/run/lab-wdmd.pid"):
+if not os.path.exists("/run/lab-wdmd.pid"):
     sys.exit("not in a host of the lab")
-os.makedirs(root + "/run/wdmd", exist_ok=True)
+os.makedirs("/run/wdmd", exist_ok=True)
 listener = socket.socket(socket.AF_UNIX)
-listener.bind(root + "/run/wdmd/wdmd.sock")
+listener.bind("/run/wdmd/wdmd.sock")
 listener.listen()
 clients, names, expiry = [], {}, {}  # a client that is gone leaves its test armed
 while not any(0 < at <= time.monotonic() - fire + 1 for at in expiry.values()):

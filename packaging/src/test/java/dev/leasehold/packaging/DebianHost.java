@@ -191,13 +191,6 @@ final class DebianHost implements AutoCloseable {
             .formatted(other.name, other.ok("leasehold key export").strip()));
   }
 
-  /** Starts a stand-in for wdmd, which ends the host's processes in place of a reset. */
-  void startWatchdog() throws Exception {
-    Tool.Result started = lab(test, "watchdog", name);
-    assertThat(started.code()).as(started.out()).isZero();
-    until("test -S /run/wdmd/wdmd.sock");
-  }
-
   /** Ends the host at once. It stays down. */
   void cutPower() throws Exception {
     Tool.Result cut = lab(test, "cut", name);

@@ -4,7 +4,7 @@ package dev.leasehold.packaging;
 import static dev.leasehold.packaging.PatternGuest.PLAIN;
 import static org.assertj.core.api.Assertions.assertThat;
 
-/** The steps that {@link LibvirtBootRuns} and {@link LibvirtServiceRuns} share. */
+/** Steps and waits for the tests of libvirt's daemon and its guests under systemd. */
 final class LibvirtService {
   private LibvirtService() {}
 
@@ -16,13 +16,14 @@ final class LibvirtService {
    */
   static void staysStoppedThroughACrash(HostPair hosts, String unit) throws Exception {
     DebianHost kvm1 = hosts.kvm1();
-    PatternGuest.runningOnKvm1(hosts, "orphan", PLAIN);
+    String guest = "orphan-of-" + unit;
+    PatternGuest.runningOnKvm1(hosts, guest, PLAIN);
     String lastStart = "systemctl show -p InactiveExitTimestampMonotonic " + unit;
     kvm1.ok("systemctl stop %1$s && systemctl is-active %1$s.socket".formatted(unit));
     String startBeforeTheStop = kvm1.ok(lastStart);
 
-    kvm1.ok("kill -KILL $(cat /run/libvirt/qemu/orphan.pid)");
-    awaitEvent(kvm1, "guest_crashed", "orphan");
+    kvm1.ok("kill -KILL $(cat /run/libvirt/qemu/%s.pid)".formatted(guest));
+    awaitEvent(kvm1, "guest_crashed", guest);
     // Each wait also ends if libvirt's daemon runs, so that the test fails at once.
     String unfit =
         "systemctl is-active %s || leasehold status --no-wait --json | grep '\"host_unfit\"'"
@@ -35,9 +36,9 @@ final class LibvirtService {
     assertThat(kvm1.ok(lastStart)).as("after the restart").isEqualTo(startBeforeTheStop);
 
     kvm1.ok("systemctl start " + unit);
-    awaitState(hosts.kvm2(), "orphan", "running");
+    awaitState(hosts.kvm2(), guest, "running");
     kvm1.until("leasehold status --no-wait --json | grep -z '\"guests\"' | grep -zv host_unfit");
-    assertThat(processes(hosts, "orphan")).isEqualTo(1);
+    assertThat(processes(hosts, guest)).isEqualTo(1);
   }
 
   /**

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.packaging;
 
+import static dev.leasehold.packaging.LibvirtService.awaitEvent;
 import static dev.leasehold.packaging.LibvirtService.awaitRunning;
 import static dev.leasehold.packaging.LibvirtService.awaitState;
 import static dev.leasehold.packaging.LibvirtService.processes;
@@ -21,29 +22,31 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
 
 /**
- * Rarer variants of {@link LibvirtBootRuns}. Run by name only.
- *
- * <p>The reboots have {@code auto_shutdown_restore = 0}, so only Leasehold starts the guests again.
+ * Leasehold beside libvirt 11 under systemd: a libvirtd that root has stopped, and the guests that
+ * libvirt itself stops at a shutdown and starts at a boot. All tests share one {@link HostPair}.
  */
 @NeedsRoot
+@Order(1) // This class takes long, so it begins first.
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class LibvirtServiceRuns {
+  /** With this line in qemu.conf, only Leasehold starts the guests again after a reboot. */
   private static final String NO_RESTORE = "auto_shutdown_restore = 0";
 
   private HostPair hosts;
   private DebianHost kvm1;
+  private DebianHost kvm2;
 
   @BeforeAll
   void bootHosts() throws Exception {
     hosts = HostPair.boot("libvirt-service-runs", "trixie");
     kvm1 = hosts.kvm1();
-    hosts.configure("restart_guests", "all");
+    kvm2 = hosts.kvm2();
   }
 
   @AfterEach
   void destroyGuests() throws Exception {
-    for (DebianHost host : List.of(kvm1, hosts.kvm2())) {
+    for (DebianHost host : List.of(kvm1, kvm2)) {
       host.type("for guest in $(virsh list --name); do virsh destroy $guest; done");
     }
   }
@@ -55,13 +58,85 @@ class LibvirtServiceRuns {
     }
   }
 
+  @Test
+  @Order(1) // The other tests switch high availability on.
+  void aHostWithoutHighAvailabilityReportsAHaltedGuest() throws Exception {
+    PatternGuest.onBothHosts(hosts, "hung", PLAIN);
+    kvm1.ok(
+        """
+        set -e; echo "<watchdog model='ib700' action='pause'/>" | virsh attach-device hung /dev/stdin --config
+        virsh start hung; virsh qemu-monitor-command hung --hmp 'o /b 0x443 14'
+        """);
+
+    assertThat(awaitEvent(kvm1, "guest_halted", "hung")).contains("cause=\"watchdog\"");
+    kvm1.until("leasehold status --no-wait --json | grep '\"guest_halted\"'");
+  }
+
+  @Test
+  @Order(2)
+  void aLibvirtdThatRootHasStoppedStaysStopped() throws Exception {
+    hosts.configure("restart_guests", "all");
+
+    LibvirtService.staysStoppedThroughACrash(hosts, "libvirtd");
+  }
+
+  @Test
+  @Order(3)
+  void aGuestWithAutostartOnceIsStartedAtTheNextBoot() throws Exception {
+    hosts.configure("restart_guests", "all");
+    PatternGuest.onBothHosts(hosts, "once", PLAIN);
+    kvm1.ok("virsh autostart --once once");
+
+    kvm1.shutDown();
+    kvm1.reboot();
+
+    awaitRunning(kvm1, "once");
+    kvm1.until("virsh dominfo once | grep -i 'autostart once: *disable'");
+  }
+
+  /** libvirt marks the guests that it stops for autostart-once, also one that then moves away. */
+  @Test
+  @Order(4)
+  void guestsThatLibvirtStopsForARebootRunAgainUnlessTheyHaveMoved() throws Exception {
+    hosts.configure("restart_guests", "all");
+    replaceLibvirtGuests(kvm1, "auto_shutdown_try_shutdown = \"all\"", "auto_shutdown_wait = 3");
+    PatternGuest staying = PatternGuest.runningOnKvm1(hosts, "staying", PLAIN);
+    PatternGuest.onBothHosts(hosts, "moving", PLAIN);
+    kvm1.ok("virsh start moving");
+    // This guest delays the shutdown, so the other one ends while systemd still says "running".
+    LibvirtService.disablePowerButton(kvm1, "moving");
+
+    kvm1.shutDown();
+
+    awaitState(kvm2, "staying", "waiting_for_host");
+    awaitState(kvm2, "moving", "waiting_for_host");
+    // The guest is stopped again, so that no lease keeps kvm1 from starting it.
+    kvm2.ok("virsh start moving");
+    awaitState(kvm2, "moving", "running");
+    kvm2.ok("virsh destroy moving");
+    awaitState(kvm2, "moving", "stopped");
+
+    kvm1.reboot();
+
+    awaitEvent(kvm1, "autostart_skipped", "moving");
+    awaitRunning(kvm1, "staying");
+    awaitState(kvm2, "staying", "running");
+    assertThat(kvm1.ok("virsh list --name").strip())
+        .as("the guests of kvm1, without the one that had autostart-once at the last boot")
+        .isEqualTo("staying");
+    assertThat(processes(hosts, "staying")).isEqualTo(1);
+    assertThat(processes(hosts, "moving")).isZero();
+    staying.destroyAndCheckImage(kvm1);
+  }
+
   /**
    * logind waits five seconds for libvirtd, and then lets systemd stop it. libvirtd closes its
    * connections, and powers the guest off later, so no event tells of that.
    */
   @Test
-  @Order(1)
+  @Order(5)
   void aGuestThatOutlastsLogindsDelayRunsAgain() throws Exception {
+    hosts.configure("restart_guests", "all");
     replaceLibvirtGuests(
         kvm1, NO_RESTORE, "auto_shutdown_try_shutdown = \"all\"", "auto_shutdown_wait = 12");
     PatternGuest.runningOnKvm1(hosts, "deaf", PLAIN);
@@ -72,8 +147,9 @@ class LibvirtServiceRuns {
 
   /** libvirt suspends a guest before it saves it, just as a person would. */
   @Test
-  @Order(2)
+  @Order(6)
   void aGuestThatLibvirtSavesIsRestored() throws Exception {
+    hosts.configure("restart_guests", "all");
     replaceLibvirtGuests(kvm1, NO_RESTORE, "auto_shutdown_try_save = \"persistent\"");
     PatternGuest.runningOnKvm1(hosts, "saved", PLAIN);
     // Another program delays the shutdown, so the guest ends while systemd still says "running".
@@ -86,8 +162,9 @@ class LibvirtServiceRuns {
 
   /** A busy machine can only lengthen the time between the starts. */
   @Test
-  @Order(3)
+  @Order(7)
   void autostartKeepsLibvirtsDelay() throws Exception {
+    hosts.configure("restart_guests", "all");
     replaceLibvirtGuests(kvm1, "auto_start_delay = 30000");
     PatternGuest.onBothHosts(hosts, "first", PLAIN);
     PatternGuest.onBothHosts(hosts, "second", PLAIN);
@@ -109,8 +186,9 @@ class LibvirtServiceRuns {
    * file. This does not show how the two daemons differ otherwise.
    */
   @Test
-  @Order(4) // This test removes libvirtd's units from kvm1.
+  @Order(8) // This test removes libvirtd's units from kvm1.
   void aVirtqemudThatRootHasStoppedStaysStopped() throws Exception {
+    hosts.configure("restart_guests", "all");
     kvm1.ok(TestScripts.command(LibvirtServiceRuns.class, "become-virtqemud.sh"));
 
     LibvirtService.staysStoppedThroughACrash(hosts, "virtqemud");
@@ -119,7 +197,7 @@ class LibvirtServiceRuns {
   private void runsAgainAfterAReboot(String guest) throws Exception {
     kvm1.shutDown();
     try {
-      awaitState(hosts.kvm2(), guest, "waiting_for_host");
+      awaitState(kvm2, guest, "waiting_for_host");
     } finally {
       kvm1.reboot();
     }

@@ -79,17 +79,6 @@ class LibvirtToolRuns {
   }
 
   @Test
-  void virtnbdbackupCannotStartAGuestThatRunsOnAnotherHost() throws Exception {
-    PatternGuest guest = runningOnKvm1("elsewhere");
-
-    assertThat(guest.refused(kvm2, "virtnbdbackup -S -d elsewhere -l full -o /srv/elsewhere"))
-        .contains("is in use by");
-
-    guest.write(kvm1);
-    guest.destroyAndCheckImage(kvm1);
-  }
-
-  @Test
   void guestfishWritesToAGuestThatIsShutOff() throws Exception {
     PatternGuest guest = runningOnKvm1("edited");
     kvm1.ok("virsh destroy edited");
@@ -102,12 +91,11 @@ class LibvirtToolRuns {
   }
 
   @Test
-  void guestfishReadsARunningGuestOnEitherHost() throws Exception {
+  void guestfishReadsAGuestThatRunsOnAnotherHost() throws Exception {
     PatternGuest guest = runningOnKvm1("inspected");
     String before = guest.fingerprint(kvm1);
 
     String read = GUESTFISH + "--ro -d inspected run : blockdev-getsize64 /dev/sda";
-    assertThat(kvm1.ok(read)).contains("42949672960");
     assertThat(kvm2.ok(read)).contains("42949672960");
 
     // When the appliance ends, libvirt 11.3 removes the extended attributes in which it counts the

@@ -70,16 +70,6 @@ final class PatternGuest {
     return guest;
   }
 
-  /** Creates a shared image, and starts the guest on one host, where it writes. */
-  static PatternGuest runningOn(DebianHost host, String name) throws Exception {
-    PatternGuest guest = new PatternGuest(name, "/mnt/share/" + name + ".qcow2");
-    host.ok("qemu-img create -f qcow2 " + guest.image() + " 40G");
-    guest.define(host, "");
-    host.ok("virsh start " + name);
-    guest.write(host);
-    return guest;
-  }
-
   /** Waits until the lease names this guest, which is recorded a moment after the grant. */
   void awaitNameInLease(DebianHost reader) throws Exception {
     reader.until("leasehold who --no-wait %s | grep 'guest %s'".formatted(image, name));

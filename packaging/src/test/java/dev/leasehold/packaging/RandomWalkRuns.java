@@ -7,12 +7,14 @@ import dev.leasehold.packaging.walk.RandomWalk;
 import dev.leasehold.packaging.walk.Settings;
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.NeedsRoot;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** A short {@link RandomWalk}. docs/internals/testing.md says how to run a long one. */
 @NeedsRoot
+@Order(2) // This class takes long, so it begins early.
 @Execution(ExecutionMode.CONCURRENT)
 class RandomWalkRuns {
   @Test

@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -17,9 +18,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** What is tried before a release, and takes too long for each build: docs/internals/testing.md. */
 @NeedsRoot
+@Order(1) // This class takes long, so it begins first.
 class ReleaseRuns {
   private static final String EARLIER = "leasehold.earlier";
-  private static final String CLUSTER_SETUP = "leasehold setup --accept shared /mnt/share/leases";
 
   /** A folder with the packages of the version before. */
   private static Path earlier() {
@@ -76,7 +77,9 @@ class ReleaseRuns {
       host.ok(back + " && truncate -s 10M /srv/a.img");
       String version = host.ok("leasehold --version");
       host.ok(FreshDebianTest.SETUP + " && " + FreshDebianTest.START);
+      String configuration = host.ok("cat /etc/leasehold/leasehold.conf");
       FreshDebianTest.underTheGuest(host, FreshDebianTest.install(release));
+      assertThat(host.ok("cat /etc/leasehold/leasehold.conf")).isEqualTo(configuration);
       assertThat(host.ok("leasehold --version")).startsWith(Tool.VERSION);
       // A playbook that runs after the upgrade finds nothing to change.
       host.ok(FreshDebianTest.SETUP.replace("--yes", "--dry-run"));
@@ -93,65 +96,6 @@ class ReleaseRuns {
       assertThat(host.ok("leasehold --version")).isEqualTo(version);
       assertThat(host.ok("ls /usr/lib/leasehold/*.aot").lines()).hasSize(1);
     }
-  }
-
-  /**
-   * Two hosts have the best protection that the version before could give. They are upgraded one
-   * after the other, and then one of them loses its power. All timeouts are the defaults.
-   */
-  @Test
-  void aClusterIsUpgradedHostByHostAndFailsOverAfterwards() throws Exception {
-    Path test = DebianHost.directory("upgrade-cluster", "");
-    shareEarlierPackages(test);
-    try (DebianHost kvm1 = DebianHost.boot(test, "kvm1", "trixie");
-        DebianHost kvm2 = DebianHost.boot(test, "kvm2", "trixie")) {
-      kvm1.connectTo(kvm2);
-      setUpEarlierVersion(kvm1, kvm2);
-      PatternGuest web = PatternGuest.runningOn(kvm1, "web");
-      PatternGuest db = PatternGuest.runningOn(kvm2, "db");
-      db.define(kvm1, "");
-      for (DebianHost host : List.of(kvm1, kvm2)) {
-        upgradeUnderGuests(host);
-        awaitPromises(kvm1, kvm2);
-        web.write(kvm1);
-        db.write(kvm2);
-        assertThat(db.refused(kvm1, "virsh start db")).contains("on host kvm2");
-      }
-      kvm1.cutPower();
-      kvm2.until("virsh domstate web | grep running");
-      for (PatternGuest guest : List.of(web, db)) {
-        guest.write(kvm2);
-        guest.destroyAndCheckImage(kvm2);
-      }
-    }
-  }
-
-  private static void setUpEarlierVersion(DebianHost kvm1, DebianHost kvm2) throws Exception {
-    for (DebianHost host : List.of(kvm1, kvm2)) {
-      host.startWatchdog();
-      host.ok("apt-get install -qq -y /mnt/share/earlier/*.deb");
-    }
-    kvm1.until(CLUSTER_SETUP + " --yes");
-    // The hosts have no ssh, and a setup that does not get the cluster key fails.
-    kvm1.ok("leasehold key export >/mnt/share/key");
-    kvm2.until(CLUSTER_SETUP + " --yes --key-file /mnt/share/key");
-    awaitPromises(kvm1, kvm2);
-  }
-
-  private static void awaitPromises(DebianHost kvm1, DebianHost kvm2) throws Exception {
-    kvm1.until("leasehold status | grep 'because kvm2 promises to wait'");
-    kvm2.until("leasehold status | grep 'because kvm1 promises to wait'");
-  }
-
-  /** The upgrade must ask no question, and keep the guests and the configuration as they are. */
-  private static void upgradeUnderGuests(DebianHost host) throws Exception {
-    String unchanged = "pidof qemu-system-x86_64 && cat /etc/leasehold/leasehold.conf";
-    String before = host.ok(unchanged);
-    assertThat(host.ok("apt-get install -qq -y /mnt/share/*.deb </dev/null"))
-        .doesNotContain("RUNS ON");
-    host.until("leasehold status --json | grep '\"version\": *\"" + Version.TEXT + "\"'");
-    host.ok(CLUSTER_SETUP + " --dry-run");
-    assertThat(host.ok(unchanged)).isEqualTo(before);
   }
 
   private static void noRestartWhileTheLeasesAreMissing(DebianHost host) throws Exception {

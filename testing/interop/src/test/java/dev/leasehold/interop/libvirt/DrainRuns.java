@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.Test;
  * Run by name only.
  */
 @NeedsRoot
+@Order(1) // This class takes long, so it begins first.
 class DrainRuns {
   private static final Duration LONG = Duration.ofMinutes(2);
   private static final String CONF = "/etc/leasehold/leasehold.conf";

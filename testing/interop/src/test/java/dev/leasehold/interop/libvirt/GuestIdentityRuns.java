@@ -16,8 +16,6 @@ import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
  * A guest is its UUID: its record survives copies, new names and older definitions, and has an end.
@@ -25,7 +23,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * tests share one lab, and those with power cuts come last. Run by name only.
  */
 @NeedsRoot
-@Execution(ExecutionMode.SAME_THREAD)
+@Order(2) // This class takes long, so it begins early.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class GuestIdentityRuns {
   private static final String KEY = "/etc/leasehold/cluster.key";

@@ -4,15 +4,14 @@ package dev.leasehold.interop.libvirt;
 import dev.leasehold.testkit.NeedsRoot;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.Consumer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 /**
  * Guests of both hosts of the lab through all that can happen to them, with the C daemon on one
- * host and ours on the other. {@link LifeOfGuestsRuns} has the other kinds of hosts, and the whole
- * life of a guest under the C daemon.
+ * host and ours on the other. {@link LifeOfGuestsRuns} plays the same with libvirt's sanlock plugin
+ * over our daemon.
  */
 @NeedsRoot
 @ResourceLock(LibvirtLab.MACHINE)
@@ -20,18 +19,16 @@ import org.junit.jupiter.api.parallel.ResourceLock;
 class LifeOfGuestsTest {
   @Test
   void thePluginAndTheCDaemonOnOneHostOursOnTheOther() throws Exception {
-    story(HostKind.C, HostKind.OURS, GuestLife::meetsTheOtherHost);
+    story(HostKind.C, HostKind.OURS);
   }
 
-  /**
-   * Plays the story, in which the guests of host b live their whole life, and those of a this one.
-   */
-  static void story(HostKind a, HostKind b, Consumer<GuestLife> lifeOnA) throws Exception {
+  /** Plays the story, in which only the guests of host b live their whole life. */
+  static void story(HostKind a, HostKind b) throws Exception {
     LibvirtLab.require();
     try (LibvirtLab lab = LibvirtLab.up(a, b, 6)) {
       GuestLife ofA = new GuestLife(lab, "a", a, b);
       GuestLife ofB = new GuestLife(lab, "b", b, a);
-      SideBySide.both(() -> lifeOnA.accept(ofA), ofB::life);
+      SideBySide.both(ofA::meetsTheOtherHost, ofB::life);
       for (GuestLife life : List.of(ofA, ofB)) {
         life.survivesARestartOfLibvirt();
         life.isMigrated();

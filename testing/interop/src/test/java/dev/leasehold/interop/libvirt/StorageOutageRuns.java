@@ -18,6 +18,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.TestInstance;
  * machine a command that does not hear the daemon reads the storage, and hangs.
  */
 @NeedsRoot
+@Order(1) // This class takes long, so it begins first.
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class StorageOutageRuns {
   private static final String LEASES = "/var/lib/libvirt/sanlock";

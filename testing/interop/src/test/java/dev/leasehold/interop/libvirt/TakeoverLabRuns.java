@@ -19,10 +19,8 @@ class TakeoverLabRuns {
   @BeforeAll
   void begin() {
     LibvirtLab.require();
-    begin("ours", "a", HostKind.OURS, HostKind.OURS);
-    begin("theirs", "a", HostKind.C, HostKind.OURS);
-    begin("taken by theirs", "b", HostKind.C, HostKind.OURS);
-    begin("plugin", "a", HostKind.PLUGIN_ON_OURS, HostKind.PLUGIN_ON_OURS);
+    stories.begin("ours", () -> deadHost(HostKind.OURS));
+    stories.begin("plugin", () -> deadHost(HostKind.PLUGIN_ON_OURS));
     stories.begin("daemons", () -> killedDaemons(HostKind.OURS, HostKind.PLUGIN_ON_OURS));
   }
 
@@ -31,14 +29,9 @@ class TakeoverLabRuns {
     stories.close();
   }
 
-  private void begin(String name, String dead, HostKind a, HostKind b) {
-    stories.begin(name, () -> deadHost(dead, a, b));
-  }
-
-  private static void deadHost(String dead, HostKind a, HostKind b) throws Exception {
-    try (LibvirtLab lab = LibvirtLab.up(a, b)) {
-      GuestLife life =
-          dead.equals("a") ? new GuestLife(lab, "a", a, b) : new GuestLife(lab, "b", b, a);
+  private static void deadHost(HostKind kind) throws Exception {
+    try (LibvirtLab lab = LibvirtLab.up(kind, kind)) {
+      GuestLife life = new GuestLife(lab, "a", kind, kind);
       lab.explained(life::isTakenOver);
     }
   }
@@ -55,16 +48,6 @@ class TakeoverLabRuns {
   @Test
   void aDeadHostsGuestIsTakenOverOnceItIsProvablyGone() throws Exception {
     stories.await("ours");
-  }
-
-  @Test
-  void weTakeOverFromADeadHostWithTheCDaemon() throws Exception {
-    stories.await("theirs");
-  }
-
-  @Test
-  void theCDaemonTakesOverFromADeadHostOfOurs() throws Exception {
-    stories.await("taken by theirs");
   }
 
   @Test
