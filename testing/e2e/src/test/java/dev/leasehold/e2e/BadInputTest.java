@@ -90,14 +90,11 @@ class BadInputTest {
     }
   }
 
+  /** BadLeaseInteropTest has all kinds of damage, and starts no command for them. */
   static Stream<Arguments> damagedLeases() {
     return Stream.of(
-        Arguments.of("empty", 65),
         Arguments.of("cut off", 65),
-        Arguments.of("random", 65),
-        Arguments.of("other lockspace", 65),
         Arguments.of("other resource", 65),
-        Arguments.of("other version", 65),
         Arguments.of("bad checksum", 65),
         Arguments.of("too few hosts", 78));
   }
@@ -105,12 +102,8 @@ class BadInputTest {
   private static byte[] damagedLease(String what, String name) {
     byte[] good = lease(SPACE, name, 254);
     return switch (what) {
-      case "empty" -> new byte[0];
       case "cut off" -> Arrays.copyOf(good, 1536);
-      case "random" -> random(1 << 20);
-      case "other lockspace" -> lease("other", name, 254);
       case "other resource" -> lease(SPACE, "other", 254);
-      case "other version" -> with(good, 6, (byte) 9);
       case "bad checksum" -> with(good, 48, (byte) 1);
       case "too few hosts" -> lease(SPACE, name, 1);
       default -> throw new IllegalArgumentException(what);

@@ -213,6 +213,7 @@ class StatusOutputsTest {
               "; make sure that host kvm1 is off (without a watchdog its guests may still run),"
                   + " then start it on another host");
       assertThat(all.ask("why web1", "dead").expect(1).out())
+          .containsPattern("the host is dead; its disks are free since " + CLOCK)
           .endsWith(" may still run), then start it on a host where it is defined\n");
       assertThat(all.served("metrics")).contains("leasehold_host_missing{host=\"kvm1\",");
 

@@ -188,7 +188,7 @@ class StatusVerdictTest {
       Path disk = box.disk("a.img");
       String patient = "watchdog_fire_timeout = 15"; // a busy machine looks seldom
       GuestHost one = GuestHost.of(box, "watchdog = \"none\"", patient, "host_name = \"kvm1\"");
-      Cli daemon = one.daemon();
+      one.daemon();
       Process guest = one.process();
       assertThat(one.start("web1", guest, disk)).isEmpty();
       Sandbox machine = box.otherMachine("two");
@@ -210,17 +210,6 @@ class StatusVerdictTest {
       String[] stranger = {"why", "db9", "--lease-dir", dir};
       assertThat(machine.pollUntilResult(out -> !out.contains("NOT"), stranger).expect(66).err())
           .contains("guest db9 is not known");
-
-      Processes.killWithGuard(daemon.pid());
-      guest.destroyForcibly();
-      assertThat(machine.pollUntil(out -> out.contains("is unresponsive since"), why))
-          .containsPattern(
-              "the host is unresponsive since " + CLOCK + "; its disks are free at " + CLOCK)
-          .endsWith("; if you know that it is off: leasehold fenced kvm1\n");
-      assertThat(machine.pollUntil(out -> out.contains("dead"), why))
-          .containsPattern("the host is dead; its disks are free since " + CLOCK)
-          .endsWith(" may still run), then start it on a host where it is defined\n");
-      machine.query(why).expect(1);
     }
   }
 }

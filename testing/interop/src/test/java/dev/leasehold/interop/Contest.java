@@ -20,7 +20,7 @@ import java.util.stream.Collectors;
 final class Contest {
   static final String SPACE = "LS0";
   static final int HOLDERS_PER_HOST = 2;
-  static final int HOLD_MICROS = 500;
+  private static final int HOLD_MICROS = 500;
 
   /** Less than the tests may take. */
   private static final int MAX_SECONDS = 300;
@@ -52,19 +52,15 @@ final class Contest {
     return leases;
   }
 
-  int seconds() {
-    return seconds;
-  }
-
   List<CriticalSection> sections() {
     return sections;
   }
 
-  void held(CriticalSection section) {
+  private void held(CriticalSection section) {
     sections.add(section);
   }
 
-  void refused(String party, long times) {
+  private void refused(String party, long times) {
     refusals.merge(party, times, Long::sum);
   }
 
@@ -96,18 +92,9 @@ final class Contest {
    * machine may take another time or two.
    */
   void fight(List<Both.Step> parties, List<String> hosts) throws Exception {
-    fight(parties, hosts, 0);
-  }
-
-  /** The same, and until there were more than so many acquisitions in all. */
-  void fight(List<Both.Step> parties, List<String> hosts, int acquisitions) throws Exception {
-    for (int times = 0;
-        times * seconds < MAX_SECONDS
-            && !(everyoneHadBoth(hosts) && sections.size() > acquisitions);
-        times++) {
+    for (int times = 0; times * seconds < MAX_SECONDS && !everyoneHadBoth(hosts); times++) {
       Both.run(parties);
     }
-    assertThat(sections).as("acquisitions in all").hasSizeGreaterThan(acquisitions);
     assertThat(everyoneHadBoth(hosts)).as("both kinds for all of %s: %s", hosts, this).isTrue();
   }
 

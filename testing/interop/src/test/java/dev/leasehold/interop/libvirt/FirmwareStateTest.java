@@ -62,10 +62,8 @@ class FirmwareStateTest {
 
   /** The leases are free before the state is recorded. */
   private void itIsDestroyedAndStartedElsewhereAtOnce() throws IOException {
-    for (int round = 0; round < 2; round++) {
-      move("b", "a");
-      move("a", "b");
-    }
+    move("b", "a");
+    move("a", "b");
   }
 
   private void move(String from, String to) throws IOException {

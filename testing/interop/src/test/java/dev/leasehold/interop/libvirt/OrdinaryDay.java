@@ -103,11 +103,6 @@ final class OrdinaryDay implements AutoCloseable {
     return directory.resolve(host + ".conf");
   }
 
-  /** The daemon's {@code leasehold.conf} on a host: for whoever makes a mistake in it. */
-  Path configuration(String host) {
-    return configuration(directory, host);
-  }
-
   /** Of the daemon of a host. */
   Path runDirectory(String host) {
     return directory.resolve("lab/" + host + "/run/sanlock");
@@ -140,6 +135,17 @@ final class OrdinaryDay implements AutoCloseable {
     awaitWrites(host, guest);
   }
 
+  /** Destroys the guests of both hosts, and waits until their leases are released. */
+  void destroyGuests() {
+    for (String host : List.of("a", "b")) {
+      lab.sh(host, "for guest in $(virsh list --name); do virsh destroy $guest; done");
+      lab.await(
+          host,
+          "the release of all leases",
+          () -> !lab.on(host, "sanlock", "client", "status").output().contains("\nr "));
+    }
+  }
+
   void awaitWrites(String host, String guest) {
     LibvirtLab.eventually(guest + " writes on host " + host, LONG, () -> isWriting(host, guest));
   }
@@ -159,7 +165,7 @@ final class OrdinaryDay implements AutoCloseable {
   }
 
   /** Repeats a check, the last time when a host that stopped renewing now would be dead. */
-  static void untilHostsCountAsDead(Runnable check) {
+  private static void untilHostsCountAsDead(Runnable check) {
     long end = System.nanoTime() + DEAD.plusSeconds(5).toNanos();
     for (long left = end - System.nanoTime(); left > 0; left = end - System.nanoTime()) {
       check.run();

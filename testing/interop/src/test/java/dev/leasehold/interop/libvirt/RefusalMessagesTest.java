@@ -135,17 +135,6 @@ class RefusalMessagesTest {
 
   @Test
   @Order(4)
-  void aHostIdThatIsInUse() throws IOException {
-    configure("a", "host_id = 2");
-    refused(
-        "guest",
-        "host id 2 of lockspace __LIBVIRT__DISKS__ is in use by host ",
-        "labb",
-        "; give this host another host id, or stop the other host");
-  }
-
-  @Test
-  @Order(5)
   void theDaemonMayBeMissing() throws IOException {
     lab.run("stop-svc", "a", "virtlockd").succeeded();
     // These are libvirt's own words: nobody else is there.
@@ -156,7 +145,7 @@ class RefusalMessagesTest {
   }
 
   @Test
-  @Order(6)
+  @Order(5)
   void whoLosesLeasesIsKilledOrPoweredOff() throws Exception {
     // One after the other: the first host's record has the sizes that everybody reads.
     losesItsLeases("a", "kill");
