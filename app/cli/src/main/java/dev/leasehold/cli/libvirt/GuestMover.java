@@ -60,7 +60,7 @@ final class GuestMover {
   /** How long libvirt has to start a guest. */
   private static final Duration START = Duration.ofMinutes(10);
 
-  /** How long the other hosts have to begin the start of a guest that was handed over to them. */
+  /** How long the other hosts have to take the leases of a guest that was handed over to them. */
   private static final Duration HAND_OVER = Duration.ofMinutes(3);
 
   /**
@@ -281,8 +281,8 @@ final class GuestMover {
         return failure;
       }
       failure = awaitStart(record, HAND_OVER);
-      if (failure.isPresent() && hasStartBegun(record)) {
-        // A slow or hanging start may hold the leases, so this host cannot take the guest back yet.
+      if (failure.isPresent() && isTakenOver(record)) {
+        // A slow or hanging start holds the leases, so this host cannot take the guest back yet.
         failure = awaitStart(record, START);
       }
     } finally {
@@ -326,11 +326,9 @@ final class GuestMover {
     }
   }
 
-  private boolean hasStartBegun(GuestRecord left) {
+  private boolean isTakenOver(GuestRecord left) {
     try {
-      return record()
-          .filter(it -> it.tried() || !it.run().machine().equals(left.run().machine()))
-          .isPresent();
+      return nextRun(left).isPresent();
     } catch (IOException e) {
       return false; // The caller takes the guest back, and the leases prevent a second start.
     }
@@ -348,8 +346,7 @@ final class GuestMover {
    * guest runs, or else the new record must last for {@link #SETTLED}.
    */
   private boolean hasLeft(GuestRecord left) throws IOException {
-    Optional<GuestRecord> next =
-        record().filter(it -> !it.run().machine().equals(left.run().machine()));
+    Optional<GuestRecord> next = nextRun(left);
     if (next.isEmpty()) {
       return false;
     }
@@ -360,6 +357,11 @@ final class GuestMover {
       return !await(
           "the start of " + name, SETTLED, () -> record().filter(next.get()::isSameRun).isEmpty());
     }
+  }
+
+  /** Returns the guest's record if it names a run on another host. */
+  private Optional<GuestRecord> nextRun(GuestRecord left) throws IOException {
+    return record().filter(it -> !it.run().machine().equals(left.run().machine()));
   }
 
   private Optional<GuestRecord> record() throws IOException {
