@@ -3,7 +3,7 @@
 # Plays faults on three whole Debian 13 machines, two hosts and a kernel NFS server, and judges by what the guests write.
 #   stock.sh [OPTION...]                  plays the release gate, and prints a table
 #   stock.sh [OPTION...] CHAIN...         plays these scenes instead
-#   stock.sh [OPTION...] --continue       plays the scenes that the last run has not finished, with the same packages
+#   stock.sh [OPTION...] --continue RUN   plays the scenes that the run in this directory has not finished, with its packages
 #     --jobs N    N sites at a time (3); two processors bear no more
 #     --keep      leaves the machines on after a chain, until you press Ctrl-C
 #   stock.sh --in DIRECTORY COMMAND...    types into a running site: "on kvm1 leasehold status", "cable kvm2 san off"
@@ -65,14 +65,15 @@ begin_run() { # CHAIN...
   run=$(mktemp -d "$LAB/$(date +%m%d-%H%M).XXX")
   chmod 755 "$run"
   printf '%s\n' "$@" >"$run/chains"
-  ln -sfn "$run" "$LAB/last"
+  echo "$MACHINES" >"$run/machines"
+  echo 0 >"$run/seconds"
 }
 
 main() {
   local jobs=3 continued='' chain
   while [[ ${1-} = -* ]]; do
     case $1 in
-      --continue) continued=yes ;;
+      --continue) [ -n "${2-}" ] || usage; continued=$2; shift ;;
       --keep) keep=yes ;;
       --jobs) [[ ${2-} =~ ^[1-9][0-9]*$ ]] || usage; jobs=$2; shift ;;
       --in) exec nsenter --target "$(pgrep -P "$(cat "$2/pid")")" --net --mount --pid --wd "$here/stock.sh" --call "${@:3}" ;;
@@ -86,8 +87,9 @@ main() {
   for chain; do check_chain "$chain"; done
   check_needs
   mkdir -p "$LAB"
-  [ -n "$continued" ] || begin_run "$@"
-  run=$(realpath -eq "$LAB/last") || refuse 66 "$LAB has no run to continue: start one without --continue"
+  if [ -n "$continued" ]; then run=$(realpath -m "$continued"); else begin_run "$@"; fi
+  [ -e "$run/chains" ] || refuse 66 "$run is not the directory of a run: name the one that the run has printed in its first line"
+  LAB=${run%/*}
   exec 7>"$run/lock"
   flock --wait 5 7 || refuse 75 "the run $run is still playing"
   play_run "$jobs"

@@ -180,9 +180,10 @@ on() { # MACHINE COMMAND...: runs the command there, as root
 }
 
 on_both() { # COMMAND: runs it on both hosts at once
+  local status=0
   on kvm1 "$1" &
-  on kvm2 "$1"
-  wait $!
+  on kvm2 "$1" || status=$?
+  wait $! && return $status
 }
 
 await_ssh() { poll=2 within 600 "a login on $1" on "$1" true 2>/dev/null; } # MACHINE

@@ -59,7 +59,7 @@ await_protection() {
 # Waits until each host has published what it offers to the guests of the other.
 await_offers() { await_output kvm1 'leasehold check' '3 of 3 HA guests would fail over'; }
 
-declare -A boots_before # the boots of each host and guest before the present scene
+declare -A boots_before=([kvm1]=0 [kvm2]=0 [web1]=0 [vault]=0 [db2]=0) # the boots of each host and guest before the present scene
 
 begin_counting() {
   local name
@@ -80,6 +80,11 @@ defined() { on "$1" virsh list --all --persistent --name "${@:2}" | sort | xargs
 undisturbed() { # HOST-OR-GUEST...: fails if one of them has booted during the scene
   local name
   for name; do ! has_booted "$name" || fail "$name has booted anew"; done
+}
+
+none_has_booted_twice() {
+  local name
+  for name in kvm1 kvm2 "${guests[@]}"; do [ "$(boots $name)" -le 1 ] || fail "$name has booted $(boots $name) times"; done
 }
 
 # A guest's counters only rise, unless its disk is restored. If they fall, a write of an earlier QEMU has landed on top of a later one.
@@ -108,8 +113,6 @@ judge() {
     ! exceeds "$guest" errors 0 || fail "$guest has had $(count "$guest" errors) I/O errors"
     [ "$(grep -c -- "-name guest=$guest," <<<"$processes")" = 1 ] || fail "$guest does not have exactly one QEMU"
   done
-  for host in kvm1 kvm2; do
-    [ "$(boots $host)" -le 1 ] || fail "$host has booted $(boots $host) times"
-    ! has_booted $host || note "$host has booted"
-  done
+  none_has_booted_twice
+  for host in kvm1 kvm2; do ! has_booted $host || note "$host has booted"; done
 }

@@ -2,6 +2,8 @@
 # shellcheck shell=bash
 # Plays the chains of a run. The directory $run has all that is needed to continue it:
 #   chains           the chains, one on each line
+#   machines         the kind of its machines
+#   seconds          the duration of each part that has ended or was interrupted
 #   packages         the packages under test
 #   C.S.row          the result of scene S of chain C. A scene that has a result is not played again, not even after a failure.
 #   C.S-SCENE/       the log, consoles and journals of the site that was booted for that scene, and served the following ones
@@ -87,6 +89,7 @@ play_site() { # STAGE-OF-SNAPSHOT WANTED-STAGE CHAIN-NUMBER SCENE-NUMBER SCENE..
   boot_site "$1"
   [ "$1" = "$2" ] || stage_plain
   [ "$1" = "$2" ] || [ "$2" = plain ] || stage_protected
+  none_has_booted_twice
   for scene in "${@:5}"; do
     [ $scene_number = "$4" ] || restore_site
     say "the scene $scene begins"
@@ -159,10 +162,12 @@ print_table() { # CHAIN...
 play_run() { # SITES-AT-A-TIME
   local chains chain earlier n=0 verdict='All scenes hold.' status=0
   mapfile -t chains <"$run/chains"
+  read -r MACHINES <"$run/machines"
   snapshots=$LAB/snapshots/$MACHINES-$(digest "$here"/stock/{machines.sh,site.sh,guest.s,watch-disks} "$here"/uml/* <(fstab_line))
   mkdir -p "$snapshots"
   rm -f "$run/snapshot-failed"
-  trap 'echo "The run was interrupted. To continue it: $0 --continue"; exit 130' INT TERM
+  trap 'echo "The run was interrupted. To continue it: $0 --continue $run"; exit 130' INT TERM
+  trap 'echo $SECONDS >>"$run/seconds"; for job in $(jobs -pr); do kill -KILL -- "-$job"; done' EXIT
   say "the logs and journals are in $run"
   spawn provide_machines
   provide_packages
@@ -180,6 +185,7 @@ play_run() { # SITES-AT-A-TIME
   echo
   print_table "${chains[@]}" | tee "$run/table"
   ! grep -qvE '^[^ ]+ +holds ' "$run/table" || verdict='NOT ALL SCENES HOLD.' status=1
-  printf '\n%s That took %d minutes. The logs and journals are in %s.\n' "$verdict" $(((SECONDS + 59) / 60)) "$run"
+  printf '\n%s That took %d minutes. The logs and journals are in %s.\n' "$verdict" \
+    $((($(paste -sd + "$run/seconds") + SECONDS + 59) / 60)) "$run"
   return $status
 }

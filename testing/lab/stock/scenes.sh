@@ -26,19 +26,21 @@ declare -A own_site=([upgrade]=plain [hardware-watchdog]=protected [lvmlockd]=in
 restore_site() {
   local host guest
   for host in kvm1 kvm2; do ! is_off $host || { power_on $host; await_protection; }; done
+  begin_counting
   for guest in "${guests[@]}"; do
     ! runs "${home[$guest]}" $guest || continue
     if [ "${home[$guest]}" = kvm1 ]; then host=kvm2; else host=kvm1; fi
     await_offers
     on $host leasehold migrate $guest "${home[$guest]}"
   done
+  undisturbed kvm1 kvm2 "${guests[@]}"
 }
 
 refuses_second_start() {
   on kvm2 virsh dumpxml --inactive db2 | on kvm1 virsh define /dev/stdin
+  ! on kvm1 'rm -f /var/log/libvirt/qemu/db2.log; virsh start db2' || fail 'db2 was started a second time'
   # libvirt's own error sometimes lacks the cause, which it reads from the guest's log a moment too early.
-  prints kvm1 'rm -f /var/log/libvirt/qemu/db2.log; virsh start db2 || tail /var/log/libvirt/qemu/db2.log' 'in use by guest db2.* kvm2' ||
-    fail 'a second start of db2 was not refused by its lease'
+  await_output kvm1 'tail -n 3 /var/log/libvirt/qemu/db2.log' 'in use by guest db2.* kvm2' 30
   on kvm1 virsh undefine db2
 }
 
@@ -59,6 +61,7 @@ scene_confined() { # A process under the AppArmor profile of web1 tries what an 
   note "$(grep -c ^denied attempts) attempts were denied; allowed: $allowed"
   [ "$allowed" = 'own header,link as own image,link in own directory,link as variables' ] || fail 'the profile is not as the documents say'
   ! on kvm1 leasehold status | grep 'not confined' || fail 'status does not see the confinement'
+  undisturbed "${guests[@]}"
 }
 
 scene_patch_day() { # One host after the other is drained and rebooted, and gets its guests back.
@@ -104,8 +107,10 @@ scene_storage_cable() { # kvm2 loses its storage cable, and gets it back after t
 }
 
 scene_short_cable() { # The same, but the cable is back when db2 has just been killed.
+  local events
+  is_plain || events=$(on kvm2 "wc -l </var/lib/leasehold/daemon/events")
   cable kvm2 san off
-  if is_plain; then sleep 100; else poll=3 within 300 'the loss of the leases' on kvm2 'grep -q holder_killed /var/lib/leasehold/daemon/events'; fi
+  if is_plain; then sleep 100; else poll=3 within 300 'the loss of the leases' on kvm2 "tail -n +$((events + 1)) /var/lib/leasehold/daemon/events | grep -q holder_killed"; fi
   cable kvm2 san on
   await_recovery
   await_protection
@@ -253,7 +258,7 @@ scene_nas_last() { # All machines lose their power, and the NAS boots ten minute
   poll=5 within 580 'a write of router' router_writes kvm2
   note "router wrote after $((SECONDS - from)) s"
   sleep $((from + 600 - SECONDS))
-  on_both 'timeout 30 virsh list; leasehold status || true'
+  on_both 'timeout 30 virsh list && { leasehold status || true; }'
   power_on nas
   within 600 'the NFS server' on nas systemctl --quiet is-active nfs-server
   from=$SECONDS
@@ -333,12 +338,13 @@ scene_new_nas() { # A new NAS is restored from a backup, and "setup" recovers th
 nothing_is_delegated() {
   local delegated
   on_both 'ls -R /mnt/share/leases >/dev/null'
-  delegated=$(on nas 'for inode in $(awk -F "[ :]+" "/DELEG/ { print \$8 }" /proc/locks); do find /srv/share/leases -inum $inode; done' | xargs)
-  [ -z "$delegated" ] || fail "the hosts have delegations of $delegated"
+  delegated=$(on nas 'for inode in $(awk -F "[ :]+" "/DELEG/ { print \$8 }" /proc/locks); do find /srv/share/leases -inum $inode; done')
+  [ -z "$delegated" ] || fail "the hosts have delegations of $(xargs <<<"$delegated")"
 }
 
 scene_new_lease() { # kvm2 is cut off from the NAS for a moment, and kvm1 creates a lease file meanwhile, as in a guest's first failover.
   local disk=/var/tmp/disk$RANDOM from
+  on kvm2 test -e /sys/module/nfsv4/parameters/directory_delegations || note 'this kernel never delegates a directory'
   sleep 65 # The NAS grants no delegation of a directory soon after it has recalled one.
   nothing_is_delegated
   cable kvm2 san off
@@ -437,6 +443,7 @@ scene_upgrade() { # Both hosts are set up with the previous version, and are upg
   undisturbed kvm1 kvm2 "${guests[@]}"
   cut_power kvm2
   await_restart db2
+  undisturbed kvm1 web1 vault
 }
 
 scene_image_owner() { # An image is given to root, as by a libvirt that cleans up late. Then the NAS locks that of a stopped guest.
@@ -455,6 +462,7 @@ scene_image_owner() { # An image is given to root, as by a libvirt that cleans u
   on nas systemctl stop locker
   await_output kvm2 'leasehold why db2' 'can start' 60
   on kvm2 virsh start db2
+  undisturbed kvm1 kvm2 web1 vault
 }
 
 scene_removed_files() { # A job on the NAS deletes the lease of db2, and then renames its image.
@@ -487,7 +495,7 @@ scene_uefi() { # A guest with UEFI and a TPM fails over under AppArmor, and find
   prints kvm1 'ps -eo label,args' '\(enforce\) [^ ]* -name guest=uefi' >/dev/null || fail 'AppArmor does not confine the guest'
 }
 
-scene_fast_failover() { # With fast_failover, kvm1 loses both cables, and its hardware watchdog must reset it before the failover.
+scene_fast_failover() { # With fast_failover, kvm1 loses both cables, and its watchdog must reset it before the failover.
   local from
   on nas 'nfsconf --set nfsd lease-time 20 && nfsconf --set nfsd grace-time 20 && systemctl restart nfs-server' # as the manual says
   all_write
