@@ -60,7 +60,7 @@ final class GuestMover {
   /** How long libvirt has to start a guest. */
   private static final Duration START = Duration.ofMinutes(10);
 
-  /** How long the other hosts have to take the leases of a guest that was handed over to them. */
+  /** How long the other hosts have to start a guest that was handed over to them. */
   private static final Duration HAND_OVER = Duration.ofMinutes(3);
 
   /**
@@ -281,15 +281,15 @@ final class GuestMover {
         return failure;
       }
       failure = awaitStart(record, HAND_OVER);
-      if (failure.isPresent() && isTakenOver(record)) {
-        // A slow or hanging start holds the leases, so this host cannot take the guest back yet.
-        failure = awaitStart(record, START);
-      }
     } finally {
       endHandOver();
     }
     if (failure.isPresent()) {
       String outcome = takeBack(xml);
+      // A slow or hanging start on another host keeps the leases for longer than the hand-over.
+      if (process().isEmpty() && isBeingStarted() && awaitStart(record, START).isPresent()) {
+        outcome = takeBack(xml);
+      }
       // The record still asks for a start, so another host may have been faster than this one.
       if (process().isPresent() || awaitStart(record, Duration.ZERO).isPresent()) {
         return Optional.of(failure.get() + "; " + outcome);
@@ -326,11 +326,11 @@ final class GuestMover {
     }
   }
 
-  private boolean isTakenOver(GuestRecord left) {
+  private boolean isBeingStarted() {
     try {
-      return nextRun(left).isPresent();
+      return record().flatMap(GuestRecord::starter).isPresent();
     } catch (IOException e) {
-      return false; // The caller takes the guest back, and the leases prevent a second start.
+      return false; // The caller reports that the move has failed, and why.
     }
   }
 
@@ -346,7 +346,8 @@ final class GuestMover {
    * guest runs, or else the new record must last for {@link #SETTLED}.
    */
   private boolean hasLeft(GuestRecord left) throws IOException {
-    Optional<GuestRecord> next = nextRun(left);
+    Optional<GuestRecord> next =
+        record().filter(it -> !it.run().machine().equals(left.run().machine()));
     if (next.isEmpty()) {
       return false;
     }
@@ -357,11 +358,6 @@ final class GuestMover {
       return !await(
           "the start of " + name, SETTLED, () -> record().filter(next.get()::isSameRun).isEmpty());
     }
-  }
-
-  /** Returns the guest's record if it names a run on another host. */
-  private Optional<GuestRecord> nextRun(GuestRecord left) throws IOException {
-    return record().filter(it -> !it.run().machine().equals(left.run().machine()));
   }
 
   private Optional<GuestRecord> record() throws IOException {
