@@ -31,12 +31,6 @@ class HangingStartRuns {
       """
           .formatted(HANG);
 
-  /** The guest has neither a process nor its leases yet. */
-  @Test
-  void aStartThatHangsInAHookIsPassedOn() throws IOException {
-    play(IN_A_HOOK);
-  }
-
   /** An administrator forgets a guest in order to repair its images. */
   @Test
   void aGuestThatIsForgottenDuringItsRestartStaysDown() throws IOException {
@@ -56,6 +50,7 @@ class HangingStartRuns {
     }
   }
 
+  /** The start that is passed on has neither a process nor its leases yet. */
   @Test
   void aRestartThatOutlastsItsDaemonDoesNotStartAGuestThatWasDestroyedSince() throws IOException {
     try (HaCluster cluster = HaCluster.up("a", "b")) {
@@ -83,10 +78,8 @@ class HangingStartRuns {
   /** The guest's process has its leases, and does not become QEMU. */
   @Test
   void aStartThatHangsWithItsLeasesIsPassedOn() throws IOException {
-    play("sed -i '1a case $* in *guest=*) %s ;; esac' /var/lib/libvirt/qemu-lab".formatted(HANG));
-  }
-
-  private static void play(String trap) throws IOException {
+    String trap =
+        "sed -i '1a case $* in *guest=*) %s ;; esac' /var/lib/libvirt/qemu-lab".formatted(HANG);
     try (HaCluster cluster = HaCluster.up("a", "b")) {
       LibvirtLab lab = cluster.lab();
       crashIntoHangingStart(cluster, trap);
