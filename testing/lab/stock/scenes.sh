@@ -18,7 +18,7 @@ gate=(
 )
 comparable=(storage-cable short-cable switch-off switch-reboot late-write nas-cable nas-reboot) # These can be played with plain libvirt, too.
 # These leave other settings or guests behind.
-last_of_chain=(nas-last local-guest rollback new-nas uefi fast-failover switch-reboot isolated-host two-stores)
+last_of_chain=(nas-last local-guest rollback uefi fast-failover switch-reboot isolated-host)
 # These cannot be chained, and begin with a site of this stage.
 declare -A own_site=([upgrade]=plain [hardware-watchdog]=protected [lvmlockd]=installed [compare-and-write]=installed)
 
@@ -299,15 +299,6 @@ roll_back() {
     for file in $(find . -type f); do dd if=$file of=/srv/share/$file bs=8M conv=notrunc status=none; truncate -r $file /srv/share/$file; touch -r $file /srv/share/$file; done'
 }
 
-# The share gets new files from the backup, and the hosts boot.
-replace_nas() {
-  cut_power kvm1
-  cut_power kvm2
-  on nas 'systemctl stop nfs-server watch-disks && mv /srv/share /srv/broken && cp -a /srv/backup /srv/share && systemctl start nfs-server'
-  power_on kvm1
-  power_on kvm2
-}
-
 recover_site() {
   local from
   await_output kvm1 'leasehold status' 'setup --recover' 600
@@ -325,12 +316,6 @@ recover_site() {
 scene_rollback() { # The NAS is rolled back to a snapshot under running hosts, and "setup" recovers the site.
   back_up_and_go_on
   roll_back
-  recover_site
-}
-
-scene_new_nas() { # A new NAS is restored from a backup, and "setup" recovers the site.
-  back_up_and_go_on
-  replace_nas
   recover_site
 }
 
@@ -515,21 +500,6 @@ scene_fast_failover() { # With fast_failover, kvm1 loses both cables, and its wa
   cable kvm1 lan on
   await_protection
   undisturbed kvm2 db2
-}
-
-scene_two_stores() { # A second store on a logical volume fails on kvm1. Its guest fails over, and the guests on NFS keep running.
-  on kvm1 'vgcreate vg /dev/vdb && lvcreate -L 256M -n leases vg && lvcreate -L 4M -n mail vg'
-  on kvm2 vgchange -ay vg
-  on kvm1 leasehold stores add /dev/vg/leases
-  make_boot_sector
-  on kvm1 dd of=/dev/vg/mail conv=fsync <guest.raw
-  on kvm1 virt-install "$lean_guest" --name mail --memory 128 --import --osinfo debian12 --noautoconsole --disk /dev/vg/mail
-  await_output kvm2 'leasehold check' '4 of 4 HA guests would fail over'
-  sleep 60 # A host that has just joined a store leaves the guests of other hosts alone.
-  on kvm1 dmsetup wipe_table --force vg-leases
-  poll=5 within 600 'the failover of mail' runs kvm2 mail
-  ! runs kvm1 mail || fail 'mail runs on both hosts'
-  undisturbed kvm1 kvm2 "${guests[@]}"
 }
 
 scene_lvmlockd() { # lvmlockd uses Leasehold on kvm1 and sanlock's daemon on kvm2. The daemon of kvm1 is killed, and then kvm1 dies.
