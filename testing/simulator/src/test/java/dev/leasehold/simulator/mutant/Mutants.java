@@ -62,6 +62,7 @@ final class Mutants {
                 "guard.DeviceFeeder",
                 "if (open.isPresent()) { open.get().abandon();",
                 "if (false) { open.get().abandon();")
+            .from(33)
             .causing("late"),
         Mutant.of("guard: a new guard opens a device whose reset is due")
             .patch(
@@ -69,6 +70,7 @@ final class Mutants {
                 "guard.DeviceFeeder",
                 "&& orders.devices().stream().allMatch(this::isStopped)",
                 "")
+            .from(33)
             .causing("late"),
         Mutant.of("guard: a new daemon forgets an expired deadline")
             .patch(
@@ -76,6 +78,7 @@ final class Mutants {
                 "watchdog.RecoveryPlan",
                 "space.isUsed() || deadline > now",
                 "deadline > now")
+            .from(33)
             .causing("late"),
         Mutant.of("guard: a new daemon takes the configured timeout")
             .patch(
@@ -83,10 +86,12 @@ final class Mutants {
                 "watchdog.RecoveryPlan",
                 "resumes ? formerTimeout",
                 "false ? formerTimeout")
+            .from(58)
             .causing("late"),
         Mutant.of("guard: a guard that hangs is never replaced")
             .patch(
                 "daemon", "watchdog.HostWatchdog", ".replace(!orders", ".replace(false && !orders")
+            .from(28)
             .causing("needless"),
         Mutant.of("guard: a cleared deadline stays")
             .patch("daemon", "watchdog.HostWatchdog", "deadline.set(0, 0);", "")
@@ -143,6 +148,7 @@ final class Mutants {
             .causing("old-firmware"),
         Mutant.of("guests: a start does not wait for the last host's firmware state")
             .patch("guests", "control.FirmwareRules", "!last.isFinal() && mayBeRecorded", "false")
+            .from(18)
             .causing("old-firmware"),
         Mutant.of("guests: the firmware state is not saved after the end of a run")
             .patch(
@@ -157,6 +163,7 @@ final class Mutants {
                 "control.GuestController",
                 "case INTENDED -> GuestNote.Cause.ON_PURPOSE;",
                 "case INTENDED -> GuestNote.Cause.CRASHED;")
+            .from(8)
             .causing("was-stopped"),
         Mutant.of("guests: a guest waits for ever for the reboot of its host")
             .patch(
@@ -178,7 +185,7 @@ final class Mutants {
             .causing("stays-down"),
         Mutant.of("guests: an unfinished ballot is not counted")
             .patch("guests", "control.LeaseEvidence", "if (record.tried()) {", "if (false) {")
-            .from(1189)
+            .from(1285)
             .within(1000)
             .causing("stays-down"));
   }
@@ -603,7 +610,7 @@ final class Mutants {
             .inScene(Scenes.SITE)
             .causing(""),
         Mutant.of("nobody reopens a store whose removal was interrupted")
-            .from(7)
+            .from(25)
             .patch("cluster", "StoreChange", "if (isAbandoned) {", "if (false) {")
             .inScene(Scenes.SITE)
             .causing("liveness"),
@@ -623,6 +630,7 @@ final class Mutants {
                 "return Math.max(ofMember, clusterFireTimeout.get().orElse(0));",
                 "return 0;")
             .inScene(Scenes.SITE)
+            .from(25)
             .causing("two-holders"),
         Mutant.of("split: leases are granted on split storage")
             .patch("engine", "lockspace.SplitWatch", "if (renewals.isSplit()) {", "if (false) {")
