@@ -4,7 +4,7 @@
 #   stock.sh [OPTION...]                  plays the release gate, and prints a table
 #   stock.sh [OPTION...] CHAIN...         plays these scenes instead
 #   stock.sh [OPTION...] --continue RUN   plays the scenes that the run in this directory has not finished, with its packages
-#     --jobs N    N sites at a time (3); two processors bear no more
+#     --jobs N    N sites at a time (3); three keep two processors busy
 #     --keep      leaves the machines on after a chain, until you press Ctrl-C
 #   stock.sh --in DIRECTORY COMMAND...    types into a running site: "on kvm1 leasehold status", "cable kvm2 san off"
 # A CHAIN is SCENE[+SCENE...][@SITE]. Its scenes share one site, which by default has NFS 4.2. The other sites are
