@@ -89,6 +89,7 @@ class SeveralStoresTest {
   @AfterEach
   void end() throws IOException {
     hosts.forEach(TestHost::close);
+    hosts.forEach(TestHost::awaitEnd);
     delete(near);
     delete(far);
     hosts.forEach(host -> assertThat(host.failures).isEmpty());

@@ -66,6 +66,9 @@ final class TestHost implements AutoCloseable {
   /** The number of tasks that {@link #leases} has started and that still run. */
   private final AtomicInteger leaseTasks = new AtomicInteger();
 
+  /** The same for {@link #cluster}. */
+  private final AtomicInteger clusterTasks = new AtomicInteger();
+
   /** What may be told of the configuration. */
   record Setting(int hostId, boolean autoDiskLeases, boolean requireLease) {
     static final Setting PLAIN = new Setting(1, true, false);
@@ -99,8 +102,9 @@ final class TestHost implements AutoCloseable {
     this.notes = Files.createDirectories(directory.resolve("guests"));
     this.world = new DiskLeases.World(tasks, processes, clock, notes);
     this.system = new LinuxHost(ports.storage(), clock, directory.resolve("state"));
-    this.cluster = cluster(config);
-    Tasks counted = new VirtualTasks(clock, tasks.failures(), this::counted);
+    this.cluster =
+        cluster(config, new VirtualTasks(clock, tasks.failures(), it -> counted(it, clusterTasks)));
+    Tasks counted = new VirtualTasks(clock, tasks.failures(), it -> counted(it, leaseTasks));
     this.leases = leases(cluster, new DiskLeases.World(counted, processes, clock, notes), config);
     this.socket = directory.resolve("virtlockd-sock");
     this.server =
@@ -119,13 +123,13 @@ final class TestHost implements AutoCloseable {
     leases.start();
   }
 
-  private Runnable counted(Runnable task) {
-    leaseTasks.incrementAndGet();
+  private static Runnable counted(Runnable task, AtomicInteger running) {
+    running.incrementAndGet();
     return () -> {
       try {
         task.run();
       } finally {
-        leaseTasks.decrementAndGet();
+        running.decrementAndGet();
       }
     };
   }
@@ -142,12 +146,27 @@ final class TestHost implements AutoCloseable {
         () -> leaseTasks.get() == 0);
   }
 
+  /**
+   * Waits until a closed host writes no more files. A task of the cluster finishes the round that
+   * it has begun, whereas the exit of a daemon would end it.
+   */
+  void awaitEnd() {
+    Waiting.until(
+        "the end of the tasks of the cluster and of the leases",
+        Duration.ofMinutes(1),
+        () -> clusterTasks.get() == 0 && leaseTasks.get() == 0);
+  }
+
   /** For a daemon that goes on with another configuration. */
   Cluster cluster(LeaseholdConfig config) {
+    return cluster(config, world.tasks());
+  }
+
+  private Cluster cluster(LeaseholdConfig config, Tasks tasks) {
     return new Cluster(
         manager,
         system,
-        world.tasks(),
+        tasks,
         config,
         () -> new HostFacts("test", false, 0),
         PromiseNetwork.NONE,
