@@ -191,7 +191,8 @@ final class DrainSite implements Drain.Site {
   }
 
   private GuestMover moverOf(HostedGuest guest) {
-    return new GuestMover(guest, machine.id(), config, store, terminal);
+    return new GuestMover(
+        guest, machine.id(), config, store, terminal, GuestMover.Ports.ofThisHost());
   }
 
   private Optional<String> noted(HostedGuest guest, String host, Optional<String> failure) {

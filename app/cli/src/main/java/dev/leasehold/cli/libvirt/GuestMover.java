@@ -28,6 +28,8 @@ import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.guests.record.GuestStore.Offer;
 import dev.leasehold.guests.record.Policy.Activation;
 import dev.leasehold.guests.record.Policy.HandOver;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.lease.Pause;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
@@ -39,6 +41,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 
 /**
  * Moves one running guest to another host. The guest is defined there if it is defined here, and
@@ -81,13 +84,21 @@ final class GuestMover {
   /** How long the daemon has to release the leases of a guest. */
   private static final Duration RELEASE = Duration.ofSeconds(30);
 
+  /** The time of a move, and the libvirt at each URI. */
+  record Ports(Clock clock, Pause pause, Function<String, Libvirt> libvirtAt) {
+    static Ports ofThisHost() {
+      return new Ports(HostPorts.clock(), HostPorts.pause(), Virsh::at);
+    }
+  }
+
+  private final Ports ports;
   private final LeaseholdConfig config;
   private final Optional<GuestStore> store;
   private final Terminal terminal;
   private final String machine;
   private final String name;
   private final UUID uuid;
-  private final Virsh here;
+  private final Libvirt here;
   private final boolean isPersistent;
 
   /**
@@ -108,14 +119,16 @@ final class GuestMover {
       String machine,
       LeaseholdConfig config,
       Optional<GuestStore> store,
-      Terminal terminal) {
+      Terminal terminal,
+      Ports ports) {
+    this.ports = ports;
     this.machine = machine;
     this.config = config;
     this.store = store;
     this.terminal = terminal;
     this.name = guest.name();
     this.uuid = guest.uuid();
-    this.here = Virsh.at(config.libvirtUri());
+    this.here = ports.libvirtAt().apply(config.libvirtUri());
     this.defined = DefinitionFiles.read(uuid, name);
     this.isPersistent = defined.isPresent();
   }
@@ -123,7 +136,7 @@ final class GuestMover {
   /** Migrates the guest while it runs. */
   Optional<String> migrate(String host, BooleanSupplier isCancelled) throws IOException {
     String uri = config.maintenance().uriOf(host);
-    Libvirt there = Virsh.at(uri);
+    Libvirt there = ports.libvirtAt().apply(uri);
     try {
       there.ping(); // A migration would wait without end for a libvirt that hangs.
       keepsStandby = needsStandby(there);
@@ -191,13 +204,13 @@ final class GuestMover {
 
   private void watch(Libvirt.Migration migration, String host, BooleanSupplier isCancelled)
       throws LibvirtException {
-    long latestBegin = HostPorts.clock().bootNanos() + BEGIN.toNanos();
+    long latestBegin = ports.clock().bootNanos() + BEGIN.toNanos();
     boolean hasBegun = false;
     do {
       terminal.progress("migrating %s to %s: %d %%".formatted(name, host, migration.percent()));
       boolean migrates = process().filter(it -> it.status().migrates()).isPresent();
       hasBegun |= migrates || process().isEmpty();
-      if (!hasBegun && HostPorts.clock().bootNanos() > latestBegin) {
+      if (!hasBegun && ports.clock().bootNanos() > latestBegin) {
         migration.cutOff();
         throw LibvirtException.unanswered(
             "libvirt has not begun the migration within %d s".formatted(BEGIN.toSeconds()));
@@ -231,8 +244,7 @@ final class GuestMover {
   /** Says why another host might not start the guest from its definition. Changes nothing. */
   Optional<String> obstacleOn(String host) {
     try {
-      return new RemoteCheck(
-              Virsh.at(config.maintenance().uriOf(host)), HostPorts.clock()::bootNanos)
+      return new RemoteCheck(Virsh.at(config.maintenance().uriOf(host)), ports.clock()::bootNanos)
           .obstacle(definition());
     } catch (IOException e) {
       return Optional.of("its definition cannot be read: " + Reason.of(e));
@@ -241,7 +253,7 @@ final class GuestMover {
 
   /** Shuts down a guest that has no record, and starts it from its definition on another host. */
   Optional<String> restartOn(String host, LastCheck check) throws IOException {
-    Libvirt there = Virsh.at(config.maintenance().uriOf(host));
+    Libvirt there = ports.libvirtAt().apply(config.maintenance().uriOf(host));
     String xml = definition();
     keepsStandby = needsStandby(there);
     // The guest is not shut down unless the other host answers, and accepts the definition.
@@ -271,7 +283,7 @@ final class GuestMover {
   Optional<String> handOver(GuestRecord record, String host, LastCheck check) throws IOException {
     String xml = definition();
     GuestRecord.Run run = record.run();
-    Instant until = HostPorts.clock().wallTime().plus(HAND_OVER_COUNTS);
+    Instant until = ports.clock().wallTime().plus(HAND_OVER_COUNTS);
     HandOver move = new HandOver(run.machine(), run.pid(), run.noted(), host, until);
     store.orElseThrow().change(uuid.toString(), it -> it.withHandOver(Optional.of(move)));
     Optional<String> failure;
@@ -351,7 +363,7 @@ final class GuestMover {
     if (next.isEmpty()) {
       return false;
     }
-    Libvirt there = Virsh.at(config.maintenance().uriOf(next.get().run().host()));
+    Libvirt there = ports.libvirtAt().apply(config.maintenance().uriOf(next.get().run().host()));
     try {
       return next.get().run().end() == End.ON_PURPOSE || there.state(uuid) == DomainState.RUNNING;
     } catch (LibvirtException e) {
@@ -389,19 +401,19 @@ final class GuestMover {
    * The start is repeated while it is refused because this host is still releasing the leases.
    */
   private Optional<String> start(Libvirt libvirt, String xml) {
-    long begun = HostPorts.clock().bootNanos();
+    long begun = ports.clock().bootNanos();
     long end = begun + RELEASE.toNanos();
-    BooleanSupplier isGivenUp = () -> HostPorts.clock().bootNanos() > begun + START.toNanos();
+    BooleanSupplier isGivenUp = () -> ports.clock().bootNanos() > begun + START.toNanos();
     while (true) {
       Optional<String> failure =
           isPersistent
               ? failureOf(() -> libvirt.start(uuid, true, isGivenUp))
               : failureOf(() -> libvirt.create(xml, isGivenUp));
       if (failure.filter(message -> message.contains(" is in use by ")).isEmpty()
-          || HostPorts.clock().bootNanos() > end) {
+          || ports.clock().bootNanos() > end) {
         return failure;
       }
-      HostPorts.pause().sleep(POLL);
+      ports.pause().sleep(POLL);
     }
   }
 
@@ -462,7 +474,7 @@ final class GuestMover {
             .map(it -> "its autostart setting has not moved: " + it);
     if (obstacle.isEmpty() && !LibvirtFiles.names(OldDefinitions.checkpointsOf(name)).isEmpty()) {
       obstacle =
-          failureOf(() -> here.copyCheckpoints(uuid, there))
+          failureOf(() -> Virsh.at(config.libvirtUri()).copyCheckpoints(uuid, there))
               .map(it -> "its checkpoints have not moved: " + it);
     }
     if (!LibvirtFiles.names(SnapshotList.directoryOf(name)).isEmpty()) {
@@ -501,7 +513,7 @@ final class GuestMover {
         return Optional.of("its new host has not recorded it");
       }
       new OldDefinitions(here, StateDirectory.path())
-          .undefine(uuid, left, HostPorts.clock().wallTime());
+          .undefine(uuid, left, ports.clock().wallTime());
       return Optional.empty();
     } catch (IOException e) {
       return Optional.of(Reason.of(e));
@@ -526,13 +538,13 @@ final class GuestMover {
   }
 
   private boolean await(String what, Duration limit, Condition condition) throws IOException {
-    long end = HostPorts.clock().bootNanos() + limit.toNanos();
+    long end = ports.clock().bootNanos() + limit.toNanos();
     while (!condition.holds()) {
-      if (HostPorts.clock().bootNanos() > end) {
+      if (ports.clock().bootNanos() > end) {
         return false;
       }
       terminal.progress("waiting for " + what);
-      HostPorts.pause().sleep(POLL);
+      ports.pause().sleep(POLL);
     }
     return true;
   }
