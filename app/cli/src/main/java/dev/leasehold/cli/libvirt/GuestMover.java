@@ -338,9 +338,15 @@ final class GuestMover {
     }
   }
 
+  /**
+   * Whether another host has begun a start. Just before the guest's CPUs run, that host replaces
+   * the record that names it as the starter by a record of the new run.
+   */
   private boolean isBeingStarted() {
     try {
-      return record().flatMap(GuestRecord::starter).isPresent();
+      return record()
+          .filter(it -> it.starter().isPresent() || !it.run().machine().equals(machine))
+          .isPresent();
     } catch (IOException e) {
       return false; // The caller reports that the move has failed, and why.
     }

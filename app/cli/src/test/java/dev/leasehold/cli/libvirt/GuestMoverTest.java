@@ -49,6 +49,7 @@ class GuestMoverTest implements Clock, Pause {
   private record Stage(GuestRecord record, boolean hasLeases, DomainState state) {}
 
   private static final Stage WITH_LEASES = new Stage(BEGUN, true, DomainState.PAUSED);
+  private static final Stage RECORDED = new Stage(ON_KVM2, true, DomainState.PAUSED);
   private static final Stage RUNNING = new Stage(ON_KVM2, true, DomainState.RUNNING);
   private static final Stage FAILED = new Stage(GIVEN_UP, false, DomainState.START_FAILED);
 
@@ -67,6 +68,11 @@ class GuestMoverTest implements Clock, Pause {
   void theGuestIsTakenBackOnceAHangingStartIsGivenUp() throws Exception {
     assertThat(move(WITH_LEASES, FAILED).orElseThrow()).endsWith("it was restarted here");
     assertThat(elapsed).hasMinutes(5);
+  }
+
+  @Test
+  void aStartThatHangsAfterItHasReplacedTheRecordIsWaitedFor() throws Exception {
+    assertThat(move(RECORDED, FAILED).orElseThrow()).endsWith("it was restarted here");
   }
 
   @Test
