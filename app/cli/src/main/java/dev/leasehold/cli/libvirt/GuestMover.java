@@ -42,6 +42,7 @@ import java.util.Optional;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.Predicate;
 
 /**
  * Moves one running guest to another host. The guest is defined there if it is defined here, and
@@ -65,6 +66,9 @@ final class GuestMover {
 
   /** How long the other hosts have to start a guest that was handed over to them. */
   private static final Duration HAND_OVER = Duration.ofMinutes(3);
+
+  /** The pause between two attempts to take back a guest that another host is starting. */
+  private static final Duration NEXT_TAKE_BACK = Duration.ofMinutes(1);
 
   /**
    * For this long after a cold move has begun, the daemons take a shutdown of the guest as part of
@@ -269,7 +273,7 @@ final class GuestMover {
     terminal.progress("starting " + name + " on " + host);
     failure = start(there, xml);
     if (failure.isPresent() && !runsOn(there)) {
-      return Optional.of(failure.get() + "; " + takeBack(xml));
+      return Optional.of(failure.get() + "; " + outcomeOfTakeBack(start(here, xml)));
     }
     moveDefinition(host);
     return Optional.empty();
@@ -297,19 +301,39 @@ final class GuestMover {
       endHandOver();
     }
     if (failure.isPresent()) {
-      String outcome = takeBack(xml);
-      // A slow or hanging start on another host keeps the leases for longer than the hand-over.
-      if (process().isEmpty() && isBeingStarted() && awaitStart(record, START).isPresent()) {
-        outcome = takeBack(xml);
-      }
-      // The record still asks for a start, so another host may have been faster than this one.
-      if (process().isPresent() || awaitStart(record, Duration.ZERO).isPresent()) {
-        return Optional.of(failure.get() + "; " + outcome);
+      Optional<String> outcome = takeBackUnlessMoved(record, xml);
+      if (outcome.isPresent()) {
+        return Optional.of(failure.get() + "; " + outcome.get());
       }
     }
     // The new host has taken the definition, its autostart and the snapshots from the record.
     removeDefinition(Optional.empty());
     return Optional.empty();
+  }
+
+  /**
+   * Starts the guest here again after a hand-over, and returns a clause that says whether that has
+   * worked. The result is empty if another host runs the guest after all.
+   *
+   * <p>A slow or hanging start on another host keeps the leases for longer than the hand-over. The
+   * start here is repeated meanwhile, because that host may die without changing the record.
+   */
+  private Optional<String> takeBackUnlessMoved(GuestRecord left, String xml) {
+    long end = ports.clock().bootNanos() + START.toNanos();
+    while (!isRecorded(GuestRecord::isForgotten)) {
+      Optional<String> failure = start(here, xml);
+      if (failure.isEmpty() || process().isPresent()) {
+        return Optional.of(outcomeOfTakeBack(failure));
+      }
+      boolean waits = isRecorded(this::isBeingStarted) && ports.clock().bootNanos() < end;
+      if (awaitStart(left, waits ? NEXT_TAKE_BACK : Duration.ZERO).isEmpty()) {
+        return Optional.empty();
+      }
+      if (!waits) {
+        return Optional.of(outcomeOfTakeBack(failure));
+      }
+    }
+    return Optional.of("it was forgotten meanwhile, and stays off");
   }
 
   private void endHandOver() {
@@ -342,11 +366,13 @@ final class GuestMover {
    * Whether another host has begun a start. Just before the guest's CPUs run, that host replaces
    * the record that names it as the starter by a record of the new run.
    */
-  private boolean isBeingStarted() {
+  private boolean isBeingStarted(GuestRecord record) {
+    return record.starter().isPresent() || !record.run().machine().equals(machine);
+  }
+
+  private boolean isRecorded(Predicate<GuestRecord> condition) {
     try {
-      return record()
-          .filter(it -> it.starter().isPresent() || !it.run().machine().equals(machine))
-          .isPresent();
+      return record().filter(condition).isPresent();
     } catch (IOException e) {
       return false; // The caller reports that the move has failed, and why.
     }
@@ -354,7 +380,8 @@ final class GuestMover {
 
   private boolean hasFailed(GuestRecord left) throws IOException {
     return record()
-        .filter(it -> it.isSameRun(left) && it.tried() && it.starter().isEmpty())
+        .filter(
+            it -> it.isForgotten() || (it.isSameRun(left) && it.tried() && it.starter().isEmpty()))
         .isPresent();
   }
 
@@ -423,10 +450,10 @@ final class GuestMover {
     }
   }
 
-  /** Starts the guest here again, and returns a clause that says whether that has worked. */
-  private String takeBack(String xml) {
-    return start(here, xml)
-        .map(failure -> "it cannot be started here either, and may be DOWN: " + failure)
+  /** Returns a clause that says whether the guest could be started here again. */
+  private static String outcomeOfTakeBack(Optional<String> failure) {
+    return failure
+        .map(cause -> "it cannot be started here either, and may be DOWN: " + cause)
         .orElse("it was restarted here");
   }
 

@@ -78,7 +78,22 @@ class GuestMoverTest implements Clock, Pause {
   @Test
   void aStartThatNeverEndsIsWaitedForOnlyTenMoreMinutes() throws Exception {
     assertThat(move(WITH_LEASES, WITH_LEASES).orElseThrow()).contains("may be DOWN");
-    assertThat(elapsed.toMinutes()).isEqualTo(14);
+    assertThat(elapsed.toMinutes()).isEqualTo(13);
+  }
+
+  @Test
+  void theGuestIsTakenBackOnceTheLeasesOfADeadStarterAreFree() throws Exception {
+    Stage dead = new Stage(BEGUN, false, DomainState.PAUSED);
+
+    assertThat(move(WITH_LEASES, dead).orElseThrow()).endsWith("it was restarted here");
+    assertThat(elapsed).isLessThan(Duration.ofMinutes(7));
+  }
+
+  @Test
+  void aGuestThatIsForgottenMeanwhileHasNotMovedAndStaysOff() throws Exception {
+    Stage forgotten = new Stage(BEGUN.forgotten(), true, DomainState.PAUSED);
+
+    assertThat(move(WITH_LEASES, forgotten).orElseThrow()).endsWith("and stays off");
   }
 
   /** Returns why the guest has not moved. */
