@@ -80,10 +80,10 @@ class TutorialRuns {
       verifyStorage(kvm1, kvm2);
       String setup = commands("not run, it changes the host");
       kvm1.connectTo(kvm2);
-      setUp(kvm1, setup + " --local /var/lib/libvirt/images");
+      setUp(kvm1, setup + " --local /var/lib/libvirt/images", "");
       commands("none"); // The plan, which differs on hosts that are containers.
       kvm2.standInForSshTo(kvm1);
-      setUp(kvm2, setup + " --local /var/lib/libvirt/images --join kvm1");
+      setUp(kvm2, setup + " --local /var/lib/libvirt/images", "kvm1\n");
       assertThat(kvm1.ok("leasehold ha")).contains("all guests have HA");
       kvm1.until("leasehold key | grep '^kvm2 '");
       String check = commands("not run, it looks at the host");
@@ -109,7 +109,8 @@ class TutorialRuns {
   }
 
   /** As somebody does who answers at a terminal, wrongly at first. */
-  private static void setUp(DebianHost host, String command) throws Exception {
+  private static void setUp(DebianHost host, String command, String earlierAnswers)
+      throws Exception {
     // What a directory of this machine cannot do better.
     String typed = " | script -qec '" + command + " --accept shared' /dev/null";
     String state =
@@ -117,12 +118,13 @@ class TutorialRuns {
             + " systemctl is-active leasehold";
     String before = host.type(state).out();
     for (String answer : List.of("n", "", "what?", "yes, but")) {
-      Tool.Result refused = host.type("echo '" + answer + "'" + typed);
+      Tool.Result refused = host.type("echo '" + earlierAnswers + answer + "'" + typed);
       assertThat(refused.code()).as(refused.out()).isEqualTo(1);
       assertThat(refused.out()).contains("Change that? [y/N]", "Nothing was changed.");
     }
     assertThat(host.type(state).out()).isEqualTo(before);
-    assertThat(host.ok("echo y" + typed)).containsPattern("(?m)(^|\\[K)protected");
+    assertThat(host.ok("echo '" + earlierAnswers + "y'" + typed))
+        .containsPattern("(?m)(^|\\[K)protected");
   }
 
   /** A playbook must not take a host for finished that has not got the cluster key. */

@@ -318,6 +318,35 @@ class CrashRuns {
     }
   }
 
+  @Test
+  void storageThatHangs() throws Exception {
+    FaultFs storage = lab.faultFs();
+    Path space = Lab.lockspace(storage.mount().resolve("space"), "LS1", IO_TIMEOUT);
+    Path sameSpace = storage.backing().resolve("space");
+    LeaseFile lease = new LeaseFile("LS1", "kept", lab.resource("LS1", "kept"));
+    Both.run(
+        () -> ours.join("LS1", 1, space, IO_TIMEOUT),
+        () -> theirs.join("LS1", 2, sameSpace, IO_TIMEOUT));
+    ours.acquire(lease, false);
+
+    long before = lastRenewal(sameSpace);
+    storage.command("write hang");
+    lab.await("a renewal hangs", () -> storage.hanging() > 0);
+    storage.heal();
+    lab.await("it is renewed again", () -> lastRenewal(sameSpace) > before);
+    assertThat(ours.holderAlive()).isTrue();
+    assertThat(takenBy(theirs, lease)).isEqualTo(HELD_BY_LIVE_HOST);
+    assertThat(held()).contains("kept");
+
+    storage.command("write hang");
+    storage.command("read hang");
+    lab.await("the holder is killed", () -> !ours.holderAlive());
+    storage.drop();
+    lab.await("it is given up here", () -> held().isEmpty());
+    lab.await(
+        "the lockspace is gone", () -> !ours.daemon().client("status").output().contains("LS1"));
+  }
+
   private static long lastRenewal(Path space) {
     return AreaFile.read(space).delta(1).leader().timestamp();
   }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.testkit.NeedsRoot;
 import java.nio.file.Path;
 import java.time.Duration;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -19,6 +20,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * moment.
  */
 @NeedsRoot // The daemon of sanlock 5 starts only for root.
+@Order(1) // This class mostly waits, and for long, so it begins first.
 @Execution(ExecutionMode.CONCURRENT)
 class EarlyTakeoverRuns {
   private static final String SPACE = "LS0";

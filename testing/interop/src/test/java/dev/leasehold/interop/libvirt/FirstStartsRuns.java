@@ -43,7 +43,7 @@ class FirstStartsRuns {
   }
 
   @ParameterizedTest(name = "{0} and {1}")
-  @CsvSource({"C, OURS", "PLUGIN_ON_OURS, PLUGIN_ON_OURS"})
+  @CsvSource({"OURS, OURS", "C, OURS", "PLUGIN_ON_OURS, PLUGIN_ON_OURS"})
   void oneValidLeaseOneWinnerOneClearRefusal(HostKind a, HostKind b) throws Exception {
     // Who finds a lease that the C plugin is still making waits for that as long as an io timeout.
     try (LibvirtLab lab = LibvirtLab.up(a, b, 6)) {

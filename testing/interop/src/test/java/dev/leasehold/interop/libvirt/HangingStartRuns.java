@@ -8,6 +8,7 @@ import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -17,6 +18,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * start that hung must not become a second QEMU when it continues. Run by name only.
  */
 @NeedsRoot
+@Order(1) // This class mostly waits, and for long, so it begins first.
 @Execution(ExecutionMode.CONCURRENT)
 class HangingStartRuns {
   /** A line of a shell script that waits for as long as the file /run/hang exists. */
