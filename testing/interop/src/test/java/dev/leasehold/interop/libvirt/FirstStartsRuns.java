@@ -19,7 +19,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.parallel.ResourceLock;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -30,7 +29,6 @@ import org.junit.jupiter.params.provider.CsvSource;
  * libvirt-sanlock.md 4 and 5), without a QEMU to start. {@code -Dleasehold.first.starts=N}: rounds.
  */
 @NeedsRoot
-@ResourceLock(LibvirtLab.MACHINE)
 class FirstStartsRuns {
   private static final int ROUNDS = Integer.getInteger("leasehold.first.starts", 5);
   private static final long LEASE_SIZE = 1 << 20;

@@ -16,11 +16,9 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.parallel.ResourceLock;
 
 /** The storage of one host's lease directory does not answer any more, and then it does. */
 @NeedsRoot
-@ResourceLock(LibvirtLab.FEW_GUESTS)
 class FrozenStorageTest {
   private static final String LEASES = "/var/lib/libvirt/sanlock";
   private static final Duration LONG = Duration.ofMinutes(5);

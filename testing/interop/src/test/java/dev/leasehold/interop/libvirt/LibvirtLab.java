@@ -23,6 +23,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
@@ -47,11 +48,12 @@ final class LibvirtLab implements AutoCloseable {
    */
   private static final int IO_TIMEOUT = 3;
 
-  /** What tests share that start many guests: two cores are enough for one of them at a time. */
-  static final String MACHINE = "the machine of the libvirt lab";
-
-  /** In its place for tests with one lab and few guests, which mostly wait. */
-  static final String FEW_GUESTS = "few guests of the libvirt lab";
+  /**
+   * Limits how many labs are up at a time, so a test must not have two. The daemons and guests of a
+   * lab use a tenth of a processor even while its test waits. With more labs than keep two
+   * processors busy, each is up for longer, and all of them together end later.
+   */
+  private static final Semaphore LABS = new Semaphore(4, true);
 
   /** The line of {@code leasehold.conf} that {@link #keepPage} needs. */
   static final String STATUS_PAGE = "metrics_listen = '127.0.0.1:9654'\n";
@@ -59,6 +61,7 @@ final class LibvirtLab implements AutoCloseable {
   private final Path directory;
   private final Map<String, String> settings;
   private boolean ownDirectory;
+  private boolean hasPermit;
 
   /** How a command ended. */
   record Result(int code, String output) {
@@ -149,7 +152,7 @@ final class LibvirtLab implements AutoCloseable {
     lab.ownDirectory = true;
     try {
       lab.up(modes);
-    } catch (AssertionError e) {
+    } catch (AssertionError | RuntimeException e) {
       lab.close();
       throw e;
     }
@@ -167,8 +170,10 @@ final class LibvirtLab implements AutoCloseable {
     return up(directory, settings, "lockd");
   }
 
-  /** Builds and starts both hosts. */
+  /** Builds and starts both hosts, once few enough other labs are up. */
   void up(String modes) {
+    LABS.acquireUninterruptibly();
+    hasPermit = true;
     run("up", modes).succeeded();
   }
 
@@ -483,6 +488,10 @@ final class LibvirtLab implements AutoCloseable {
 
   @Override
   public void close() {
+    if (hasPermit) {
+      hasPermit = false;
+      LABS.release();
+    }
     // Kills the first process of each host, and so the kernel all others of it.
     run("down").succeeded();
     assertThat(directory.resolve("lab")).doesNotExist();

@@ -3,11 +3,9 @@ package dev.leasehold.interop.libvirt;
 
 import dev.leasehold.testkit.NeedsRoot;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.parallel.ResourceLock;
 
 /** The story of {@link LifeOfGuestsTest} with libvirt's sanlock plugin over our daemon. */
 @NeedsRoot
-@ResourceLock(LibvirtLab.MACHINE)
 class LifeOfGuestsRuns {
 
   @Test

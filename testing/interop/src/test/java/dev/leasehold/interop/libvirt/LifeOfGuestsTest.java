@@ -6,7 +6,6 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.parallel.ResourceLock;
 
 /**
  * Guests of both hosts of the lab through all that can happen to them, with the C daemon on one
@@ -14,7 +13,6 @@ import org.junit.jupiter.api.parallel.ResourceLock;
  * over our daemon.
  */
 @NeedsRoot
-@ResourceLock(LibvirtLab.MACHINE)
 @Order(1)
 class LifeOfGuestsTest {
   @Test

@@ -7,14 +7,12 @@ import dev.leasehold.testkit.NeedsRoot;
 import java.nio.file.Files;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.parallel.ResourceLock;
 
 /**
  * A guest of libvirt's sanlock plugin gets its leases from our daemon before QEMU is executed
  * (docs/spec/libvirt-sanlock.md 5.1).
  */
 @NeedsRoot
-@ResourceLock(LibvirtLab.FEW_GUESTS)
 class PluginStartsTest {
   private static final String DISK = "/var/lib/libvirt/images/web.qcow2";
 

@@ -24,14 +24,12 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
-import org.junit.jupiter.api.parallel.ResourceLock;
 
 /**
  * What a person reads at {@code virsh start} when a host is not set up as it should be, and what
  * becomes of guests that lose their leases, by {@code lost_lease_action} (docs/guide/libvirt.md).
  */
 @NeedsRoot
-@ResourceLock(LibvirtLab.FEW_GUESTS)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @Order(1)

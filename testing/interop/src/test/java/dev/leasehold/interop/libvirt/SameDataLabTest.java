@@ -15,14 +15,12 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
-import org.junit.jupiter.api.parallel.ResourceLock;
 
 /**
  * Guests that use the same data under another name, or go on after somebody else has used it
  * (docs/guide/libvirt.md, "Stale memory" and "Backing files"). The tests share their hosts.
  */
 @NeedsRoot
-@ResourceLock(LibvirtLab.MACHINE)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class SameDataLabTest {

@@ -15,11 +15,9 @@ import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.parallel.ResourceLock;
 
 /** Two hosts with real guests, and a store on each of two storages; one fails for good. */
 @NeedsRoot
-@ResourceLock(LibvirtLab.FEW_GUESTS)
 class TwoStoragesTest {
   private static final Duration LONG = Duration.ofMinutes(5);
   private static final List<String> HOSTS = List.of("a", "b");
