@@ -15,7 +15,7 @@
     <maven.install.skip>true</maven.install.skip>
     <test.nativeAccess>--enable-native-access=ALL-UNNAMED</test.nativeAccess>
     <test.parallel>true</test.parallel>
-    <test.parallelism>11</test.parallelism>
+    <test.parallelism>8</test.parallelism>
   </properties>
 
   <dependencies>
