@@ -67,7 +67,7 @@ final class GuestMover {
   /** How long the other hosts have to start a guest that was handed over to them. */
   private static final Duration HAND_OVER = Duration.ofMinutes(3);
 
-  /** The pause between two attempts to take back a guest that another host is starting. */
+  /** How long a cold move waits for the new host before it tries again to start the guest here. */
   private static final Duration NEXT_TAKE_BACK = Duration.ofMinutes(1);
 
   /**
@@ -88,7 +88,7 @@ final class GuestMover {
   /** How long the daemon has to release the leases of a guest. */
   private static final Duration RELEASE = Duration.ofSeconds(30);
 
-  /** The time of a move, and the libvirt at each URI. */
+  /** How a move reads the time, sleeps, and connects to the libvirt at a URI. */
   record Ports(Clock clock, Pause pause, Function<String, Libvirt> libvirtAt) {
     static Ports ofThisHost() {
       return new Ports(HostPorts.clock(), HostPorts.pause(), Virsh::at);

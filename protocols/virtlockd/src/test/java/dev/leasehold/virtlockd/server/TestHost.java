@@ -66,7 +66,7 @@ final class TestHost implements AutoCloseable {
   /** The number of tasks that {@link #leases} has started and that still run. */
   private final AtomicInteger leaseTasks = new AtomicInteger();
 
-  /** The same for {@link #cluster}. */
+  /** The number of tasks that {@link #cluster} has started and that still run. */
   private final AtomicInteger clusterTasks = new AtomicInteger();
 
   /** What may be told of the configuration. */
