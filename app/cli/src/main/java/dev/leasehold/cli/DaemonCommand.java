@@ -16,34 +16,13 @@ import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.config.Environment;
 import dev.leasehold.daemon.config.SanlockConf;
-import dev.leasehold.daemon.failover.FailoverService;
-import dev.leasehold.daemon.failover.GuestWatchService;
-import dev.leasehold.daemon.failover.RecordWithdrawal;
-import dev.leasehold.daemon.fence.FencingService;
-import dev.leasehold.daemon.http.HttpService;
 import dev.leasehold.daemon.http.ListenAddress;
-import dev.leasehold.daemon.libvirt.ClusterService;
-import dev.leasehold.daemon.libvirt.LibvirtService;
-import dev.leasehold.daemon.libvirt.UnprotectedLibvirt;
-import dev.leasehold.daemon.sanlock.SanlockService;
-import dev.leasehold.daemon.service.DaemonContext;
-import dev.leasehold.daemon.service.Service;
 import dev.leasehold.daemon.startup.Settings;
-import dev.leasehold.daemon.status.DaemonView;
-import dev.leasehold.daemon.status.StatusProvider;
-import dev.leasehold.guests.host.ThisMachine;
 import dev.leasehold.report.hostdaemon.DaemonSocket;
-import dev.leasehold.report.status.GuestSource;
 import dev.leasehold.sanlockcommand.ServiceOptions;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.UUID;
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.BiPredicate;
-import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -144,7 +123,7 @@ final class DaemonCommand extends Subcommand {
                 options(terminal, files, place.apply(sanlock)),
                 Environment.of(DaemonSocket.environment(files.config())),
                 logLevel.priority,
-                services(files.config(), metricsListen));
+                Optional.of(new Settings.Leases(files.config(), httpAddress(files.config()), Version.TEXT)));
           },
           List.of(ours, ConfigFiles.privateFileOf(ours), ConfigFiles.QEMU_SANLOCK, sanlock));
     } catch (BadOptionException e) {
@@ -190,87 +169,11 @@ final class DaemonCommand extends Subcommand {
     }
   }
 
-  /** The daemon's services, in the order in which they are opened. */
-  private static List<Service.Factory> services(LeaseholdConfig leases, Optional<String> named)
-      throws BadOptionException {
-    List<Service.Factory> services = new ArrayList<>();
-    List<FailoverService> restarts = new CopyOnWriteArrayList<>();
-    // The status page and the commands share one StatusProvider, so that they show the same report.
-    AtomicReference<Optional<StatusProvider>> made = new AtomicReference<>(Optional.empty());
-    Function<DaemonContext, StatusProvider> status =
-        context -> {
-          DaemonView daemon =
-              new DaemonView(context, Path.of(leases.lockspacePath()), Version.TEXT);
-          StatusProvider fresh =
-              new StatusProvider(
-                  daemon, () -> restarts.stream().findFirst().map(GuestSource.class::cast));
-          return made.updateAndGet(first -> Optional.of(first.orElse(fresh))).orElseThrow();
-        };
-    if (leases.sanlockSocket().isPresent()) {
-      services.add(context -> new SanlockService(context, Optional.of(status.apply(context))));
+  private Optional<ListenAddress> httpAddress(LeaseholdConfig config) throws BadOptionException {
+    try {
+      return metricsListen.or(config::metricsListen).map(text -> ListenAddress.parse(text).withAliases(config.metricsNames()));
+    } catch (IllegalArgumentException e) {
+      throw new BadOptionException("metrics_listen " + e.getMessage());
     }
-    // The controllers of guests come before libvirt's socket, because they judge the autostarts.
-    List<ClusterService> cluster = new CopyOnWriteArrayList<>();
-    if (leases.virtlockdSocket().isPresent()) {
-      BiPredicate<UUID, String> failsOver =
-          (guest, name) -> restarts.stream().anyMatch(it -> it.failsOver(guest, name));
-      List<GuestWatchService> watch = new CopyOnWriteArrayList<>();
-      services.add(noting(cluster, context -> new ClusterService(context, leases, Version.TEXT)));
-      services.add(noting(watch, context -> new GuestWatchService(context, leases, failsOver)));
-      services.add(
-          noting(
-              restarts,
-              context ->
-                  new FailoverService(context, leases, cluster.getFirst(), watch.getFirst())));
-      if (!leases.restarts().isOn() && ThisMachine.hasId(StateDirectory.path())) {
-        services.add(context -> new RecordWithdrawal(context, leases, cluster.getFirst()));
-      }
-      services.add(
-          context ->
-              new LibvirtService(
-                  context,
-                  leases,
-                  cluster.getFirst(),
-                  restarts.getFirst().witness(),
-                  watch.getFirst().libvirt()));
-    }
-    services.add(
-        context ->
-            cluster.isEmpty()
-                ? new UnprotectedLibvirt(context, leases)
-                : cluster.getFirst().unprotected());
-    if (leases.fenceCommand().isPresent()) {
-      services.add(
-          context -> {
-            FencingService fence =
-                new FencingService(context, leases, leases.fenceCommand().orElseThrow());
-            restarts.forEach(failover -> failover.fenceBy(fence::wanted));
-            return fence;
-          });
-    }
-    Optional<String> listen = named.or(leases::metricsListen);
-    if (listen.isPresent()) {
-      try {
-        ListenAddress address =
-            ListenAddress.parse(listen.get()).withAliases(leases.metricsNames());
-        services.add(
-            HttpService.at(
-                address,
-                status,
-                () -> cluster.stream().flatMap(it -> it.cluster().hosts().stream()).toList()));
-      } catch (IllegalArgumentException e) {
-        throw new BadOptionException("metrics_listen " + e.getMessage());
-      }
-    }
-    return services;
-  }
-
-  /** Returns a maker that notes its service in a list, for the services that are made after it. */
-  private static <T extends Service> Service.Factory noting(
-      List<T> made, Function<DaemonContext, T> maker) {
-    return context -> {
-      made.add(maker.apply(context));
-      return made.getLast();
-    };
   }
 }

@@ -94,7 +94,7 @@ final class Daemon {
   private boolean handlesSignals;
 
   /**
-   * @param configuration the settings, with the services in the order in which they are opened
+   * @param configuration the settings, and the files from which they were read
    * @param handedOver the descriptors that systemd has handed over
    * @param whenReady called once when clients can connect
    */
@@ -257,7 +257,7 @@ final class Daemon {
       throws IOException {
     warnOfWatchdog(context);
     HeapTrimmer.start(context.tasks());
-    services.start(configuration.settings().factories(), context, problems);
+    new ServiceWiring(context, services.starter(context, problems)).start(configuration.settings());
     context.kept().closeRest();
     GracefulShutdown end = new GracefulShutdown(context, directory, problems, services::retire);
     RestartTask restarts = new RestartTask(context, configuration, end, services, problems);

@@ -7,7 +7,6 @@ import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.config.Environment;
 import dev.leasehold.daemon.config.SanlockConf;
-import dev.leasehold.daemon.sanlock.SanlockService;
 import dev.leasehold.daemon.startup.Settings;
 import java.io.PrintStream;
 import java.nio.file.Path;
@@ -39,7 +38,7 @@ final class DaemonAction {
                 options.build(),
                 Environment.of(environment),
                 EVERYTHING,
-                List.of(SanlockService::new));
+                Optional.empty());
           },
           List.of(file));
     } catch (BadOptionException e) {

@@ -125,12 +125,11 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
   public FailoverService(
       DaemonContext context,
       LeaseholdConfig config,
-      ClusterService cluster,
-      GuestWatchService libvirt) {
+      ClusterService cluster) {
     this.context = context;
     this.config = config;
     this.cluster = cluster;
-    this.libvirt = libvirt;
+    this.libvirt = new GuestWatchService(context, config, this::failsOver);
     this.fitness =
         new HostFitness(
             () -> LockSocket.unasked(config), libvirt.watch(), context.clock()::bootNanos);
@@ -400,6 +399,11 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
 
   // ---- for the other services ----
 
+  /** Returns the connection to libvirt, which must be started before this service. */
+  public GuestWatchService guestWatch() {
+    return libvirt;
+  }
+
   /**
    * Returns the listener for starts of guests and for their new disks. Call {@link #start} first.
    */
@@ -410,7 +414,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
   }
 
   /** Whether failover takes care of a guest of this host. Does not touch the storage. */
-  public boolean failsOver(UUID guest, String name) {
+  private boolean failsOver(UUID guest, String name) {
     return controllers.filter(it -> it.scheduler().failsOver(guest, name)).isPresent();
   }
 

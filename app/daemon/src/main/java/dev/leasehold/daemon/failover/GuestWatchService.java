@@ -67,7 +67,7 @@ public final class GuestWatchService implements Service, LeaseListener {
    *
    * @param failsOver whether failover takes care of the guest with a UUID and a name
    */
-  public GuestWatchService(
+  GuestWatchService(
       DaemonContext context, LeaseholdConfig config, BiPredicate<UUID, String> failsOver) {
     this.context = context;
     this.failsOver = failsOver;

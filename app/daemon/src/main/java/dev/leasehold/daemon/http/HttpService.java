@@ -4,7 +4,6 @@ package dev.leasehold.daemon.http;
 import com.sun.net.httpserver.Headers;
 import com.sun.net.httpserver.HttpExchange;
 import dev.leasehold.cluster.HostRecord;
-import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.service.Service;
 import dev.leasehold.daemon.status.DaemonView;
 import dev.leasehold.daemon.status.StatusProvider;
@@ -14,7 +13,6 @@ import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -41,9 +39,11 @@ public final class HttpService implements Service {
   private Optional<HttpListener> listener = Optional.empty();
 
   /**
+   * Creates the service, which serves nothing before {@link #start}.
+   *
    * @param records the host records of the primary store; must not block
    */
-  HttpService(ListenAddress address, StatusProvider status, Supplier<List<HostRecord>> records) {
+  public HttpService(ListenAddress address, StatusProvider status, Supplier<List<HostRecord>> records) {
     this.address = address;
     this.daemon = status.daemon();
     this.metrics = new Metrics(daemon);
@@ -54,20 +54,6 @@ public final class HttpService implements Service {
                     new StatusPage(daemon, status.current(), records.get(), status.guests())
                         .text()));
     this.numbers = new Recent(metrics::text);
-  }
-
-  /**
-   * Returns the maker of this service for a daemon.
-   *
-   * @param status returns the {@link StatusProvider} that this service shares with the status
-   *     socket
-   * @param records the host records of the primary store; must not block
-   */
-  public static Service.Factory at(
-      ListenAddress address,
-      Function<DaemonContext, StatusProvider> status,
-      Supplier<List<HostRecord>> records) {
-    return (DaemonContext context) -> new HttpService(address, status.apply(context), records);
   }
 
   @Override

@@ -59,15 +59,10 @@ public final class SanlockService implements Service {
   private final Optional<StatusProvider> status;
   private volatile Optional<ReportServer> statusServer = Optional.empty();
 
-  /** Creates the service of a daemon that has no lease store of its own. */
-  public SanlockService(DaemonContext context) {
-    this(context, Optional.empty());
-  }
-
   /**
    * Creates the service, which serves nothing before {@link #start}.
    *
-   * @param status makes the report for {@code status} and the other commands that only show it
+   * @param status makes the report for {@code status} and the other commands that only show it; empty in a daemon without a lease store
    */
   public SanlockService(DaemonContext context, Optional<StatusProvider> status) {
     this.status = status;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.service;
 
+import java.util.function.Supplier;
 import dev.leasehold.console.FailureMessages;
 import dev.leasehold.daemon.events.ProblemRegistry;
 import dev.leasehold.report.Problem.Field;
@@ -20,22 +21,28 @@ public final class OpenServices implements AutoCloseable {
   /** Creates an empty set of services. */
   public OpenServices() {}
 
-  /**
-   * Starts services in order. While holders or the watchdog need renewals, a service that fails is
-   * reported and tried again, and does not keep the daemon from starting.
-   *
-   * @throws IOException if a needed service cannot start, and nothing needs renewals
-   */
-  public void start(
-      List<Service.Factory> factories, DaemonContext context, ProblemRegistry problems)
-      throws IOException {
+  /** Starts one service after the other, and adds each to the open services. */
+  @FunctionalInterface
+  public interface Starter {
+    /**
+     * Starts a service. While holders or the watchdog need renewals, a service that fails is
+     * reported and tried again, and does not keep the daemon from starting.
+     *
+     * @param factory is called for each try, because a service that has failed is closed
+     * @throws IOException if a needed service cannot start, and nothing needs renewals
+     */
+    void start(Supplier<Service> factory) throws IOException;
+  }
+
+  /** Returns the starter for a daemon whose engine runs. */
+  public Starter starter(DaemonContext context, ProblemRegistry problems) {
     // The holders are not known while the storage hangs.
     boolean mustRenew =
         context.watchdog().armed() > 0
             || !context.recovery().isDecided()
             || !context.manager().leases().snapshot().holdersOf(_ -> true).isEmpty();
-    for (Service.Factory factory : factories) {
-      Service made = factory.make(context);
+    return factory -> {
+      Service made = factory.get();
       try {
         startOne(made, context);
       } catch (IOException e) {
@@ -51,7 +58,7 @@ public final class OpenServices implements AutoCloseable {
                 .because(FailureMessages.describe(e)));
         context.tasks().start("service " + name, () -> startLater(factory, context, problems));
       }
-    }
+    };
   }
 
   private void startOne(Service made, DaemonContext context) throws IOException {
@@ -67,10 +74,10 @@ public final class OpenServices implements AutoCloseable {
   }
 
   private void startLater(
-      Service.Factory factory, DaemonContext context, ProblemRegistry problems) {
+      Supplier<Service> factory, DaemonContext context, ProblemRegistry problems) {
     while (!isClosed) {
       context.tasks().sleep(RETRY_DELAY);
-      Service made = factory.make(context);
+      Service made = factory.get();
       try {
         startOne(made, context);
         problems.over(made.name(), "the daemon serves " + made.name() + " again");

@@ -54,12 +54,4 @@ public interface Service extends AutoCloseable {
    */
   @Override
   void close();
-
-  /** Creates a service for a daemon that is starting. */
-  @FunctionalInterface
-  interface Factory {
-
-    /** Creates the service, without starting it. */
-    Service make(DaemonContext context);
-  }
 }

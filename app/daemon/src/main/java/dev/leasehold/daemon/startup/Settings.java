@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.startup;
 
+import java.util.Optional;
+import dev.leasehold.daemon.http.ListenAddress;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.daemon.config.BadOptionException;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.config.Environment;
-import dev.leasehold.daemon.service.Service;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.function.UnaryOperator;
 
 /**
@@ -14,18 +15,21 @@ import java.util.function.UnaryOperator;
  *
  * @param environment the environment of this process
  * @param leastUrgent the highest priority number that is written to standard error
- * @param factories the factories of the services, in order
+ * @param leases empty for {@code sanlock daemon}, which serves only the sanlock socket
  */
 public record Settings(
     DaemonOptions options,
     Environment environment,
     int leastUrgent,
-    List<Service.Factory> factories) {
+    Optional<Leases> leases) {
 
-  /** Copies the list. */
-  public Settings {
-    factories = List.copyOf(factories);
-  }
+  /**
+   * The settings of a daemon that reads leasehold.conf.
+   *
+   * @param http where metrics and the status page are served; empty if they are not
+   * @param version the version of this program, which the host publishes
+   */
+  public record Leases(LeaseholdConfig config, Optional<ListenAddress> http, String version) {}
 
   /** Reads the settings from files. */
   @FunctionalInterface

@@ -11,7 +11,6 @@ import dev.leasehold.report.status.ScanMode;
 import dev.leasehold.report.status.StatusSocket;
 import java.io.IOException;
 import java.util.Optional;
-import java.util.function.Supplier;
 
 /**
  * Makes the daemon's reports for the status page and for commands, with one {@link ReportMaker}.
@@ -19,15 +18,15 @@ import java.util.function.Supplier;
  */
 public final class StatusProvider {
   private final DaemonView daemon;
-  private final Supplier<Optional<GuestSource>> guests;
+  private final Optional<GuestSource> guests;
   private final ReportMaker maker;
 
   /**
    * Creates the maker, which reads nothing until it is asked.
    *
-   * @param guests gives the service that keeps the states of guests, once it runs
+   * @param guests the service that keeps the states of guests; empty if libvirt is not served
    */
-  public StatusProvider(DaemonView daemon, Supplier<Optional<GuestSource>> guests) {
+  public StatusProvider(DaemonView daemon, Optional<GuestSource> guests) {
     this.daemon = daemon;
     this.guests = guests;
     this.maker =
@@ -39,9 +38,9 @@ public final class StatusProvider {
     return daemon;
   }
 
-  /** Returns the service that keeps the states of guests; empty until it runs. */
+  /** Returns the service that keeps the states of guests; empty if libvirt is not served. */
   public Optional<GuestSource> guests() {
-    return guests.get();
+    return guests;
   }
 
   /** Returns the present status for the page, and starts the reads for the page's next refresh. */
@@ -70,7 +69,7 @@ public final class StatusProvider {
       throws IOException {
     EngineKnowledge host = new EngineKnowledge(daemon);
     return host.uses(question.store())
-        ? maker.answer(question, host, () -> new EngineKnowledge(daemon), guests.get(), client)
+        ? maker.answer(question, host, () -> new EngineKnowledge(daemon), guests, client)
         : Optional.empty();
   }
 }

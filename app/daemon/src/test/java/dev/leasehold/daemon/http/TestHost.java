@@ -210,7 +210,7 @@ final class TestHost implements AutoCloseable {
   /** Returns a new maker of its status, on a host without HA. */
   StatusProvider statusProvider() {
     return new StatusProvider(
-        new DaemonView(context, leases.resolve(SPACE), "1.2.3"), Optional::empty);
+        new DaemonView(context, leases.resolve(SPACE), "1.2.3"), Optional.empty());
   }
 
   /** The record that this host would publish, or would have published some generations ago. */

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon;
+
+import dev.leasehold.daemon.service.OpenServices;
+import java.nio.file.Path;
+import dev.leasehold.cluster.HostRecord;
+import dev.leasehold.daemon.libvirt.LibvirtService;
+import dev.leasehold.report.status.GuestSource;
+import dev.leasehold.guests.host.ThisMachine;
+import dev.leasehold.daemon.http.HttpService;
+import dev.leasehold.daemon.libvirt.ClusterService;
+import java.util.Optional;
+import dev.leasehold.daemon.libvirt.UnprotectedLibvirt;
+import dev.leasehold.daemon.service.DaemonContext;
+import dev.leasehold.daemon.status.DaemonView;
+import java.util.List;
+import dev.leasehold.daemon.failover.RecordWithdrawal;
+import dev.leasehold.daemon.failover.FailoverService;
+import dev.leasehold.daemon.status.StatusProvider;
+import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.daemon.fence.FencingService;
+import java.util.function.Supplier;
+import java.io.IOException;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.daemon.sanlock.SanlockService;
+import dev.leasehold.daemon.startup.Settings;
+
+/** Creates the services that a daemon's settings ask for, and starts them in order. */
+record ServiceWiring(DaemonContext context, OpenServices.Starter starter) {
+
+  void start(Settings settings) throws IOException {
+    if (settings.leases().isEmpty()) {
+      starter.start(() -> new SanlockService(context, Optional.empty()));
+    } else if (settings.leases().get().config().virtlockdSocket().isPresent()) {
+      startWithLibvirt(settings.leases().get());
+    } else {
+      startWithoutLibvirt(settings.leases().get());
+    }
+  }
+
+  private void startWithLibvirt(Settings.Leases settings) throws IOException {
+    LeaseholdConfig config = settings.config();
+    ClusterService cluster = new ClusterService(context, config, settings.version());
+    FailoverService failover = new FailoverService(context, config, cluster);
+    StatusProvider status = statusProvider(settings, Optional.of(failover));
+
+    startSanlock(config, status);
+    starter.start(() -> cluster);
+    // The controllers of guests come before libvirt's socket, because they judge the autostarts.
+    starter.start(failover::guestWatch);
+    starter.start(() -> failover);
+    if (!config.restarts().isOn() && ThisMachine.hasId(StateDirectory.path())) {
+      starter.start(() -> new RecordWithdrawal(context, config, cluster));
+    }
+    starter.start(() -> new LibvirtService(context, config, cluster, failover.witness(), failover.guestWatch().libvirt()));
+    starter.start(cluster::unprotected);
+    startFencing(config).ifPresent(fencing -> failover.fenceBy(fencing::wanted));
+    startHttp(settings, status, cluster.cluster()::hosts);
+  }
+
+  private void startWithoutLibvirt(Settings.Leases settings) throws IOException {
+    LeaseholdConfig config = settings.config();
+    StatusProvider status = statusProvider(settings, Optional.empty());
+
+    startSanlock(config, status);
+    starter.start(() -> new UnprotectedLibvirt(context, config));
+    Optional<FencingService> _ = startFencing(config);
+    startHttp(settings, status, List::of);
+  }
+
+  /** The status page and the commands share this provider, so that they show the same report. */
+  private StatusProvider statusProvider(Settings.Leases settings, Optional<GuestSource> guests) {
+    Path lockspace = Path.of(settings.config().lockspacePath());
+    return new StatusProvider(new DaemonView(context, lockspace, settings.version()), guests);
+  }
+
+  private void startSanlock(LeaseholdConfig config, StatusProvider status) throws IOException {
+    if (config.sanlockSocket().isPresent()) {
+      starter.start(() -> new SanlockService(context, Optional.of(status)));
+    }
+  }
+
+  private Optional<FencingService> startFencing(LeaseholdConfig config) throws IOException {
+    Optional<FencingService> fencing = config.fenceCommand().map(command -> new FencingService(context, config, command));
+    if (fencing.isPresent()) {
+      starter.start(fencing::get);
+    }
+    return fencing;
+  }
+
+  private void startHttp(Settings.Leases settings, StatusProvider status, Supplier<List<HostRecord>> hosts) throws IOException {
+    if (settings.http().isPresent()) {
+      starter.start(() -> new HttpService(settings.http().get(), status, hosts));
+    }
+  }
+}
