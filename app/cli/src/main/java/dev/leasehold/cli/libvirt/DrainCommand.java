@@ -8,6 +8,7 @@ import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.guests.maintenance.Drain;
+import dev.leasehold.guests.maintenance.DrainedGuests;
 import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
@@ -143,8 +144,7 @@ public final class DrainCommand extends Subcommand {
       host.printLine(
           "Host %s has no HA, so the drain is not recorded for the other hosts.".formatted(name));
     }
-    DrainedGuests moved = new DrainedGuests(StateDirectory.path());
-    List<DrainedGuests.Moved> away = moved.stillAway(host);
+    List<DrainedGuests.Moved> away = host.stillAway();
     if (away.isEmpty() || !(bringBack || wantsBack(away, host, terminal))) {
       return ExitCode.OK.number();
     }
@@ -157,7 +157,7 @@ public final class DrainCommand extends Subcommand {
       }
     }
     host.awaitEffect();
-    return (moved.stillAway(host).isEmpty() ? ExitCode.OK : ExitCode.NO).number();
+    return (host.stillAway().isEmpty() ? ExitCode.OK : ExitCode.NO).number();
   }
 
   private static boolean wantsBack(

@@ -23,6 +23,8 @@ import dev.leasehold.guests.libvirt.LibvirtException;
 import dev.leasehold.guests.libvirt.Virsh;
 import dev.leasehold.guests.maintenance.Drain;
 import dev.leasehold.guests.maintenance.Drain.HostedGuest;
+import dev.leasehold.guests.maintenance.DrainedGuests;
+import dev.leasehold.guests.maintenance.GuestMover;
 import dev.leasehold.guests.maintenance.Mobility;
 import dev.leasehold.guests.placement.FailoverFacts;
 import dev.leasehold.guests.record.GuestRecord;
@@ -190,9 +192,14 @@ final class DrainSite implements Drain.Site {
     throw new IOException("the daemon of this host does not answer, or has not joined the cluster");
   }
 
+  /** Returns the guests that a drain has moved and that still live elsewhere, sorted by name. */
+  List<DrainedGuests.Moved> stillAway() throws IOException {
+    return new DrainedGuests(StateDirectory.path()).stillAway(guests(), machine.id(), store);
+  }
+
   private GuestMover moverOf(HostedGuest guest) {
-    return new GuestMover(
-        guest, machine.id(), config, store, terminal, GuestMover.Ports.ofThisHost());
+    GuestMover.Ports ports = new GuestMover.Ports(HostPorts.clock(), HostPorts.pause(), Virsh::at, StateDirectory.path(), terminal::progress, terminal::printError);
+    return new GuestMover(guest, machine.id(), config, store, ports);
   }
 
   private Optional<String> noted(HostedGuest guest, String host, Optional<String> failure) {

@@ -1,36 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
+import dev.leasehold.guests.maintenance.StoppedGuestMover;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.StateDirectory;
-import dev.leasehold.guests.domain.Domain;
-import dev.leasehold.guests.host.DefinitionFiles;
-import dev.leasehold.guests.host.Destination;
-import dev.leasehold.guests.host.DiskIdentities;
-import dev.leasehold.guests.host.DiskSuccession;
-import dev.leasehold.guests.host.GuestFiles;
-import dev.leasehold.guests.host.OldDefinitions;
-import dev.leasehold.guests.host.ReplacedFile;
-import dev.leasehold.guests.host.StartPlan;
-import dev.leasehold.guests.libvirt.LibvirtException;
-import dev.leasehold.guests.libvirt.Virsh;
 import dev.leasehold.guests.maintenance.Drain;
 import dev.leasehold.guests.maintenance.Drain.HostedGuest;
-import dev.leasehold.guests.record.Definition;
+import dev.leasehold.guests.maintenance.DrainedGuests;
 import dev.leasehold.guests.record.GuestRecord;
-import dev.leasehold.guests.record.GuestRecord.End;
-import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.guests.record.GuestStore.Offer;
-import dev.leasehold.guests.record.GuestStore.RecordWithArchive;
-import dev.leasehold.guests.record.UnfitReason;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.Report;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -167,21 +151,16 @@ record Relocation(DrainSite host, boolean mayMoveCold, boolean isDryRun) {
 
   /** Defines a stopped guest on this host, and names this host in the guest's record. */
   private int fetch(GuestRecord record) throws IOException, Failure {
-    GuestStore store = host.store().orElseThrow();
     String name = record.guest().name();
-    RecordWithArchive kept = unchanged(record);
-    Optional<String> xml = StartPlan.persistentIn(kept.archive());
-    Optional<String> obstacle = notStoppedReason(record).or(() -> obstacleHere(record, xml));
+    StoppedGuestMover mover = new StoppedGuestMover(host.config(), host.machine(), StateDirectory.path(), host.store().orElseThrow(), new DaemonEvidence(host));
+    Optional<String> obstacle = mover.obstacle(record);
     if (obstacle.isPresent()) {
       host.printLine(
           "guest %s stays on %s: %s".formatted(name, record.run().host(), obstacle.get()));
       return ExitCode.NO.number();
     }
     if (!isDryRun) {
-      Definition.Local defined = define(kept, xml.orElseThrow());
-      store.keep(
-          record.fetchedBy(host.machine().id(), host.machine().name(), defined),
-          unchanged(record).archive());
+      mover.fetch(record, host::printLine);
       host.awaitEffect();
     }
     host.printLine(
@@ -194,112 +173,22 @@ record Relocation(DrainSite host, boolean mayMoveCold, boolean isDryRun) {
     return ExitCode.OK.number();
   }
 
-  private RecordWithArchive unchanged(GuestRecord record) throws IOException {
-    return host.store()
-        .orElseThrow()
-        .kept(record.uuid())
-        .filter(it -> it.record().equals(record))
-        .orElseThrow(
-            () ->
-                new IOException(
-                    "the record of guest "
-                        + record.guest().name()
-                        + " has just changed, or is damaged"));
-  }
-
-  private Optional<String> notStoppedReason(GuestRecord record) throws IOException {
-    Set<Report.Guest.State> down = Set.of(Report.Guest.State.STOPPED, Report.Guest.State.FAILED);
-    boolean isDown =
-        record.run().end() == End.ON_PURPOSE
-            || (record.starter().isEmpty()
-                && record.run().halt().isEmpty()
-                && host.daemon().report().stream()
-                    .flatMap(it -> it.guests().stream())
-                    .anyMatch(
-                        it ->
-                            it.uuid().equals(Optional.of(record.uuid()))
-                                && down.contains(it.state())));
-    if (isDown
-        && Set.of(End.NONE, End.STORE_LOST).contains(record.run().end())
-        && !record.run().watchdog()
-        && !record.tried()
-        && !hasEnded(record.run())) {
-      return Optional.of(
-          "that host has no watchdog, so the guest may still run there. Once its power is off:"
-              + " leasehold retire --force "
-              + ShellWord.of(record.run().host()));
+  /** Answers from the report of this host's daemon. */
+  private record DaemonEvidence(DrainSite host) implements StoppedGuestMover.Evidence {
+    @Override
+    public boolean isStoppedOrFailed(UUID guest) throws IOException {
+      Set<Report.Guest.State> down = Set.of(Report.Guest.State.STOPPED, Report.Guest.State.FAILED);
+      return host.daemon().report().stream().flatMap(it -> it.guests().stream()).anyMatch(it -> it.uuid().equals(Optional.of(guest)) && down.contains(it.state()));
     }
-    if (!isDown) {
-      return Optional.of("it may still run, or is about to be restarted; see \"leasehold guests\"");
-    }
-    boolean isHostUp = liveOfferOf(record.run()).isPresent();
-    try {
-      return isHostUp
-              && Virsh.at(host.config().maintenance().uriOf(record.run().host()))
-                  .hasSavedMemory(record.uuid())
-          ? Optional.of("it has saved memory there; start it there, and then migrate it")
-          : Optional.empty();
-    } catch (LibvirtException e) {
-      return Optional.empty(); // That host keeps any saved memory for 30 days.
-    }
-  }
 
-  private Optional<Offer> liveOfferOf(GuestRecord.Run run) throws IOException {
-    return host.facts().orElseThrow().liveOffers().stream()
-        .filter(it -> it.machine().equals(run.machine()))
-        .findFirst();
-  }
-
-  /** Whether the host of a lost run has released its host id, or has joined anew. */
-  private boolean hasEnded(GuestRecord.Run run) throws IOException {
-    return liveOfferOf(run).filter(it -> !it.member().equals(run.member())).isPresent()
-        || Optional.ofNullable(host.daemon().hosts().get(run.member().hostId()))
-            .filter(it -> it.timestamp() == 0)
-            .isPresent();
-  }
-
-  private Optional<String> obstacleHere(GuestRecord record, Optional<String> xml) {
-    Optional<Domain> domain =
-        xml.flatMap(it -> GuestFiles.parse(it.getBytes(StandardCharsets.UTF_8)));
-    if (domain.isEmpty()) {
-      return Optional.of(
-          "it ran there without a persistent definition; to define it here: leasehold guests %s --xml | virsh define /dev/stdin"
-              .formatted(ShellWord.of(record.guest().name())));
+    @Override
+    public boolean isReleased(long hostId) throws IOException {
+      return Optional.ofNullable(host.daemon().hosts().get(hostId)).filter(it -> it.timestamp() == 0).isPresent();
     }
-    if (record.run().end() != End.ON_PURPOSE && !record.isConsistent()) {
-      return Optional.of("it was lost while its disks were changing; see \"leasehold why\"");
-    }
-    return record
-        .guest()
-        .unfit()
-        .map(UnfitReason::message)
-        .or(
-            () ->
-                Optional.of("it has " + record.guest().bound())
-                    .filter(_ -> !record.guest().bound().isEmpty()))
-        .or(() -> new DiskSuccession(record).refusal(record.guest().name(), domain.get()))
-        .or(
-            () ->
-                new DiskIdentities(Path.of(host.config().diskLeaseDir()))
-                    .refusal(record.withDisksOf(domain.get()), domain.get(), false));
-  }
 
-  private Definition.Local define(RecordWithArchive kept, String xml) throws IOException {
-    GuestRecord record = kept.record();
-    String name = record.guest().name();
-    Virsh libvirt = Virsh.at(host.config().libvirtUri());
-    Destination here = new Destination(libvirt);
-    Destination.activateVolumes(record);
-    here.refreshPools(xml);
-    new OldDefinitions(libvirt, StateDirectory.path())
-        .keepBeforeReplacing(name)
-        .map(ReplacedFile::message)
-        .ifPresent(host::printLine);
-    libvirt.define(xml);
-    // A guest whose failover was held back gets its autostart when a person has started it.
-    libvirt.setAutostart(record.uuid(), record.guest().autostart() && !record.wantsFailover());
-    here.listSnapshots(kept).ifPresent(host::printLine);
-    return DefinitionFiles.read(record.uuid(), name)
-        .orElseThrow(() -> new IOException("libvirt has not written " + GuestFiles.defined(name)));
+    @Override
+    public List<Offer> liveOffers() throws IOException {
+      return host.facts().orElseThrow().liveOffers();
+    }
   }
 }

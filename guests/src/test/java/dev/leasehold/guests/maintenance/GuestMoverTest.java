@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.cli.libvirt;
+package dev.leasehold.guests.maintenance;
 
+import java.util.UUID;
+import dev.leasehold.cluster.state.RecordDirectory;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.cli.SampleGuests;
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.key.ClusterKey;
-import dev.leasehold.console.Terminal;
 import dev.leasehold.guests.libvirt.DomainState;
 import dev.leasehold.guests.libvirt.Libvirt;
 import dev.leasehold.guests.libvirt.LibvirtException;
@@ -16,6 +16,7 @@ import dev.leasehold.guests.record.GuestArchive;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestStore;
+import dev.leasehold.guests.record.SampleRecords;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.Member;
 import dev.leasehold.lease.Pause;
@@ -33,7 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** A cold move from kvm1 to kvm2 on a fake clock. The guest shuts down at once. */
 class GuestMoverTest implements Clock, Pause {
   private static final Member KVM2 = new Member(2, 1);
-  private static final GuestRecord ON_KVM1 = SampleGuests.running("moved-cold");
+  private static final GuestRecord ON_KVM1 = SampleRecords.of("moved-cold");
   private static final GuestRecord BEGUN =
       ON_KVM1.ended(End.DRAINED).attempted(List.of(), List.of(), Optional.of(KVM2));
   private static final GuestRecord GIVEN_UP =
@@ -99,7 +100,7 @@ class GuestMoverTest implements Clock, Pause {
   /** Returns why the guest has not moved. */
   private Optional<String> move(Stage first, Stage later) throws Exception {
     ClusterKey.generate().write(home.resolve("kvm1.key"));
-    store = SampleGuests.store(home, "kvm1");
+    store = new GuestStore(RecordDirectory.readableByAll(home.resolve("records")), home.resolve("kvm1.key"), home.resolve("kvm1"), () -> Optional.of(new UUID(1, 1)));
     enter(first);
     afterFiveMinutes = later;
     Libvirt libvirt =
@@ -113,8 +114,7 @@ class GuestMoverTest implements Clock, Pause {
             "m1",
             ConfigFiles.of(ConfFile.empty("l"), ConfFile.empty("q")).config(),
             Optional.of(store),
-            new Terminal(System.out, System.err, false),
-            new GuestMover.Ports(this, this, _ -> libvirt))
+            new GuestMover.Ports(this, this, _ -> libvirt, home, _ -> {}, System.err::println))
         .handOver(ON_KVM1, "kvm2", Optional::empty);
   }
 

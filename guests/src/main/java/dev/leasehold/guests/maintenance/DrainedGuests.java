@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.cli.libvirt;
+package dev.leasehold.guests.maintenance;
 
+import java.util.Optional;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.RecordKind;
@@ -16,21 +19,22 @@ import java.util.UUID;
 import java.util.function.Consumer;
 
 /** The list of the guests that the last drain has moved off this host. It outlasts a reboot. */
-final class DrainedGuests {
+public final class DrainedGuests {
 
   private static final RecordKind KIND = new RecordKind("drained-guest", 1);
 
   private final Records records;
 
   /** A guest, and the host to which the drain has moved it. */
-  record Moved(UUID uuid, String name, String host) {}
+  public record Moved(UUID uuid, String name, String host) {}
 
-  DrainedGuests(Path state) {
+  /** Opens the list in this host's state directory. */
+  public DrainedGuests(Path state) {
     this.records = RecordDirectory.readableByAll(state.resolve("failover/drained"));
   }
 
   /** Adds a guest. A full disk must not end the drain, so a failure is only a warning. */
-  void add(HostedGuest guest, String host, Consumer<String> warn) {
+  public void add(HostedGuest guest, String host, Consumer<String> warn) {
     String uuid = guest.uuid().toString();
     try {
       records.replace(
@@ -43,23 +47,31 @@ final class DrainedGuests {
     }
   }
 
-  void clear() throws IOException {
+  /** Empties the list, for a new drain. */
+  public void clear() throws IOException {
     for (String name : records.names("")) {
       records.remove(name);
     }
   }
 
-  /** Returns the guests that a drain has moved and that still live elsewhere, sorted by name. */
-  List<Moved> stillAway(DrainSite host) throws IOException {
-    List<UUID> here = host.guests().stream().map(HostedGuest::uuid).toList();
+  /**
+   * Returns the guests that a drain has moved and that still live elsewhere, sorted by name.
+   *
+   * @param running the guests that run on this host
+   * @param machine the id of this host
+   * @param store empty in a cluster without HA
+   */
+  public List<Moved> stillAway(List<HostedGuest> running, String machine, Optional<GuestStore> store) throws IOException {
+    List<UUID> here = running.stream().map(HostedGuest::uuid).toList();
     List<Moved> away = new ArrayList<>();
     for (String name : records.names("")) {
       Fields fields = records.read(name, KIND).orElseGet(Fields::new);
       Moved guest =
           new Moved(fields.get("uuid", UUID::fromString), fields.text("name"), fields.text("host"));
+      Optional<GuestRecord> record = store.isPresent() ? store.get().record(guest.uuid()) : Optional.empty();
       if (here.contains(guest.uuid())
-          || host.recordOf(guest.uuid())
-              .filter(it -> !it.isListed() || it.run().machine().equals(host.machine().id()))
+          || record
+              .filter(it -> !it.isListed() || it.run().machine().equals(machine))
               .isPresent()) {
         records.remove(name);
       } else {

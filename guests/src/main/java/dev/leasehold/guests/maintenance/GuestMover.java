@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.cli.libvirt;
+package dev.leasehold.guests.maintenance;
 
+import java.nio.file.Path;
+import java.util.function.Consumer;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.console.HostPorts;
-import dev.leasehold.console.Terminal;
-import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.guests.domain.DomainXml;
 import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.guests.domain.SnapshotList;
@@ -49,7 +48,7 @@ import java.util.function.Predicate;
  * takes its autostart setting along. It is then undefined here. Each method returns why the guest
  * has not moved, and is empty if it has. An instance is used for one move.
  */
-final class GuestMover {
+public final class GuestMover {
   private static final Duration POLL = Duration.ofMillis(500);
 
   /** How long libvirt on both hosts has to begin a migration. */
@@ -88,17 +87,19 @@ final class GuestMover {
   /** How long the daemon has to release the leases of a guest. */
   private static final Duration RELEASE = Duration.ofSeconds(30);
 
-  /** How a move reads the time, sleeps, and connects to the libvirt at a URI. */
-  record Ports(Clock clock, Pause pause, Function<String, Libvirt> libvirtAt) {
-    static Ports ofThisHost() {
-      return new Ports(HostPorts.clock(), HostPorts.pause(), Virsh::at);
-    }
-  }
+  /**
+   * What a move needs of this host.
+   *
+   * @param libvirtAt connects to the libvirt at a URI
+   * @param state this host's state directory
+   * @param progress shows what the move is doing or waiting for
+   * @param warning shows a fault that does not end the move
+   */
+  public record Ports(Clock clock, Pause pause, Function<String, Libvirt> libvirtAt, Path state, Consumer<String> progress, Consumer<String> warning) {}
 
   private final Ports ports;
   private final LeaseholdConfig config;
   private final Optional<GuestStore> store;
-  private final Terminal terminal;
   private final String machine;
   private final String name;
   private final UUID uuid;
@@ -118,18 +119,16 @@ final class GuestMover {
    * @param machine the id of this host
    * @param store empty in a cluster without HA
    */
-  GuestMover(
+  public GuestMover(
       HostedGuest guest,
       String machine,
       LeaseholdConfig config,
       Optional<GuestStore> store,
-      Terminal terminal,
       Ports ports) {
     this.ports = ports;
     this.machine = machine;
     this.config = config;
     this.store = store;
-    this.terminal = terminal;
     this.name = guest.name();
     this.uuid = guest.uuid();
     this.here = ports.libvirtAt().apply(config.libvirtUri());
@@ -138,7 +137,7 @@ final class GuestMover {
   }
 
   /** Migrates the guest while it runs. */
-  Optional<String> migrate(String host, BooleanSupplier isCancelled) throws IOException {
+  public Optional<String> migrate(String host, BooleanSupplier isCancelled) throws IOException {
     String uri = config.maintenance().uriOf(host);
     Libvirt there = ports.libvirtAt().apply(uri);
     try {
@@ -211,7 +210,7 @@ final class GuestMover {
     long latestBegin = ports.clock().bootNanos() + BEGIN.toNanos();
     boolean hasBegun = false;
     do {
-      terminal.progress("migrating %s to %s: %d %%".formatted(name, host, migration.percent()));
+      ports.progress().accept("migrating %s to %s: %d %%".formatted(name, host, migration.percent()));
       boolean migrates = process().filter(it -> it.status().migrates()).isPresent();
       hasBegun |= migrates || process().isEmpty();
       if (!hasBegun && ports.clock().bootNanos() > latestBegin) {
@@ -246,7 +245,7 @@ final class GuestMover {
   }
 
   /** Says why another host might not start the guest from its definition. Changes nothing. */
-  Optional<String> obstacleOn(String host) {
+  public Optional<String> obstacleOn(String host) {
     try {
       return new RemoteCheck(Virsh.at(config.maintenance().uriOf(host)), ports.clock()::bootNanos)
           .obstacle(definition());
@@ -256,7 +255,7 @@ final class GuestMover {
   }
 
   /** Shuts down a guest that has no record, and starts it from its definition on another host. */
-  Optional<String> restartOn(String host, LastCheck check) throws IOException {
+  public Optional<String> restartOn(String host, LastCheck check) throws IOException {
     Libvirt there = ports.libvirtAt().apply(config.maintenance().uriOf(host));
     String xml = definition();
     keepsStandby = needsStandby(there);
@@ -270,7 +269,7 @@ final class GuestMover {
     if (failure.isPresent()) {
       return failure;
     }
-    terminal.progress("starting " + name + " on " + host);
+    ports.progress().accept("starting " + name + " on " + host);
     failure = start(there, xml);
     if (failure.isPresent() && !runsOn(there)) {
       return Optional.of(failure.get() + "; " + outcomeOfTakeBack(start(here, xml)));
@@ -284,7 +283,7 @@ final class GuestMover {
    * hand-over is in the guest's policy before the shutdown begins, so the daemons complete the move
    * if this command or this host dies.
    */
-  Optional<String> handOver(GuestRecord record, String host, LastCheck check) throws IOException {
+  public Optional<String> handOver(GuestRecord record, String host, LastCheck check) throws IOException {
     String xml = definition();
     GuestRecord.Run run = record.run();
     Instant until = ports.clock().wallTime().plus(HAND_OVER_COUNTS);
@@ -340,7 +339,7 @@ final class GuestMover {
     try {
       store.orElseThrow().change(uuid.toString(), it -> it.withHandOver(Optional.empty()));
     } catch (IOException e) {
-      terminal.printError(
+      ports.warning().accept(
           "the end of the cold move of guest %s cannot be recorded: %s\nIf the guest shuts down here within %d minutes, another host starts it."
               .formatted(name, Reason.of(e), HAND_OVER_COUNTS.toMinutes()));
     }
@@ -524,7 +523,7 @@ final class GuestMover {
       boolean hasAutostart =
           failureOf(() -> here.setAutostart(uuid, false)).isPresent()
               && GuestFiles.hasAutostart(name);
-      terminal.printError(
+      ports.warning().accept(
           "guest %s has moved, but stays defined here%s, because %s\nNever delete it here with its storage. To remove only the definition: virsh undefine --keep-nvram --keep-tpm %s"
               .formatted(
                   name, hasAutostart ? " with autostart" : "", cause.get(), ShellWord.of(name)));
@@ -545,7 +544,7 @@ final class GuestMover {
                   .orElse(true))) {
         return Optional.of("its new host has not recorded it");
       }
-      new OldDefinitions(here, StateDirectory.path())
+      new OldDefinitions(here, ports.state())
           .undefine(uuid, left, ports.clock().wallTime());
       return Optional.empty();
     } catch (IOException e) {
@@ -576,7 +575,7 @@ final class GuestMover {
       if (ports.clock().bootNanos() > end) {
         return false;
       }
-      terminal.progress("waiting for " + what);
+      ports.progress().accept("waiting for " + what);
       ports.pause().sleep(POLL);
     }
     return true;
