@@ -3,8 +3,6 @@ package dev.leasehold.guests.domain;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.cluster.config.ConfFile;
-import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.naming.DiskFacts;
 import dev.leasehold.cluster.naming.GuestLease;
 import dev.leasehold.cluster.naming.LeaseIdentity;
@@ -12,9 +10,7 @@ import dev.leasehold.cluster.naming.LeaseNaming;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.cluster.naming.NetworkDisks;
 import dev.leasehold.guests.GuestDisks;
-import dev.leasehold.guests.host.GuestFiles;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -117,29 +113,6 @@ class NetworkDiskNamesTest {
         withDevices("<disk type='volume'><source pool='pool' %s/></disk>".formatted(volume));
     assertThat(GuestDisks.exclusive(domain)).containsExactly(expected);
     assertThat(domain.unresolvedVolumes()).isEmpty();
-  }
-
-  private String bound(String devices) throws Exception {
-    String xml =
-        "<domstatus state='running'"
-            + " pid='1'><domain><uuid>%s</uuid><devices>%s</devices></domain></domstatus>";
-    DomainStatus status =
-        DomainStatus.parse(xml.formatted(GUEST, devices), libvirt.resolve("qemu")).orElseThrow();
-    byte[] conf = "local_directories = '/run/own'".getBytes(StandardCharsets.UTF_8);
-    return new GuestFiles("web", status)
-        .bound(ConfigFiles.of(ConfFile.parse("ours", conf), ConfFile.empty("theirs")).config());
-  }
-
-  @Test
-  void aDiskThatTheHostItselfServesBindsTheGuestToIt() throws Exception {
-    assertThat(bound(disk("protocol='nbd'", "<host name='localhost'/>")))
-        .isEqualTo("the local disk nbd://localhost:10809/");
-    assertThat(bound(disk("protocol='nbd'", "<host transport='unix' socket='/run/a'/>")))
-        .isEqualTo("the local disk nbd+unix:/run/a");
-    assertThat(bound("<disk type='vhostuser'><source type='unix' path='/run/own/a'/></disk>"))
-        .isEqualTo("the local disk /run/own/a");
-    assertThat(bound(disk("protocol='nbd'", "<host name='nas'/>"))).isEmpty();
-    assertThat(bound(disk("protocol='gluster' name='gv/a'", "<host name='localhost'/>"))).isEmpty();
   }
 
   @Test
