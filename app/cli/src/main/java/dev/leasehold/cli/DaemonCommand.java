@@ -123,7 +123,9 @@ final class DaemonCommand extends Subcommand {
                 options(terminal, files, place.apply(sanlock)),
                 Environment.of(DaemonSocket.environment(files.config())),
                 logLevel.priority,
-                Optional.of(new Settings.Leases(files.config(), httpAddress(files.config()), Version.TEXT)));
+                Optional.of(
+                    new Settings.Leases(
+                        files.config(), httpAddress(files.config()), Version.TEXT)));
           },
           List.of(ours, ConfigFiles.privateFileOf(ours), ConfigFiles.QEMU_SANLOCK, sanlock));
     } catch (BadOptionException e) {
@@ -171,7 +173,9 @@ final class DaemonCommand extends Subcommand {
 
   private Optional<ListenAddress> httpAddress(LeaseholdConfig config) throws BadOptionException {
     try {
-      return metricsListen.or(config::metricsListen).map(text -> ListenAddress.parse(text).withAliases(config.metricsNames()));
+      return metricsListen
+          .or(config::metricsListen)
+          .map(text -> ListenAddress.parse(text).withAliases(config.metricsNames()));
     } catch (IllegalArgumentException e) {
       throw new BadOptionException("metrics_listen " + e.getMessage());
     }

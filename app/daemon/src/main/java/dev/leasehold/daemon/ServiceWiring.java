@@ -1,29 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon;
 
-import dev.leasehold.daemon.service.OpenServices;
-import java.nio.file.Path;
 import dev.leasehold.cluster.HostRecord;
-import dev.leasehold.daemon.libvirt.LibvirtService;
-import dev.leasehold.report.status.GuestSource;
-import dev.leasehold.guests.host.ThisMachine;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.console.disk.StateDirectory;
+import dev.leasehold.daemon.failover.FailoverService;
+import dev.leasehold.daemon.failover.RecordWithdrawal;
+import dev.leasehold.daemon.fence.FencingService;
 import dev.leasehold.daemon.http.HttpService;
 import dev.leasehold.daemon.libvirt.ClusterService;
-import java.util.Optional;
+import dev.leasehold.daemon.libvirt.LibvirtService;
 import dev.leasehold.daemon.libvirt.UnprotectedLibvirt;
-import dev.leasehold.daemon.service.DaemonContext;
-import dev.leasehold.daemon.status.DaemonView;
-import java.util.List;
-import dev.leasehold.daemon.failover.RecordWithdrawal;
-import dev.leasehold.daemon.failover.FailoverService;
-import dev.leasehold.daemon.status.StatusProvider;
-import dev.leasehold.console.disk.StateDirectory;
-import dev.leasehold.daemon.fence.FencingService;
-import java.util.function.Supplier;
-import java.io.IOException;
-import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.daemon.sanlock.SanlockService;
+import dev.leasehold.daemon.service.DaemonContext;
+import dev.leasehold.daemon.service.OpenServices;
 import dev.leasehold.daemon.startup.Settings;
+import dev.leasehold.daemon.status.DaemonView;
+import dev.leasehold.daemon.status.StatusProvider;
+import dev.leasehold.guests.host.ThisMachine;
+import dev.leasehold.report.status.GuestSource;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Supplier;
 
 /** Creates the services that a daemon's settings ask for, and starts them in order. */
 record ServiceWiring(DaemonContext context, OpenServices.Starter starter) {
@@ -52,7 +52,10 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter) {
     if (!config.restarts().isOn() && ThisMachine.hasId(StateDirectory.path())) {
       starter.start(() -> new RecordWithdrawal(context, config, cluster));
     }
-    starter.start(() -> new LibvirtService(context, config, cluster, failover.witness(), failover.guestWatch().libvirt()));
+    starter.start(
+        () ->
+            new LibvirtService(
+                context, config, cluster, failover.witness(), failover.guestWatch().libvirt()));
     starter.start(cluster::unprotected);
     startFencing(config).ifPresent(fencing -> failover.fenceBy(fencing::wanted));
     startHttp(settings, status, cluster.cluster()::hosts);
@@ -81,14 +84,17 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter) {
   }
 
   private Optional<FencingService> startFencing(LeaseholdConfig config) throws IOException {
-    Optional<FencingService> fencing = config.fenceCommand().map(command -> new FencingService(context, config, command));
+    Optional<FencingService> fencing =
+        config.fenceCommand().map(command -> new FencingService(context, config, command));
     if (fencing.isPresent()) {
       starter.start(fencing::get);
     }
     return fencing;
   }
 
-  private void startHttp(Settings.Leases settings, StatusProvider status, Supplier<List<HostRecord>> hosts) throws IOException {
+  private void startHttp(
+      Settings.Leases settings, StatusProvider status, Supplier<List<HostRecord>> hosts)
+      throws IOException {
     if (settings.http().isPresent()) {
       starter.start(() -> new HttpService(settings.http().get(), status, hosts));
     }

@@ -35,10 +35,7 @@ final class DaemonAction {
               take(line, letter, options);
             }
             return new Settings(
-                options.build(),
-                Environment.of(environment),
-                EVERYTHING,
-                Optional.empty());
+                options.build(), Environment.of(environment), EVERYTHING, Optional.empty());
           },
           List.of(file));
     } catch (BadOptionException e) {

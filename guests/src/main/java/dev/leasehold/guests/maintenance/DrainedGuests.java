@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.maintenance;
 
-import java.util.Optional;
-import dev.leasehold.guests.record.GuestRecord;
-import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.guests.maintenance.Drain.HostedGuest;
+import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.function.Consumer;
 
@@ -61,14 +61,16 @@ public final class DrainedGuests {
    * @param machine the id of this host
    * @param store empty in a cluster without HA
    */
-  public List<Moved> stillAway(List<HostedGuest> running, String machine, Optional<GuestStore> store) throws IOException {
+  public List<Moved> stillAway(
+      List<HostedGuest> running, String machine, Optional<GuestStore> store) throws IOException {
     List<UUID> here = running.stream().map(HostedGuest::uuid).toList();
     List<Moved> away = new ArrayList<>();
     for (String name : records.names("")) {
       Fields fields = records.read(name, KIND).orElseGet(Fields::new);
       Moved guest =
           new Moved(fields.get("uuid", UUID::fromString), fields.text("name"), fields.text("host"));
-      Optional<GuestRecord> record = store.isPresent() ? store.get().record(guest.uuid()) : Optional.empty();
+      Optional<GuestRecord> record =
+          store.isPresent() ? store.get().record(guest.uuid()) : Optional.empty();
       if (here.contains(guest.uuid())
           || record
               .filter(it -> !it.isListed() || it.run().machine().equals(machine))

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.maintenance;
 
-import java.nio.file.Path;
-import java.util.function.Consumer;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.guests.domain.DomainXml;
 import dev.leasehold.guests.domain.LibvirtFiles;
@@ -32,6 +30,7 @@ import dev.leasehold.lease.Pause;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
@@ -40,6 +39,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
 
@@ -95,7 +95,13 @@ public final class GuestMover {
    * @param progress shows what the move is doing or waiting for
    * @param warning shows a fault that does not end the move
    */
-  public record Ports(Clock clock, Pause pause, Function<String, Libvirt> libvirtAt, Path state, Consumer<String> progress, Consumer<String> warning) {}
+  public record Ports(
+      Clock clock,
+      Pause pause,
+      Function<String, Libvirt> libvirtAt,
+      Path state,
+      Consumer<String> progress,
+      Consumer<String> warning) {}
 
   private final Ports ports;
   private final LeaseholdConfig config;
@@ -210,7 +216,9 @@ public final class GuestMover {
     long latestBegin = ports.clock().bootNanos() + BEGIN.toNanos();
     boolean hasBegun = false;
     do {
-      ports.progress().accept("migrating %s to %s: %d %%".formatted(name, host, migration.percent()));
+      ports
+          .progress()
+          .accept("migrating %s to %s: %d %%".formatted(name, host, migration.percent()));
       boolean migrates = process().filter(it -> it.status().migrates()).isPresent();
       hasBegun |= migrates || process().isEmpty();
       if (!hasBegun && ports.clock().bootNanos() > latestBegin) {
@@ -283,7 +291,8 @@ public final class GuestMover {
    * hand-over is in the guest's policy before the shutdown begins, so the daemons complete the move
    * if this command or this host dies.
    */
-  public Optional<String> handOver(GuestRecord record, String host, LastCheck check) throws IOException {
+  public Optional<String> handOver(GuestRecord record, String host, LastCheck check)
+      throws IOException {
     String xml = definition();
     GuestRecord.Run run = record.run();
     Instant until = ports.clock().wallTime().plus(HAND_OVER_COUNTS);
@@ -339,9 +348,11 @@ public final class GuestMover {
     try {
       store.orElseThrow().change(uuid.toString(), it -> it.withHandOver(Optional.empty()));
     } catch (IOException e) {
-      ports.warning().accept(
-          "the end of the cold move of guest %s cannot be recorded: %s\nIf the guest shuts down here within %d minutes, another host starts it."
-              .formatted(name, Reason.of(e), HAND_OVER_COUNTS.toMinutes()));
+      ports
+          .warning()
+          .accept(
+              "the end of the cold move of guest %s cannot be recorded: %s\nIf the guest shuts down here within %d minutes, another host starts it."
+                  .formatted(name, Reason.of(e), HAND_OVER_COUNTS.toMinutes()));
     }
   }
 
@@ -523,10 +534,15 @@ public final class GuestMover {
       boolean hasAutostart =
           failureOf(() -> here.setAutostart(uuid, false)).isPresent()
               && GuestFiles.hasAutostart(name);
-      ports.warning().accept(
-          "guest %s has moved, but stays defined here%s, because %s\nNever delete it here with its storage. To remove only the definition: virsh undefine --keep-nvram --keep-tpm %s"
-              .formatted(
-                  name, hasAutostart ? " with autostart" : "", cause.get(), ShellWord.of(name)));
+      ports
+          .warning()
+          .accept(
+              "guest %s has moved, but stays defined here%s, because %s\nNever delete it here with its storage. To remove only the definition: virsh undefine --keep-nvram --keep-tpm %s"
+                  .formatted(
+                      name,
+                      hasAutostart ? " with autostart" : "",
+                      cause.get(),
+                      ShellWord.of(name)));
     }
   }
 
@@ -544,8 +560,7 @@ public final class GuestMover {
                   .orElse(true))) {
         return Optional.of("its new host has not recorded it");
       }
-      new OldDefinitions(here, ports.state())
-          .undefine(uuid, left, ports.clock().wallTime());
+      new OldDefinitions(here, ports.state()).undefine(uuid, left, ports.clock().wallTime());
       return Optional.empty();
     } catch (IOException e) {
       return Optional.of(Reason.of(e));

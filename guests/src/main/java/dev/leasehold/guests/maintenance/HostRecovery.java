@@ -1,16 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.maintenance;
 
-import java.util.function.Consumer;
-import dev.leasehold.cluster.state.Records;
-import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.KnownStore;
 import dev.leasehold.cluster.Recovery;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.SealedSettings;
+import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.cluster.store.LockspaceSnapshot;
@@ -30,10 +29,13 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
- * Brings this host back into its cluster after the lease store was lost, restored or rolled back (docs/guide/recovery.md). Call {@link #diagnose}, {@link #plan} and {@link #carryOut} in this order. Only the last one changes anything. All block on storage.
+ * Brings this host back into its cluster after the lease store was lost, restored or rolled back
+ * (docs/guide/recovery.md). Call {@link #diagnose}, {@link #plan} and {@link #carryOut} in this
+ * order. Only the last one changes anything. All block on storage.
  */
 public final class HostRecovery {
   /**
@@ -43,7 +45,8 @@ public final class HostRecovery {
    * @param state its state directory
    * @param settingsCopy its copy of the cluster's settings
    */
-  public record Host(HostSystem system, String name, Path state, Path keyFile, Records settingsCopy) {}
+  public record Host(
+      HostSystem system, String name, Path state, Path keyFile, Records settingsCopy) {}
 
   /**
    * What has happened to the store.
@@ -52,7 +55,8 @@ public final class HostRecovery {
    * @param lockspace empty if the store has lost its lockspace
    * @param begun the recovery that this host or another host has begun already
    */
-  public record Damage(String cause, Optional<LockspaceSnapshot> lockspace, Optional<Recovery> begun) {
+  public record Damage(
+      String cause, Optional<LockspaceSnapshot> lockspace, Optional<Recovery> begun) {
     /** Whether the other hosts have finished the recovery without this host. */
     boolean isFinished() {
       return begun.filter(it -> it.awaited().isEmpty()).isPresent();
@@ -66,13 +70,22 @@ public final class HostRecovery {
    * @param hosts the hosts that the recovery awaits so far
    * @param done the names of this host, and the hosts that are confirmed as off
    */
-  public record Steps(Damage damage, UUID cluster, Optional<GuestStore> records, GuestRecovery guests, List<RestoredGuest> examined, List<String> hosts, List<String> done) {
+  public record Steps(
+      Damage damage,
+      UUID cluster,
+      Optional<GuestStore> records,
+      GuestRecovery guests,
+      List<RestoredGuest> examined,
+      List<String> hosts,
+      List<String> done) {
     /** Returns the hosts that the recovery awaits after these steps. */
     public List<String> awaited() {
       return hosts.stream().filter(it -> !done.contains(it)).toList();
     }
 
-    /** Returns the time of the restored records; empty if there are none, or they are in use again. */
+    /**
+     * Returns the time of the restored records; empty if there are none, or they are in use again.
+     */
     public Optional<Instant> restoredTo() throws IOException {
       return guests.restoredTo().filter(_ -> !damage.isFinished());
     }
@@ -105,7 +118,9 @@ public final class HostRecovery {
 
   /** Returns the store, and the former store if that had another path. */
   public List<LeaseStore> stores() {
-    return known.store().path().equals(store.path()) ? List.of(store) : List.of(store, known.store());
+    return known.store().path().equals(store.path())
+        ? List.of(store)
+        : List.of(store, known.store());
   }
 
   // ---- the diagnosis ----
@@ -116,10 +131,17 @@ public final class HostRecovery {
    * @param isDaemonHealthy whether this host's daemon runs, and nothing keeps it from the store
    * @throws LeaseFailure if the store belongs to another cluster
    */
-  public Optional<Damage> diagnose(boolean isDaemonHealthy) throws IOException, LeaseException, LeaseFailure {
+  public Optional<Damage> diagnose(boolean isDaemonHealthy)
+      throws IOException, LeaseException, LeaseFailure {
     Optional<LockspaceSnapshot> found = store.hasLockspace() ? store.lockspace() : Optional.empty();
-    Optional<Recovery> begun = found.isEmpty() ? Optional.empty() : Recovery.of(store, found.get().identity()).filter(this::concernsThisHost);
-    Optional<String> cause = begun.isPresent() ? Optional.of("was replaced or restored, and its recovery has begun") : cause(found, isDaemonHealthy);
+    Optional<Recovery> begun =
+        found.isEmpty()
+            ? Optional.empty()
+            : Recovery.of(store, found.get().identity()).filter(this::concernsThisHost);
+    Optional<String> cause =
+        begun.isPresent()
+            ? Optional.of("was replaced or restored, and its recovery has begun")
+            : cause(found, isDaemonHealthy);
     if (cause.isEmpty()) {
       return Optional.empty();
     }
@@ -174,10 +196,12 @@ public final class HostRecovery {
    * @param scratch an empty directory, which must exist until the steps are carried out
    * @throws LeaseFailure if this host lacks the cluster key
    */
-  public Steps plan(Damage damage, List<String> off, Path scratch) throws IOException, LeaseFailure {
+  public Steps plan(Damage damage, List<String> off, Path scratch)
+      throws IOException, LeaseFailure {
     Optional<LockspaceSnapshot> found = damage.lockspace();
     Optional<LockspaceIdentity> identity = found.flatMap(LockspaceSnapshot::identity);
-    UUID cluster = identity.map(LockspaceIdentity::id).or(known::clusterId).orElseGet(UUID::randomUUID);
+    UUID cluster =
+        identity.map(LockspaceIdentity::id).or(known::clusterId).orElseGet(UUID::randomUUID);
     Optional<GuestStore> records = records(machine.state(), cluster);
     if (records.isEmpty()
         && found.isPresent()
@@ -187,10 +211,27 @@ public final class HostRecovery {
           "this host lacks the cluster key, which opens the restored records\nRestore %s from your backup, or run: %s"
               .formatted(machine.keyFile(), ClusterKey.FETCH));
     }
-    String id = ThisMachine.hasId(machine.state()) ? ThisMachine.of(machine.state(), config, machine.system().networkCards()).id() : "new";
-    GuestRecovery guests = new GuestRecovery(config, machine.state(), id, Path.of(store.path()), records.filter(_ -> found.isPresent()), records(scratch, cluster).filter(_ -> found.isPresent()));
+    String id =
+        ThisMachine.hasId(machine.state())
+            ? ThisMachine.of(machine.state(), config, machine.system().networkCards()).id()
+            : "new";
+    GuestRecovery guests =
+        new GuestRecovery(
+            config,
+            machine.state(),
+            id,
+            Path.of(store.path()),
+            records.filter(_ -> found.isPresent()),
+            records(scratch, cluster).filter(_ -> found.isPresent()));
     boolean hasOtherBackup = known.isUnusedSinceRecovery() && !known.identity().equals(identity);
-    return new Steps(damage, cluster, records, guests, guests.examine(damage.isFinished(), hasOtherBackup), damage.begun().map(Recovery::awaited).orElseGet(() -> formerHosts(found)), Stream.concat(ownNames().stream(), off.stream()).toList());
+    return new Steps(
+        damage,
+        cluster,
+        records,
+        guests,
+        guests.examine(damage.isFinished(), hasOtherBackup),
+        damage.begun().map(Recovery::awaited).orElseGet(() -> formerHosts(found)),
+        Stream.concat(ownNames().stream(), off.stream()).toList());
   }
 
   private Optional<GuestStore> records(Path state, UUID cluster) {
@@ -203,11 +244,7 @@ public final class HostRecovery {
   }
 
   private List<String> ownNames() {
-    return Stream.concat(
-            known.ownName().stream(),
-            Stream.of(machine.name()))
-        .distinct()
-        .toList();
+    return Stream.concat(known.ownName().stream(), Stream.of(machine.name())).distinct().toList();
   }
 
   private List<String> formerHosts(Optional<LockspaceSnapshot> found) {
@@ -224,11 +261,14 @@ public final class HostRecovery {
   // ---- the changes ----
 
   /**
-   * Recovers this host, and returns the hosts that have yet to rejoin. This host's daemon and its guests must be stopped, and the store must have a lockspace. Unless the recovery has begun already, no host may renew in the {@link #stores}.
+   * Recovers this host, and returns the hosts that have yet to rejoin. This host's daemon and its
+   * guests must be stopped, and the store must have a lockspace. Unless the recovery has begun
+   * already, no host may renew in the {@link #stores}.
    *
    * @param warning takes lines for the administrator
    */
-  public List<String> carryOut(Steps steps, Consumer<String> warning) throws IOException, LeaseException, StorageException {
+  public List<String> carryOut(Steps steps, Consumer<String> warning)
+      throws IOException, LeaseException, StorageException {
     Optional<Recovery> begun = steps.damage().begun();
     boolean isFinished = steps.damage().isFinished();
     ClusterSettings settings =
@@ -255,7 +295,9 @@ public final class HostRecovery {
   }
 
   private Recovery begin(List<String> hosts) throws IOException, LeaseException, StorageException {
-    if (Recovery.of(store, store.lockspace().flatMap(LockspaceSnapshot::identity)).filter(this::concernsThisHost).isPresent()) {
+    if (Recovery.of(store, store.lockspace().flatMap(LockspaceSnapshot::identity))
+        .filter(this::concernsThisHost)
+        .isPresent()) {
       throw new IOException("another host has begun the recovery meanwhile");
     }
     return Recovery.begin(machine.system(), store, hosts);
@@ -266,7 +308,11 @@ public final class HostRecovery {
    * policies there, because they are at least as new as the restored ones.
    */
   private void restoreSettings(
-      ClusterSettings settings, Optional<GuestStore> records, boolean isFirst, Consumer<String> warning) throws IOException {
+      ClusterSettings settings,
+      Optional<GuestStore> records,
+      boolean isFirst,
+      Consumer<String> warning)
+      throws IOException {
     if (!settings.equals(ClusterSettings.NONE)) {
       settings.remember(machine.settingsCopy(), store.path());
       if (isFirst) {

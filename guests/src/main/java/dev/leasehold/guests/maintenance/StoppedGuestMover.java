@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.maintenance;
 
-import java.util.function.Consumer;
-import dev.leasehold.guests.host.ThisMachine;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.host.DefinitionFiles;
@@ -13,6 +11,7 @@ import dev.leasehold.guests.host.GuestFiles;
 import dev.leasehold.guests.host.OldDefinitions;
 import dev.leasehold.guests.host.ReplacedFile;
 import dev.leasehold.guests.host.StartPlan;
+import dev.leasehold.guests.host.ThisMachine;
 import dev.leasehold.guests.libvirt.LibvirtException;
 import dev.leasehold.guests.libvirt.Virsh;
 import dev.leasehold.guests.record.Definition;
@@ -30,13 +29,16 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.function.Consumer;
 
 /**
- * Moves the definition of a stopped guest to this host, even from a dead host. The methods block on storage and on libvirt.
+ * Moves the definition of a stopped guest to this host, even from a dead host. The methods block on
+ * storage and on libvirt.
  *
  * @param state this host's state directory
  */
-public record StoppedGuestMover(LeaseholdConfig config, ThisMachine machine, Path state, GuestStore store, Evidence evidence) {
+public record StoppedGuestMover(
+    LeaseholdConfig config, ThisMachine machine, Path state, GuestStore store, Evidence evidence) {
 
   /** What this host's daemon knows of the guest and of its former host. */
   public interface Evidence {
@@ -64,7 +66,8 @@ public record StoppedGuestMover(LeaseholdConfig config, ThisMachine machine, Pat
    */
   public void fetch(GuestRecord record, Consumer<String> notice) throws IOException {
     Definition.Local defined = define(unchanged(record), notice);
-    store.keep(record.fetchedBy(machine.id(), machine.name(), defined), unchanged(record).archive());
+    store.keep(
+        record.fetchedBy(machine.id(), machine.name(), defined), unchanged(record).archive());
   }
 
   private RecordWithArchive unchanged(GuestRecord record) throws IOException {
@@ -148,7 +151,8 @@ public record StoppedGuestMover(LeaseholdConfig config, ThisMachine machine, Pat
                     .refusal(record.withDisksOf(domain.get()), domain.get(), false));
   }
 
-  private Definition.Local define(RecordWithArchive kept, Consumer<String> notice) throws IOException {
+  private Definition.Local define(RecordWithArchive kept, Consumer<String> notice)
+      throws IOException {
     String xml = StartPlan.persistentIn(kept.archive()).orElseThrow();
     GuestRecord record = kept.record();
     String name = record.guest().name();

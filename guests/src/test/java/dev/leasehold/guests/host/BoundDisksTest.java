@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.host;
 
-import java.nio.charset.StandardCharsets;
-import dev.leasehold.cluster.config.ConfigFiles;
-import dev.leasehold.cluster.config.ConfFile;
-import java.nio.file.Path;
-import java.util.UUID;
-import dev.leasehold.guests.domain.DomainStatus;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.config.ConfFile;
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.guests.domain.DomainStatus;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.UUID;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -44,5 +44,4 @@ class BoundDisksTest {
     assertThat(bound(disk("protocol='nbd'", "<host name='nas'/>"))).isEmpty();
     assertThat(bound(disk("protocol='gluster' name='gv/a'", "<host name='localhost'/>"))).isEmpty();
   }
-
 }

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.maintenance;
 
-import java.util.UUID;
-import dev.leasehold.cluster.state.RecordDirectory;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.guests.libvirt.DomainState;
 import dev.leasehold.guests.libvirt.Libvirt;
 import dev.leasehold.guests.libvirt.LibvirtException;
@@ -28,6 +27,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.UUID;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -100,7 +100,12 @@ class GuestMoverTest implements Clock, Pause {
   /** Returns why the guest has not moved. */
   private Optional<String> move(Stage first, Stage later) throws Exception {
     ClusterKey.generate().write(home.resolve("kvm1.key"));
-    store = new GuestStore(RecordDirectory.readableByAll(home.resolve("records")), home.resolve("kvm1.key"), home.resolve("kvm1"), () -> Optional.of(new UUID(1, 1)));
+    store =
+        new GuestStore(
+            RecordDirectory.readableByAll(home.resolve("records")),
+            home.resolve("kvm1.key"),
+            home.resolve("kvm1"),
+            () -> Optional.of(new UUID(1, 1)));
     enter(first);
     afterFiveMinutes = later;
     Libvirt libvirt =

@@ -198,7 +198,14 @@ final class DrainSite implements Drain.Site {
   }
 
   private GuestMover moverOf(HostedGuest guest) {
-    GuestMover.Ports ports = new GuestMover.Ports(HostPorts.clock(), HostPorts.pause(), Virsh::at, StateDirectory.path(), terminal::progress, terminal::printError);
+    GuestMover.Ports ports =
+        new GuestMover.Ports(
+            HostPorts.clock(),
+            HostPorts.pause(),
+            Virsh::at,
+            StateDirectory.path(),
+            terminal::progress,
+            terminal::printError);
     return new GuestMover(guest, machine.id(), config, store, ports);
   }
 

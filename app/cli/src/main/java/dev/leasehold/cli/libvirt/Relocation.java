@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.libvirt;
 
-import dev.leasehold.guests.maintenance.StoppedGuestMover;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Printable;
@@ -10,6 +9,7 @@ import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.guests.maintenance.Drain;
 import dev.leasehold.guests.maintenance.Drain.HostedGuest;
 import dev.leasehold.guests.maintenance.DrainedGuests;
+import dev.leasehold.guests.maintenance.StoppedGuestMover;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestStore.Offer;
 import dev.leasehold.ondisk.ShellWord;
@@ -152,7 +152,13 @@ record Relocation(DrainSite host, boolean mayMoveCold, boolean isDryRun) {
   /** Defines a stopped guest on this host, and names this host in the guest's record. */
   private int fetch(GuestRecord record) throws IOException, Failure {
     String name = record.guest().name();
-    StoppedGuestMover mover = new StoppedGuestMover(host.config(), host.machine(), StateDirectory.path(), host.store().orElseThrow(), new DaemonEvidence(host));
+    StoppedGuestMover mover =
+        new StoppedGuestMover(
+            host.config(),
+            host.machine(),
+            StateDirectory.path(),
+            host.store().orElseThrow(),
+            new DaemonEvidence(host));
     Optional<String> obstacle = mover.obstacle(record);
     if (obstacle.isPresent()) {
       host.printLine(
@@ -178,12 +184,16 @@ record Relocation(DrainSite host, boolean mayMoveCold, boolean isDryRun) {
     @Override
     public boolean isStoppedOrFailed(UUID guest) throws IOException {
       Set<Report.Guest.State> down = Set.of(Report.Guest.State.STOPPED, Report.Guest.State.FAILED);
-      return host.daemon().report().stream().flatMap(it -> it.guests().stream()).anyMatch(it -> it.uuid().equals(Optional.of(guest)) && down.contains(it.state()));
+      return host.daemon().report().stream()
+          .flatMap(it -> it.guests().stream())
+          .anyMatch(it -> it.uuid().equals(Optional.of(guest)) && down.contains(it.state()));
     }
 
     @Override
     public boolean isReleased(long hostId) throws IOException {
-      return Optional.ofNullable(host.daemon().hosts().get(hostId)).filter(it -> it.timestamp() == 0).isPresent();
+      return Optional.ofNullable(host.daemon().hosts().get(hostId))
+          .filter(it -> it.timestamp() == 0)
+          .isPresent();
     }
 
     @Override

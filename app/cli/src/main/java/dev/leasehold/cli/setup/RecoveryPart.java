@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.setup;
 
-import dev.leasehold.guests.maintenance.HostRecovery;
 import dev.leasehold.cluster.Recovery;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
@@ -20,6 +19,7 @@ import dev.leasehold.console.args.UsageException;
 import dev.leasehold.daemon.config.OwnName;
 import dev.leasehold.guests.RunningGuest;
 import dev.leasehold.guests.host.RestoredGuest;
+import dev.leasehold.guests.maintenance.HostRecovery;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
@@ -35,7 +35,8 @@ import java.util.UUID;
 import java.util.stream.Stream;
 
 /**
- * The part of the setup that shows a {@link HostRecovery}, has it confirmed, and stops the daemon for it. It runs before the other parts, and has a question of its own.
+ * The part of the setup that shows a {@link HostRecovery}, has it confirmed, and stops the daemon
+ * for it. It runs before the other parts, and has a question of its own.
  */
 final class RecoveryPart {
 
@@ -59,7 +60,13 @@ final class RecoveryPart {
     this.store = store;
     this.options = options;
     this.terminal = terminal;
-    HostRecovery.Host host = new HostRecovery.Host(machine.system(), HostNames.displayName(OwnName.of(files.config().hostName())), machine.state(), machine.keyFile(), machine.settingsCopy());
+    HostRecovery.Host host =
+        new HostRecovery.Host(
+            machine.system(),
+            HostNames.displayName(OwnName.of(files.config().hostName())),
+            machine.state(),
+            machine.keyFile(),
+            machine.settingsCopy());
     this.recovery = new HostRecovery(host, files.config(), store, options.recover);
   }
 
@@ -118,13 +125,13 @@ final class RecoveryPart {
         "This host has had its leases in ANOTHER PLACE so far: %s.\n".formatted(former.path()));
   }
 
-  private boolean recover(
-      HostRecovery.Damage damage, Choices choices, Path scratch)
+  private boolean recover(HostRecovery.Damage damage, Choices choices, Path scratch)
       throws Failure, IOException, LeaseException, LeaseFailure, StorageException {
     requireNoGuest();
     HostRecovery.Steps steps = recovery.plan(damage, options.off, scratch);
     warnOfUnknownHosts(steps.hosts());
-    terminal.print(planText(steps.restoredTo(), steps.examined(), steps.guests().machine(), steps.awaited()));
+    terminal.print(
+        planText(steps.restoredTo(), steps.examined(), steps.guests().machine(), steps.awaited()));
     if (options.dryRun || !isConfirmed()) {
       return false;
     }
@@ -232,7 +239,8 @@ final class RecoveryPart {
       terminal.progress("making sure that no host uses " + used.path());
       Optional<String> live =
           TimedFileAccess.call(used::hasLockspace, used.equals(store))
-              ? Recovery.liveHost(machine.system(), used, files.config().timing(), HostPorts.pause())
+              ? Recovery.liveHost(
+                  machine.system(), used, files.config().timing(), HostPorts.pause())
               : Optional.empty();
       if (live.isPresent()) {
         throw new Failure(
@@ -243,12 +251,17 @@ final class RecoveryPart {
     }
   }
 
-  private void createLockspace(UUID cluster, Choices choices) throws IOException, LeaseException, LeaseFailure, StorageException {
+  private void createLockspace(UUID cluster, Choices choices)
+      throws IOException, LeaseException, LeaseFailure, StorageException {
     LeaseholdConfig config = files.config();
     boolean survivesOutages =
         choices.outages() != Choices.Choice.OFF
             && recovery.known().hadLeaseholdFormat().orElse(!machine.usesPlugin());
-    Recovery.createLockspace(store, new LeaseStore.FirstLockspace(cluster, config.ioTimeout(), survivesOutages, machine.daemonUser()), config);
+    Recovery.createLockspace(
+        store,
+        new LeaseStore.FirstLockspace(
+            cluster, config.ioTimeout(), survivesOutages, machine.daemonUser()),
+        config);
     if (survivesOutages) {
       Site.mark(store);
     }

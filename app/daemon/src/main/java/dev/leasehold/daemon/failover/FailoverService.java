@@ -122,10 +122,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
   }
 
   /** Creates the service of a daemon that serves libvirt. */
-  public FailoverService(
-      DaemonContext context,
-      LeaseholdConfig config,
-      ClusterService cluster) {
+  public FailoverService(DaemonContext context, LeaseholdConfig config, ClusterService cluster) {
     this.context = context;
     this.config = config;
     this.cluster = cluster;

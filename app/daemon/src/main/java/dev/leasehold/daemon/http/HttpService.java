@@ -43,7 +43,8 @@ public final class HttpService implements Service {
    *
    * @param records the host records of the primary store; must not block
    */
-  public HttpService(ListenAddress address, StatusProvider status, Supplier<List<HostRecord>> records) {
+  public HttpService(
+      ListenAddress address, StatusProvider status, Supplier<List<HostRecord>> records) {
     this.address = address;
     this.daemon = status.daemon();
     this.metrics = new Metrics(daemon);

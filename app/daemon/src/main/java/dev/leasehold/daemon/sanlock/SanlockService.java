@@ -62,7 +62,8 @@ public final class SanlockService implements Service {
   /**
    * Creates the service, which serves nothing before {@link #start}.
    *
-   * @param status makes the report for {@code status} and the other commands that only show it; empty in a daemon without a lease store
+   * @param status makes the report for {@code status} and the other commands that only show it;
+   *     empty in a daemon without a lease store
    */
   public SanlockService(DaemonContext context, Optional<StatusProvider> status) {
     this.status = status;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.service;
 
-import java.util.function.Supplier;
 import dev.leasehold.console.FailureMessages;
 import dev.leasehold.daemon.events.ProblemRegistry;
 import dev.leasehold.report.Problem.Field;
@@ -10,6 +9,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Supplier;
 
 /** The open services of a daemon. Thread-safe. */
 public final class OpenServices implements AutoCloseable {

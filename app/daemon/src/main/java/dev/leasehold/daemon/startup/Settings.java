@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.startup;
 
-import java.util.Optional;
-import dev.leasehold.daemon.http.ListenAddress;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.daemon.config.BadOptionException;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.config.Environment;
+import dev.leasehold.daemon.http.ListenAddress;
 import java.nio.file.Path;
+import java.util.Optional;
 import java.util.function.UnaryOperator;
 
 /**
@@ -18,10 +18,7 @@ import java.util.function.UnaryOperator;
  * @param leases empty for {@code sanlock daemon}, which serves only the sanlock socket
  */
 public record Settings(
-    DaemonOptions options,
-    Environment environment,
-    int leastUrgent,
-    Optional<Leases> leases) {
+    DaemonOptions options, Environment environment, int leastUrgent, Optional<Leases> leases) {
 
   /**
    * The settings of a daemon that reads leasehold.conf.
