@@ -8,7 +8,7 @@
 gate=(
   setup+confined+removed-files+new-lease+patch-day+power-cut+nas-last
   setup+storage-cable@squash
-  late-write@nfs3
+  other-storage@nfs3
   nas-cable+nas-reboot+late-write+switch-off
   restarts
   upgrade
@@ -20,7 +20,7 @@ comparable=(storage-cable short-cable switch-off switch-reboot late-write nas-ca
 # These leave other settings or guests behind.
 last_of_chain=(nas-last local-guest rollback uefi fast-failover switch-reboot isolated-host)
 # These cannot be chained, and begin with a site of this stage.
-declare -A own_site=([upgrade]=plain [hardware-watchdog]=protected [lvmlockd]=installed [compare-and-write]=installed)
+declare -A own_site=([upgrade]=plain [other-storage]=plain [hardware-watchdog]=protected [lvmlockd]=installed [compare-and-write]=installed)
 
 # Between two scenes of a chain, hosts that are off boot, and guests migrate to where a scene expects them.
 restore_site() {
@@ -128,7 +128,7 @@ scene_switch_off() { # The one switch is off for 150 s.
 # A program that writes counters like a guest. Unlike QEMU it locks nothing, so no file server would refuse its late write.
 start_job() { # HOST
   local disk=/mnt/share/images/job.qcow2 lease='' booted
-  is_plain || lease="leasehold run --lease-dir /mnt/share/leases --disk $disk --wait 10m --"
+  is_plain || lease="leasehold run --lease-dir $store --disk $disk --wait 10m --"
   booted=$(count job boots)
   [ $booted != 0 ] || on nas 'umask 0; truncate -s 1M /srv/share/images/job.qcow2'
   on "$1" 'install /dev/stdin /usr/local/bin/write-counters' <"$here/stock/write-counters"
@@ -156,6 +156,25 @@ scene_late_write() { # kvm1 loses its cable while writes of guests and of a "lea
   [ -n "$(late_writes)" ] || fail 'no write has landed late even without Leasehold, so this scene proves nothing'
   expected_late_writes=job
   note 'this is the control: without Leasehold, a late write has damaged the disk'
+}
+
+scene_other_storage() { # The store is on another storage than the disks. kvm1 loses the disks while writes are pending, and later the store.
+  local store=/mnt/second/leases
+  mount_second_storage
+  stage_protected
+  on_both sync # The reset must not undo the installation.
+  await_offers
+  start_job kvm1
+  cable kvm1 san off
+  # kvm1 could release the lease of the dead guest, because the store still answers. Only the pending write forbids that.
+  on kvm1 "sleep 10 && pkill -KILL -f 'name gues[t]=web1,' && sleep 20"
+  prints kvm2 "leasehold run --lease-dir $store --disk /mnt/share/images/web1.qcow2 -- true" 'in use by guest web1' ||
+    fail "kvm1 has not kept the lease of web1 while a write was pending: see $PWD/printed"
+  undisturbed kvm1 web1 vault
+  cable kvm1 lan off
+  await_restart web1
+  has_booted kvm1 || fail 'web1 has failed over, although kvm1 was not reset'
+  invite_late_write
 }
 
 scene_forced_reboot() { # kvm1 loses its cable while writes are pending. Its daemon is killed, and an impatient administrator forces a reboot.
@@ -409,10 +428,24 @@ scene_hardware_watchdog() { # The same on kvm1, which runs in QEMU for this scen
 
 daemon_pid() { on "$1" systemctl show --value -p MainPID leasehold; } # HOST
 
-scene_upgrade() { # Both hosts are set up with the previous version, and are upgraded under their guests. Then kvm2 dies.
+# The previous version gets an additional store, under which the packages must refuse the upgrade. Then it removes that store.
+refuses_upgrade_with_two_stores() {
+  local before state='systemctl show -p MainPID leasehold && dpkg-query --status leasehold leasehold-runtime'
+  mount_second_storage
+  on kvm1 leasehold stores add /mnt/second/leases
+  before=$(on kvm1 "$state")
+  ! install_packages kvm1 >refusal 2>&1 || fail 'kvm1 was upgraded in spite of an additional store'
+  grep 'leasehold stores remove /mnt/second/leases' refusal || fail "the refusal does not name the way out: see $PWD/refusal"
+  all_write
+  [ "$(on kvm1 "$state")" = "$before" ] || fail 'the refused upgrade has changed the daemon or the packages of kvm1'
+  on kvm1 leasehold stores remove --yes /mnt/second/leases
+}
+
+scene_upgrade() { # Both hosts have the previous version, and are upgraded under their guests once an additional store is removed. Then kvm2 dies.
   local host former
   stage_protected "$run/earlier"
   note "from $(dpkg-deb -f "$run"/earlier/leasehold_*.deb Version)"
+  refuses_upgrade_with_two_stores
   for host in kvm1 kvm2; do
     former=$(daemon_pid $host)
     install_packages $host

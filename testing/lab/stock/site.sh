@@ -3,6 +3,7 @@
 # What an administrator does with the three machines. A site has three stages: installed (machines.sh), plain and protected.
 
 declare -A home=([web1]=kvm1 [vault]=kvm1 [db2]=kvm2)
+store=/mnt/share/leases
 
 # Boots a copy of a snapshot, and starts the guest that has no autostart.
 boot_site() { # STAGE
@@ -51,8 +52,8 @@ stage_protected() { # [FOLDER-OF-PACKAGES]
   install_packages kvm2 "$@"
   wait $!
   say 'Leasehold is set up'
-  on kvm1 leasehold setup --yes /mnt/share/leases
-  on kvm2 leasehold setup --yes /mnt/share/leases --join kvm1
+  on kvm1 leasehold setup --yes $store
+  on kvm2 leasehold setup --yes $store --join kvm1
   await_protection
 }
 
@@ -76,6 +77,16 @@ export_share() {
     printf '%s\n' '[Unit]' Before=nfs-server.service '[Service]' ExecStart=watch-disks StandardOutput=file:/dev/ttyS1 \
       '[Install]' WantedBy=nfs-server.service >/etc/systemd/system/watch-disks.service &&
     systemctl enable --now watch-disks nfs-server"
+}
+
+# Mounts /mnt/second, which has another file system, server address and cable ("lan") than the share. It lasts until the NAS reboots.
+# It has NFS 3, because a client of NFS 4 would recognise the server, and use its connection to the share.
+mount_second_storage() {
+  local line
+  line=$(site=nfs3 fstab_line | sed 's/^nas:/10.1.0.9:/; s,/share,/second,g')
+  on nas "mkdir /srv/second && mount -t tmpfs -o mode=755,size=20G second /srv/second && mkdir /srv/second/leases &&
+    exportfs -o rw,sync,no_root_squash,no_subtree_check,fsid=2 10.1.0.0/24:/srv/second"
+  on_both "mkdir /mnt/second && echo '$line' >>/etc/fstab && systemctl daemon-reload && mount /mnt/second && sync -f /etc"
 }
 
 make_boot_sector() {

@@ -35,6 +35,9 @@ enum Control {
   /** The file that users change. */
   static final String CONFIGURATION = "/etc/leasehold/leasehold.conf";
 
+  /** The script that both packages run before they are unpacked, by its path in the sources. */
+  static final String BEFORE_UPGRADE = "packaging/src/main/files/bin/before-upgrade";
+
   final String packageName;
   final String licence;
   final String summary;

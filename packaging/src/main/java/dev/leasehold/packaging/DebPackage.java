@@ -21,12 +21,15 @@ record DebPackage(Path sources, Stage stage, Release release, Control control) {
         directory.resolve(control.packageName + "_" + release.version() + "_" + machine() + ".deb");
     Path files = Files.createDirectories(directory.resolve("deb-" + control.packageName));
     Files.writeString(files.resolve("control"), fields());
+    String preinst = Files.readString(sources.resolve(Control.BEFORE_UPGRADE));
     if (control == Control.PROGRAM) {
       Path packaging = sources.resolve("packaging/src/main/files/deb");
-      for (String name : List.of("preinst", "postinst", "prerm", "postrm", "triggers")) {
+      preinst += "\n" + Files.readString(packaging.resolve("preinst"));
+      for (String name : List.of("postinst", "prerm", "postrm", "triggers")) {
         Files.writeString(files.resolve(name), Files.readString(packaging.resolve(name)));
       }
     }
+    Files.writeString(files.resolve("preinst"), preinst);
     DebMaker maker = new DebMaker(new Quiet(), List.of(this::produce), List.of());
     maker.setControl(files.toFile());
     maker.setDeb(deb.toFile());

@@ -57,6 +57,7 @@ record RpmPackage(Path sources, Stage stage, Release release, Control control) {
         new RpmBuilder(control.packageName, version, machine, file, options)) {
       describe(builder);
       builder.addProvides(control.packageName, "" + builder.getVersion(), RpmDependencyFlags.EQUAL);
+      builder.setPreInstallationScript(Files.readString(sources.resolve(Control.BEFORE_UPGRADE)));
       if (control == Control.PROGRAM) {
         depend(builder);
         builder.setPostInstallationScript(read("post"));

@@ -256,6 +256,18 @@ class PackagesTest {
   }
 
   @Test
+  void allPackagesCheckTheHostBeforeTheyChangeIt() throws Exception {
+    Needs.programs("dpkg-deb", "rpm");
+    String check = Files.readString(Tool.SOURCES.resolve(Control.BEFORE_UPGRADE));
+    for (Control control : Control.values()) {
+      assertThat(Tool.ok("dpkg-deb", "--info", Tool.deb(control).toString(), "preinst"))
+          .startsWith(check);
+      assertThat(Tool.ok("rpm", "-qp", "--qf", "%{PREIN}", Tool.rpm(control).toString()))
+          .contains(check);
+    }
+  }
+
+  @Test
   void scriptsAreCorrectShell() throws Exception {
     for (String file :
         List.of(
@@ -274,7 +286,8 @@ class PackagesTest {
             "bin/make-cache",
             "bin/daemon",
             "bin/selinux",
-            "bin/before-removal")) {
+            "bin/before-upgrade",
+"bin/before-removal")) {
       Path path = Tool.SOURCES.resolve("packaging/src/main/files/" + file);
       assertThat(Tool.run("sh", "-n", path.toString()).code()).as(file).isZero();
     }
