@@ -29,26 +29,20 @@ class ClusterCommandsRuns {
   @NeedsRoot
   void aCommandReturnsWhenTheDaemonReportsItsEffect() throws Exception {
     try (Sandbox box = Sandbox.create(5)) {
-      String fast = Files.createDirectory(box.directory().resolve("fast")).toString();
-      Sandbox machine = box.mounting("mount -t tmpfs -o mode=755 none " + fast);
       GuestHost host = GuestHost.of(box, "io_timeout = 5", "witness_listen = \"127.0.0.1:0\"");
       Path own = Files.createDirectory(box.directory().resolve("host"));
       Path conf = Files.copy(host.configuration(), own.resolve("leasehold.conf"));
       ClusterKey.generate().write(own.resolve("cluster.key"));
-      machine.startWith(conf, "daemon").awaitErr("event=lockspace_joined");
-
-      assertThat(after(machine, conf, "stores", "add", "--accept", "shared", fast).stores())
-          .hasSize(2);
-      assertThat(after(machine, conf, "stores", "remove", "--yes", fast).stores()).hasSize(1);
+      box.startWith(conf, "daemon").awaitErr("event=lockspace_joined");
 
       Report.Outage converted =
-          after(machine, conf, "stores", "convert", "--to", "leasehold").outages().getFirst();
+          after(box, conf, "stores", "convert", "--to", "leasehold").outages().getFirst();
       assertThat(converted.hasLeaseholdFormat()).isTrue();
       assertThat(converted.obstacle().orElse("")).doesNotContain(OutageText.CONVERT);
 
-      assertThat(after(machine, conf, "maintenance", "storage", "20m").outages())
+      assertThat(after(box, conf, "maintenance", "storage", "20m").outages())
           .allMatch(outage -> outage.announcedUntil().isPresent());
-      assertThat(after(machine, conf, "maintenance", "storage", "0").outages())
+      assertThat(after(box, conf, "maintenance", "storage", "0").outages())
           .singleElement()
           .matches(outage -> outage.announcedUntil().isEmpty());
     }

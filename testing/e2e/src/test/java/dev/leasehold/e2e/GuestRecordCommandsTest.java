@@ -48,32 +48,25 @@ class GuestRecordCommandsTest {
   private static final String XML = "<domain><name>web</name></domain>";
 
   private Sandbox box;
-  private Sandbox machine;
   private Cli daemon;
   private GuestHost libvirt;
-
-  /** An empty directory on a storage of its own. */
-  private String fast;
-
   private Path configuration;
-  private LeaseStore primary;
+  private LeaseStore leaseStore;
   private GuestStore store;
 
   @BeforeEach
   void aHostWithTheKeyJoins() throws Exception {
     box = Sandbox.create();
-    fast = Files.createDirectory(box.directory().resolve("fast")).toString();
-    machine = box.mounting("mount -t tmpfs -o mode=755 none " + fast);
     Path own = Files.createDirectory(box.directory().resolve("host"));
     libvirt = GuestHost.of(box);
     configuration = Files.copy(libvirt.configuration(), own.resolve("leasehold.conf"));
     ClusterKey.generate().write(own.resolve("cluster.key"));
     daemon = leasehold("daemon").awaitErr("event=lockspace_joined");
-    primary = LeaseStore.at(HostPorts.system(), StoreAddress.primary(box.leases().toString()));
-    UUID cluster = primary.lockspace().orElseThrow().identity().orElseThrow().id();
+    leaseStore = LeaseStore.at(HostPorts.system(), StoreAddress.primary(box.leases().toString()));
+    UUID cluster = leaseStore.lockspace().orElseThrow().identity().orElseThrow().id();
     store =
         new GuestStore(
-            primary.guestRecords(Claim.Source.NONE),
+            leaseStore.guestRecords(Claim.Source.NONE),
             own.resolve("cluster.key"),
             own,
             () -> Optional.of(cluster));
@@ -85,16 +78,16 @@ class GuestRecordCommandsTest {
   }
 
   private Cli leasehold(String... arguments) throws Exception {
-    return machine.startWith(configuration, arguments);
+    return box.startWith(configuration, arguments);
   }
 
   /** A guest with HA whose QEMU has crashed. */
-  private static GuestRecord crashedWeb(UUID uuid, RecordedLease... leases) {
+  private static GuestRecord crashedWeb(UUID uuid) {
     return GuestRecord.of(
         GuestRecord.Traits.of(uuid, "web", 1, List.of("/web")),
         new GuestRecord.Run(
             "m2", "kvm2", new Member(2, 1), true, 60, 42, THEN, THEN, false, End.CRASHED),
-        List.of(leases));
+        List.of());
   }
 
   @Test
@@ -178,27 +171,10 @@ class GuestRecordCommandsTest {
     store.change(NEW.toString(), it -> it.withHa(Optional.of(false)));
 
     assertThat(leasehold("key", "new", "--stolen").expect(0).out()).contains("guest web: HA off");
-    assertThat(HostRecord.readAll(primary.records()).getFirst().facts().keys())
+    assertThat(HostRecord.readAll(leaseStore.records()).getFirst().facts().keys())
         .as("the command returns when the other hosts can see the new key")
         .isEqualTo(store.keyIds());
     assertThat(store.records()).isEmpty();
     assertThat(store.policy(NEW.toString()).isHaOff()).isTrue();
-  }
-
-  @Test
-  void aStoreWithTheLeaseOfACrashedGuestIsRemovedOnlyAfterAYes() throws Exception {
-    leasehold("stores", "add", "--accept", "shared", fast).expect(0);
-    String lockspace = StoreList.read(primary).used().getFirst().lockspace();
-    GuestRecord.InStore inFast =
-        new GuestRecord.InStore(lockspace, new Member(2, 1), Optional.empty());
-    store.keep(
-        crashedWeb(NEW, new RecordedLease("a", "/web", 5, Optional.of(inFast))),
-        GuestArchive.EMPTY);
-
-    assertThat(leasehold("stores", "remove", fast).expect(ExitCode.USAGE.number()).err())
-        .contains("cancels the failover", ": web\n", "add --yes");
-    assertThat(StoreList.read(primary).used()).hasSize(1);
-    leasehold("stores", "remove", "--yes", fast).expect(0);
-    assertThat(StoreList.read(primary).used()).isEmpty();
   }
 }

@@ -31,7 +31,6 @@ class TlaModels {
     "DeltaLease",
     "PaxosLease",
     "StorageOutage",
-    "SeveralStores",
     "SplitStorage",
     "IoFence"
   })
@@ -90,26 +89,6 @@ class TlaModels {
   void aHostIsFencedInAnOutageWithout(String rule) throws Exception {
     assertThat(check("StorageOutage", List.of("Without = \"" + rule + "\"")))
         .contains("Error: Invariant Spared is violated.");
-  }
-
-  @ParameterizedTest(name = "{0}: {1}")
-  @CsvSource({
-    "owner by store, LostIsRestarted",
-    "its own stores, OneProcess",
-    "record the loss, LostIsRestarted",
-    "an orphan in P excuses, LostIsRestarted",
-    "only an orphan in P, StaysStopped",
-    "no excuse in P, StaysStopped",
-    "the record vetoes, StaysStopped",
-    "compare the last disks, NewestData",
-    "record a new disk first, NewestData",
-    "note the attempt, StaysStopped",
-    "the next version, StaysStopped",
-    "a failover moves no lease, LostIsRestarted",
-  })
-  void failoverWithSeveralStoresGoesWrongWithout(String rule, String invariant) throws Exception {
-    assertThat(check("SeveralStores", List.of("Without = \"" + rule + "\"")))
-        .contains("Error: Invariant " + invariant + " is violated.");
   }
 
   @ParameterizedTest(name = "{0}: {1}")

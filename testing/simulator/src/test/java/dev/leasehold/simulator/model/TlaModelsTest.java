@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 /** The models of docs/tla are those that TLC has checked, for which it needs a long time. */
 class TlaModelsTest {
   private static final String CHECKED =
-      "01ee1159e5438930b18fa9506f760176444d92602bb8c8d26f6fa2ef35d9e17d";
+      "e8fafd4a88e88e60ca7d8d79372bb40978931a3e1acc230bfc9000861db2b72e";
 
   @Test
   void haveNotChangedSinceTlcCheckedThem() throws Exception {

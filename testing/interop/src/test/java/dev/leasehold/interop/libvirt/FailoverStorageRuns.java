@@ -30,15 +30,14 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * Failover with real libvirt on a lease device, and with two stores (docs/guide/stores.md). Run by
+ * Failover with real libvirt on a lease device, and with disks on another storage than the store. Run by
  * name only. The stories mostly wait for hosts to count as dead, so they run side by side.
  */
 @NeedsRoot
 @Execution(ExecutionMode.CONCURRENT)
-class FailoverOnEveryStoreRuns {
+class FailoverStorageRuns {
   private static final Duration LONG = Duration.ofMinutes(3);
   private static final List<String> HOSTS = List.of("a", "b");
-  private static final String PRIMARY = "/var/lib/libvirt/sanlock";
   private static final String CONF =
       """
       restart_guests = "all"
@@ -90,7 +89,7 @@ class FailoverOnEveryStoreRuns {
     awaitRecords(lab, "web", "off", "local");
     lab.leasehold("b", "ha", "off", "off").succeeded();
     lab.leasehold("a", "key", "new").succeeded();
-    bringKey(lab);
+    lab.bringKey();
     for (String host : HOSTS) {
       eventually(
           "the old key is retired", LONG, () -> lab.leasehold(host, "key", "retire").code() == 0);
@@ -102,50 +101,9 @@ class FailoverOnEveryStoreRuns {
     assertThat(running(lab, "b")).containsExactly("web");
   }
 
-  @Test
-  void aHostLosesOneStoreAndThenItsSuccessorLosesTheOther() throws Exception {
-    try (LibvirtLab lab = up(true, "")) {
-      lab.explained(() -> oneStoreIsLost(lab));
-    }
-  }
-
-  private static void oneStoreIsLost(LibvirtLab lab) throws IOException {
-    shareKey(lab);
-    String far = mountFar(lab);
-    start(lab, "near", lab.disk("near.raw"));
-    addStore(lab, far);
-    start(lab, "far", newDisk(lab, far + "/far.raw"));
-    start(lab, "both", lab.disk("both.raw"), newDisk(lab, far + "/both.raw"));
-    start(lab, "stopped", lab.disk("stopped.raw"), newDisk(lab, far + "/stopped.raw"));
-
-    writes(lab, "a", far, "eio");
-    lab.destroy("a", "stopped"); // Only its lease in the primary store is released.
-    lab.awaitLog("b", "guest far was restarted");
-    lab.awaitLog("b", "guest both was restarted");
-    assertThat(running(lab, "a")).containsExactly("near");
-    assertThat(running(lab, "b")).containsExactly("both", "far");
-
-    writes(lab, "a", far, "ok");
-    writes(lab, "b", PRIMARY, "eio");
-    lab.awaitLog("b", "guest both is being powered off");
-    assertThat(
-            lab.virsh("b", "attach-disk", "far", far + "/stopped.raw", "vdb", "--live")
-                .failed()
-                .output())
-        .contains("cannot be recorded for the other hosts");
-    lab.awaitLog("a", "guest both was restarted");
-    assertThat(running(lab, "a")).containsExactly("both", "near");
-    assertThat(running(lab, "b")).containsExactly("far");
-
-    lab.destroy("b", "far");
-    lab.start("b", "far").succeeded(); // It needs no primary store.
-    assertThat(lab.log("a")).doesNotContain("event=guest_down");
-    writes(lab, "b", PRIMARY, "ok");
-  }
-
   /** The hosts have no watchdog, so only the fencing can let a guest start. */
   @Test
-  void fencingFreesTheLeasesInAllStores() throws Exception {
+  void fencingFreesTheLeasesOfDisksOnAnyStorage() throws Exception {
     try (LibvirtLab lab = up(false, "fence_command = \"true\"\nfence_hosts = \"laba labb\"")) {
       lab.explained(() -> fenced(lab));
     }
@@ -154,18 +112,15 @@ class FailoverOnEveryStoreRuns {
   private static void fenced(LibvirtLab lab) throws IOException {
     shareKey(lab);
     String far = mountFar(lab);
-    start(lab, "early", newDisk(lab, far + "/early.raw")); // Its lease would move at a start.
-    addStore(lab, far);
     start(lab, "far", newDisk(lab, far + "/far.raw"));
     start(lab, "both", lab.disk("both.raw"), newDisk(lab, far + "/both.raw"));
-    awaitRecords(lab, "early", "far", "both");
+    awaitRecords(lab, "far", "both");
 
     lab.run("cut", "a").succeeded();
-    lab.awaitLog("b", "the leases of host laba in " + far + "/leases are free");
-    for (String guest : List.of("early", "far", "both")) {
+    for (String guest : List.of("far", "both")) {
       lab.awaitLog("b", "guest " + guest + " was restarted");
     }
-    assertThat(running(lab, "b")).containsExactly("both", "early", "far");
+    assertThat(running(lab, "b")).containsExactly("both", "far");
   }
 
   private static LibvirtLab up(boolean hasWatchdog, String moreSettings) throws Exception {
@@ -178,17 +133,13 @@ class FailoverOnEveryStoreRuns {
 
   private static void shareKey(LibvirtLab lab) {
     lab.leasehold("a", "key", "new").succeeded();
-    bringKey(lab);
-  }
-
-  private static void bringKey(LibvirtLab lab) {
     lab.bringKey();
   }
 
   /** Mounts a second storage on both hosts, and returns its path. */
   private static String mountFar(LibvirtLab lab) throws IOException {
     Path backing =
-        Files.createDirectories(lab.leases().resolveSibling("backing/leases")).getParent();
+        Files.createDirectories(lab.leases().resolveSibling("backing"));
     String far = Files.createDirectory(lab.leases().resolveSibling("far")).toString();
     for (String host : HOSTS) {
       lab.on(
@@ -202,21 +153,6 @@ class FailoverOnEveryStoreRuns {
           "it is mounted", LONG, () -> lab.on(host, "test", "-e", far + "/.fault").code() == 0);
     }
     return far;
-  }
-
-  private static void addStore(LibvirtLab lab, String far) {
-
-    lab.leasehold("a", "stores", "add", "--accept", "shared", far + "/leases").succeeded();
-    HOSTS.forEach(host -> lab.awaitLog(host, "has joined " + far + "/leases"));
-  }
-
-  /**
-   * Makes the writes to a storage fail or work. Reads keep working, because the daemon proves by a
-   * read that a stopped guest has no writes in flight. Without that proof the watchdog resets the
-   * host.
-   */
-  private static void writes(LibvirtLab lab, String host, String mount, String how) {
-    lab.on(host, "sh", "-ec", "echo write %s >%s/.fault".formatted(how, mount)).succeeded();
   }
 
   private static String newDisk(LibvirtLab lab, String path) {
