@@ -72,6 +72,13 @@ class BeforeUpgradeTest {
   }
 
   @Test
+  void aRemovalThatAStoppedDaemonHasMissedCounts() throws Exception {
+    remember(FAST);
+    list(FAST, "REMOVED");
+    assertThat(run("upgrade")).isEqualTo(ACCEPTED);
+  }
+
+  @Test
   void theStoreIsAlsoFoundInTheFileOfLibvirtsPlugin() throws Exception {
     Files.delete(configuration);
     Files.writeString(directory.resolve("qemu-sanlock.conf"), " disk_lease_dir='" + store + "'");

@@ -287,7 +287,7 @@ class PackagesTest {
             "bin/daemon",
             "bin/selinux",
             "bin/before-upgrade",
-"bin/before-removal")) {
+            "bin/before-removal")) {
       Path path = Tool.SOURCES.resolve("packaging/src/main/files/" + file);
       assertThat(Tool.run("sh", "-n", path.toString()).code()).as(file).isZero();
     }

@@ -3,16 +3,12 @@ package dev.leasehold.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.cluster.StoreList;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.state.Fields;
-import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.RecordKind;
-import dev.leasehold.ondisk.AreaImages;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaderRecord;
-import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.ondisk.Name;
 import java.io.IOException;
 import java.lang.foreign.MemorySegment;
@@ -21,9 +17,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.UUID;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
@@ -57,7 +51,7 @@ class ForgedHostsRuns {
       StatusOutputs outlets = new StatusOutputs(box, host.leases(), host.configuration(), page);
 
       forgeDeltaLeases(box, false);
-forgeHostRecords(box);
+      forgeHostRecords(box);
       awaitHosts(daemon, outlets, "unknown|silent|dead");
       // A daemon keeps the last sound record of a host beside a damaged one.
       forgeDeltaLeases(box, true);
@@ -94,17 +88,16 @@ forgeHostRecords(box);
   /**
    * Waits for the page, and then until the metrics show over 1,000 hosts in these states.
    *
-   * <p>On a busy machine the daemon may need longer for an answer than the ten
-   * seconds for which it keeps a connection. The request that follows gets that answer, but only if
-   * it asks for the same document. So the page and the metrics each have a wait of their own.
+   * <p>On a busy machine the daemon may need longer for an answer than the ten seconds for which it
+   * keeps a connection. The request that follows gets that answer, but only if it asks for the same
+   * document. So the page and the metrics each have a wait of their own.
    */
   private static void awaitHosts(Cli daemon, StatusOutputs outlets, String states)
       throws Exception {
     Pattern many = Pattern.compile("leasehold_hosts\\{.*state=\"(" + states + ")\"} \\d{4}");
     daemon.await("the page", () -> outlets.served("status.json").contains("hosts_left_out"));
     daemon.await(
-        "the forged hosts in the metrics",
-        () -> many.matcher(outlets.served("metrics")).find());
+        "the forged hosts in the metrics", () -> many.matcher(outlets.served("metrics")).find());
     assertUnharmed(daemon);
   }
 
@@ -118,8 +111,7 @@ forgeHostRecords(box);
       (damaged ? record.toBuilder().withChecksum(0) : record)
           .encode(MemorySegment.ofArray(bytes), GEOMETRY.deltaOffset(id) - first);
     }
-    try (FileChannel file =
-        FileChannel.open(box.lockspace(), StandardOpenOption.WRITE)) {
+    try (FileChannel file = FileChannel.open(box.lockspace(), StandardOpenOption.WRITE)) {
       assertThat(file.write(ByteBuffer.wrap(bytes), first)).isEqualTo(bytes.length);
     }
   }

@@ -4,17 +4,14 @@ package dev.leasehold.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.HostRecord;
-import dev.leasehold.cluster.StoreList;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.LeaseStore;
-import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.guests.record.GuestArchive;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.End;
-import dev.leasehold.guests.record.GuestRecord.RecordedLease;
 import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.lease.Member;
 import dev.leasehold.testkit.NeedsRoot;

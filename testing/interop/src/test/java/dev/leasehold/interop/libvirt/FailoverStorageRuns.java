@@ -30,8 +30,8 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * Failover with real libvirt on a lease device, and with disks on another storage than the store. Run by
- * name only. The stories mostly wait for hosts to count as dead, so they run side by side.
+ * Failover with real libvirt on a lease device, and with disks on another storage than the store.
+ * Run by name only. The stories mostly wait for hosts to count as dead, so they run side by side.
  */
 @NeedsRoot
 @Execution(ExecutionMode.CONCURRENT)
@@ -138,8 +138,7 @@ class FailoverStorageRuns {
 
   /** Mounts a second storage on both hosts, and returns its path. */
   private static String mountFar(LibvirtLab lab) throws IOException {
-    Path backing =
-        Files.createDirectories(lab.leases().resolveSibling("backing"));
+    Path backing = Files.createDirectories(lab.leases().resolveSibling("backing"));
     String far = Files.createDirectory(lab.leases().resolveSibling("far")).toString();
     for (String host : HOSTS) {
       lab.on(

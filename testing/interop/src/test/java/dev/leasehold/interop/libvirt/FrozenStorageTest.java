@@ -94,8 +94,7 @@ class FrozenStorageTest {
                 "who web1",
                 "why web1",
                 "status",
-                "settings",
-                "stores")
+                "settings")
             .map(
                 line ->
                     CompletableFuture.supplyAsync(

@@ -27,13 +27,7 @@ class TlaModels {
   @TempDir Path work;
 
   @ParameterizedTest
-  @CsvSource({
-    "DeltaLease",
-    "PaxosLease",
-    "StorageOutage",
-    "SplitStorage",
-    "IoFence"
-  })
+  @CsvSource({"DeltaLease", "PaxosLease", "StorageOutage", "SplitStorage", "IoFence"})
   void hasNoError(String model) throws Exception {
     assertThat(check(model, List.of()))
         .contains("Model checking completed. No error has been found.")
