@@ -151,7 +151,7 @@ final class PatternGuest {
     // The hosts have no getfattr, but tar prints extended attributes into its header.
     return host.ok(
         """
-        md5sum %1$s && stat -c '%%U:%%G %%a' %1$s &&
+        cksum %1$s && stat -c '%%U:%%G %%a' %1$s &&
         tar -P --xattrs --xattrs-include='*' -cf - %1$s | head -c 2048 | grep -ao 'xattr[.].*' | sort
         """
             .formatted(image));
