@@ -120,7 +120,7 @@ Answer(answer) ==
   /\ w' = [w EXCEPT !.promised = Short + Fire]
   /\ UNCHANGED world
 
-\* The answer of version 0.3.0, or of a daemon that is unsure. It needs a valid lease of the witness.
+\* The answer of a daemon that is unsure. It needs a valid lease of the witness.
 Promise == (Rule("a fenced witness only vouches") => world.stranger < 0) /\ Answer("promise")
 
 \* A witness behind its own fence vouches, too. It cannot know whether it still has its host id.

@@ -513,11 +513,11 @@ scene_uefi() { # A guest with UEFI and a TPM fails over under AppArmor, and find
   prints kvm1 'ps -eo label,args' '\(enforce\) [^ ]* -name guest=uefi' >/dev/null || fail 'AppArmor does not confine the guest'
 }
 
-scene_fast_failover() { # With fast_failover, kvm1 loses both cables, and its watchdog must reset it before the failover.
+scene_fast_failover() { # With fast failover, kvm1 loses both cables, and its watchdog must reset it before the failover.
   local from
   on nas 'nfsconf --set nfsd lease-time 20 && nfsconf --set nfsd grace-time 20 && systemctl restart nfs-server' # as the manual says
   all_write
-  on kvm1 leasehold settings fast_failover 1
+  on kvm1 leasehold settings isolation_tolerance 5
   await_output kvm1 'leasehold status' 'without a promise for 16 s'
   await_output kvm2 'leasehold status' 'without a promise for 16 s'
   sleep 60 # A daemon that has just started leaves the guests of other hosts alone.

@@ -20,6 +20,6 @@ disk_copy() { must stor "dd if=/srv/shared/$1.raw of=/mnt/share/found.raw bs=4M 
 # The death of a host stalls the other host's renewals (docs/spec/cluster-file-systems.md), and each command must allow for that.
 scene_timeouts() {
   expect_words kvm2 'leasehold check' 'CephFS.*io timeout of 25 s outlasts'
-  expect_words kvm2 'leasehold settings fast_failover 1' 'fast failover is not possible'
+  expect_words kvm2 'leasehold settings isolation_tolerance 5' 'fast failover is not possible'
   expect_words kvm2 'leasehold verify-storage --seconds 2 /srv/shared' 'CephFS.*at least 25 s'
 }

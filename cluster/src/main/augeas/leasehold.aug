@@ -71,8 +71,7 @@ module Leasehold =
   let numbers  = /io_timeout/
   let texts    = /disk_lease_dir|user|group/
 
-  let own_bools   = bools | /protect_backing_files|fast_failover/
-  let own_numbers = numbers | /grace_period|watchdog_fire_timeout|min_hosts|max_hosts|restart_reserve/
+  let own_numbers = numbers | /grace_period|watchdog_fire_timeout|min_hosts|restart_reserve/
                   | /outage_tolerance|isolation_tolerance|reboot_wait/
   let own_texts   = texts
                   | /watchdog_device|host_name|sanlock_socket|virtlockd_socket/
@@ -81,7 +80,7 @@ module Leasehold =
                   | /witness_listen|migrate_uri|migrate_options/
 
   let entry (e:lens) =
-      entry_of own_bools bool e
+      entry_of bools bool e
     | entry_of (own_numbers | /host_id/) number e
     | entry_of /host_id/ (word /auto/) e
     | entry_of /lease_identity/ (word /path|canonical|device/) e

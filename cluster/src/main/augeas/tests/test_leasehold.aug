@@ -11,15 +11,13 @@ io_timeout = 0
 user = \"root\"
 group = 'root' # of the daemon
 lease_identity = \"device\"
-local_directories = \"/var/lib/libvirt/images /other\"
-protect_backing_files = 1; lost_lease_action = \"poweroff\"
+local_directories = \"/var/lib/libvirt/images /other\"; lost_lease_action = \"poweroff\"
 grace_period = 40
 watchdog = \"auto\"
 watchdog_device = \"/dev/watchdog\"
 watchdog_fire_timeout = 60
 host_name = \"kvm1\"
 min_hosts = 62
-max_hosts = 2000
 sanlock_socket = \"\"
 virtlockd_socket = \"/run/libvirt/virtlockd-sock\"
 libvirt_uri = \"qemu:///system\"
@@ -45,7 +43,6 @@ metrics_names = \"kvm1\"
     { "group" = "root" { "#comment" = "of the daemon" } }
     { "lease_identity" = "device" }
     { "local_directories" = "/var/lib/libvirt/images /other" }
-    { "protect_backing_files" = "1" }
     { "lost_lease_action" = "poweroff" }
     { "grace_period" = "40" }
     { "watchdog" = "auto" }
@@ -53,7 +50,6 @@ metrics_names = \"kvm1\"
     { "watchdog_fire_timeout" = "60" }
     { "host_name" = "kvm1" }
     { "min_hosts" = "62" }
-    { "max_hosts" = "2000" }
     { "sanlock_socket" }
     { "virtlockd_socket" = "/run/libvirt/virtlockd-sock" }
     { "libvirt_uri" = "qemu:///system" }

@@ -98,7 +98,7 @@ final class HeartbeatMonitor {
     try {
       int published =
           HostRecord.fireTimeoutOf(
-              HostRecord.readOfAnyMember(store.records(), record.ownerId()),
+              HostRecord.readForTakeover(store.records(), record.ownerId()),
               record.ownerGeneration(),
               record.resourceName(),
               own.watchdogFire());

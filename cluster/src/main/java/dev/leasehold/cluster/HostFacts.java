@@ -13,9 +13,9 @@ import java.util.Optional;
  * @param addresses where it answers as a witness, each as {@code ADDRESS:PORT}
  * @param isUnprotected whether its libvirt starts guests without leases
  * @param leasesNetworkDisks false if the host starts guests on network disks without their leases,
- *     because it runs version 0.2.0 or uses libvirt's sanlock plugin
- * @param setup what the host's configuration has; empty for a host with version 0.2.0
- * @param keys the ids of its cluster keys, the newest first; none if it has no key, or runs 0.2.0
+ *     because it uses libvirt's sanlock plugin
+ * @param setup what the host's configuration has; empty if its record does not say
+ * @param keys the ids of its cluster keys, the newest first; none if it has no key
  */
 public record HostFacts(
     String version,

@@ -24,7 +24,8 @@ import java.util.Optional;
  * membership and even the lockspace, so {@link #isOf} says whether it belongs to a delta lease.
  *
  * @param member the host id and the generation with which the host has joined this store
- * @param owner the owner name in the member's delta lease; empty in a record of version 0.2.0
+ * @param owner the owner name in the member's delta lease; empty in a record that version 0.2.0 has
+ *     left, which stays until its host id is used again
  * @param name the display name of the host
  * @param fireTimeout the watchdog fire timeout in seconds: the current one, or the one that the
  *     next daemon will use if that is longer. Other hosts use it to decide when this host is dead
@@ -45,15 +46,11 @@ public record HostRecord(
 
   /**
    * The least fire timeout that is assumed of a member without a record, in seconds. Such a member
-   * may run sanlock or an older version, and need not know the settings of any other machine.
+   * may run sanlock, and need not know the settings of any other machine.
    */
   public static final int UNPUBLISHED_FIRE_TIMEOUT = Timing.DEFAULT.watchdogFire();
 
-  /**
-   * The key of a run's generation. Under the usual key, a run publishes the generation 0, which no
-   * member has. So version 0.2.0 obeys the run's fire timeout, but does not take the run for a host
-   * that lacks HA.
-   */
+  /** The key of a run's generation, which tells its record from that of a daemon. */
   private static final String RUN_GENERATION = "run_generation";
 
   private static final String PREFIX = "host-";
@@ -102,10 +99,28 @@ public record HostRecord(
   /** Like {@link #read}, but also returns the record of a run. */
   static Optional<HostRecord> readOfAnyMember(Records records, long hostId) throws IOException {
     try {
+      return readForTakeover(records, hostId);
+    } catch (DamagedRecordException e) {
+      return Optional.empty();
+    }
+  }
+
+  /**
+   * Reads the record that says for how long to wait for a member; empty if there is none.
+   *
+   * @throws DamagedRecordException if it is damaged or has an unknown version. Such a record must
+   *     not count as missing, because it may have had a longer timeout than a missing one stands
+   *     for
+   */
+  static Optional<HostRecord> readForTakeover(Records records, long hostId) throws IOException {
+    try {
       Optional<Fields> fields = records.read(nameOf(hostId), KIND);
       return fields.isEmpty() ? Optional.empty() : Optional.of(of(hostId, fields.get()));
     } catch (DamagedRecordException e) {
-      return Optional.empty();
+      if (RetiredHosts.markedGeneration(records, hostId).isPresent()) {
+        return Optional.empty();
+      }
+      throw e;
     }
   }
 
@@ -129,7 +144,7 @@ public record HostRecord(
     }
     Map<Key, String> settings = new HashMap<>();
     for (Key key : ClusterSettings.KEYS) {
-      ClusterSettings.valueIn(fields, key).ifPresent(value -> settings.put(key, value));
+      fields.find(key.text()).ifPresent(value -> settings.put(key, value));
     }
     boolean isRun = fields.find(RUN_GENERATION).isPresent();
     return new HostRecord(
@@ -156,7 +171,7 @@ public record HostRecord(
     String generation = Long.toUnsignedString(member.generation());
     Fields fields =
         new Fields()
-            .put("generation", isRun ? "0" : generation)
+            .put(isRun ? RUN_GENERATION : "generation", generation)
             .put("name", name)
             .put("version", facts.version())
             .put("watchdog", facts.hasWatchdog())
@@ -166,9 +181,6 @@ public record HostRecord(
             .put("fire_timeout", fireTimeout)
             .putAll("dead", dead.stream().map(ExpiredRenewal::text).toList());
     owner.ifPresent(it -> fields.put("owner", it));
-    if (isRun) {
-      fields.put(RUN_GENERATION, generation);
-    }
     if (facts.isUnprotected()) {
       fields.put("unprotected", true);
     }
@@ -176,7 +188,7 @@ public record HostRecord(
       fields.put("network_leases", true);
     }
     facts.setup().ifPresent(setup -> setup.addTo(fields));
-    settings.values().forEach((key, value) -> ClusterSettings.putValue(fields, key, value));
+    settings.values().forEach((key, value) -> fields.put(key.text(), value));
     records.replace(nameOf(member.hostId()), KIND.encode(fields));
   }
 
@@ -207,7 +219,7 @@ public record HostRecord(
 
   /**
    * The fire timeout to assume of a member, in seconds. A record shortens that time only if it has
-   * the member's generation and owner name, so a record of version 0.2.0 never does.
+   * the member's generation and owner name.
    *
    * @param record the record of the member's host id, which a former member may have left
    * @param generation the generation in the member's delta lease

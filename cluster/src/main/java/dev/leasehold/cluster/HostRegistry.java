@@ -15,7 +15,6 @@ import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.HostPublications;
 import dev.leasehold.lease.Member;
-import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
@@ -223,9 +222,7 @@ final class HostRegistry implements HostPublications {
                     .records()
                     .getOrDefault(host.hostId(), Optional.empty())
                     .filter(it -> it.isOf(host.generation(), host.ownerName()))
-                    // A record of version 0.2.0 has no owner name, so a host with sanlock
-                    // may have taken its host id since.
-                    .filter(it -> it.owner().isPresent() || HostNames.isGenerated(host.ownerName()))
+                    .filter(it -> it.owner().isPresent())
                     .isPresent());
   }
 
@@ -309,14 +306,14 @@ final class HostRegistry implements HostPublications {
 
   private Found find(long hostId, Set<ExpiredRenewal> present) {
     try {
-      Optional<HostRecord> record = read(hostId);
+      Optional<HostRecord> record = HostRecord.readForTakeover(store.records(), hostId);
       List<ExpiredRenewal> dead =
           record.map(HostRecord::dead).orElse(List.of()).stream()
               .filter(present::contains)
               .toList();
       return new Found(hostId, record.map(this::kept), dead, Optional.empty());
-    } catch (LeaseFailure e) {
-      return new Found(hostId, Optional.empty(), List.of(), Optional.of(e.message()));
+    } catch (IOException e) {
+      return new Found(hostId, Optional.empty(), List.of(), Optional.of(unreadable(hostId, e)));
     }
   }
 
@@ -374,15 +371,19 @@ final class HostRegistry implements HostPublications {
     asked.clear();
   }
 
-  private Optional<HostRecord> read(long hostId) throws LeaseFailure {
+  /** Reads this host's record. A damaged one counts as missing, so that it is replaced. */
+  private Optional<HostRecord> readOwn(long hostId) throws LeaseFailure {
     try {
       return HostRecord.readOfAnyMember(store.records(), hostId);
     } catch (IOException e) {
-      throw LeaseFailure.unavailable(
-          ("the record of host id %s in %s cannot be read: %s. Until it can, the leases of that"
-                  + " host are not taken over")
-              .formatted(hostId, store.path(), Reason.of(e)));
+      throw LeaseFailure.unavailable(unreadable(hostId, e));
     }
+  }
+
+  private String unreadable(long hostId, IOException cause) {
+    return ("the record of host id %s in %s cannot be read: %s. Until it can, the leases of that"
+            + " host are not taken over. If its power is off, run: leasehold fenced %s")
+        .formatted(hostId, store.path(), Reason.of(cause), hostId);
   }
 
   // ---- this host ----
@@ -401,8 +402,7 @@ final class HostRegistry implements HostPublications {
       }
     } catch (LeaseFailure e) {
       // The record could not be written. That is harmless if other hosts wait long enough by the
-      // stored record. A host with version 0.2.0 obeys any stored record of this generation, even
-      // one that a member of an earlier lockspace has left.
+      // stored record. To be safe, any stored record of this generation counts as one they obey.
       Optional<HostRecord> stored = own.map(Published::record);
       int assumed = stored.map(HostRecord::fireTimeout).orElse(0);
       if (stored.filter(it -> it.member().equals(memberOf(member))).isEmpty()) {
@@ -473,8 +473,7 @@ final class HostRegistry implements HostPublications {
         new HostRecord(
             memberOf(member),
             Optional.of(manager.config().hostName().toString()),
-            // Version 0.2.0 lists the record of a run, which must not have the name of its host.
-            isRun ? manager.config().hostName().toString() : manager.config().shownHostName(),
+            manager.config().shownHostName(),
             facts.get(),
             Math.max(ownFireTimeout(), clusterFireTimeout.get().orElse(0)),
             settings.get(),
@@ -482,7 +481,7 @@ final class HostRegistry implements HostPublications {
             isRun);
     long now = clock.bootNanos();
     long lastWrite = own.map(Published::at).orElse(now);
-    Optional<HostRecord> stored = read(wanted.member().hostId());
+    Optional<HostRecord> stored = readOwn(wanted.member().hostId());
     own = stored.map(record -> new Published(record, lastWrite));
     boolean isCurrent =
         now - lastWrite < MEMORY_UPDATE_INTERVAL.toNanos()

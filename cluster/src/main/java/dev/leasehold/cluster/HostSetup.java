@@ -47,8 +47,8 @@ public record HostSetup(List<Key> keys, boolean restartsItself) {
   }
 
   /**
-   * Reads the setup from a host record; empty for a record of version 0.2.0, which lacks those
-   * fields.
+   * Reads the setup from a host record; empty for a record without those fields, such as that of a
+   * run.
    */
   static Optional<HostSetup> in(Fields record) throws DamagedRecordException {
     List<String> names = record.all(HAS_KEY);

@@ -31,13 +31,18 @@ public final class RetiredHosts {
 
   /** Whether this generation of a host id was retired; false if that cannot be read. */
   public static boolean isMarked(Records records, Member host) {
+    return markedGeneration(records, host.hostId())
+        .equals(Optional.of(Long.toUnsignedString(host.generation())));
+  }
+
+  /** The generation in the mark of a host id; empty if no mark can be read. */
+  static Optional<String> markedGeneration(Records records, long hostId) {
     try {
       return records
-          .read(HostRecord.nameOf(host.hostId()), KIND)
-          .flatMap(fields -> fields.find(GENERATION))
-          .equals(Optional.of(Long.toUnsignedString(host.generation())));
+          .read(HostRecord.nameOf(hostId), KIND)
+          .flatMap(fields -> fields.find(GENERATION));
     } catch (IOException e) {
-      return false; // A normal host record fails to decode as this kind of record.
+      return Optional.empty(); // A normal host record fails to decode as this kind of record.
     }
   }
 }

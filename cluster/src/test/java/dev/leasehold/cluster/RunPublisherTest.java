@@ -206,7 +206,7 @@ class RunPublisherTest {
   }
 
   @Test
-  void aRecordOfVersion020LengthensTheWaitButNeverShortensIt() throws Exception {
+  void aRecordWithoutAnOwnerLengthensTheWaitButNeverShortensIt() throws Exception {
     publishDaemon(new Member(1, GENERATION), 10);
     publishAs(Optional.empty(), new Member(2, GENERATION), 15);
     assertThat(daemon().fireTimeoutOf(2)).isEqualTo(60);
@@ -215,6 +215,34 @@ class RunPublisherTest {
 
     publishAs(Optional.empty(), new Member(2, GENERATION), 90);
     assertThat(daemon().fireTimeoutOf(2)).isEqualTo(90);
+  }
+
+  /** No host counts as dead before its record has been read. */
+  @Test
+  void aDamagedRecordOrAnUnknownVersionNeverShortensTheWait() throws Exception {
+    publishRun(90);
+    byte[] intact = records.read("host-2").orElseThrow();
+    byte[] later = new RecordKind("host", 2).encode(new RecordKind("host", 1).decode(intact));
+
+    for (byte[] unreadable : List.of(later, new byte[intact.length])) {
+      records.replace("host-2", unreadable);
+      HostRegistry daemon = daemon();
+      assertThat(daemon.isReadSince(2, 0)).isFalse();
+      assertThat(daemon.isReadSince(1, 0)).isTrue();
+      assertThat(daemon.fault().orElseThrow()).contains("host id 2", "not taken over");
+
+      try (RunPublisher run = run(90)) {
+        assertThat(run.publish(joined())).isPresent();
+      }
+      assertThat(daemon().fireTimeoutOf(2)).as("its owner has replaced it").isEqualTo(90);
+    }
+  }
+
+  @Test
+  void theMarkOfARetiredHostIsNoDamagedRecord() throws Exception {
+    RetiredHosts.mark(records, new Member(2, GENERATION - 1));
+    assertThat(daemon().isReadSince(2, 0)).isTrue();
+    assertThat(daemon().fireTimeoutOf(2)).isEqualTo(60);
   }
 
   /** A join waits for the owner of a host id, whose generation it may not have seen yet. */
@@ -259,23 +287,19 @@ class RunPublisherTest {
     assertThat(daemon().hosts()).isEmpty();
     assertThat(HostRecord.read(records, 2)).isEmpty();
     assertThat(HostRecord.readAll(records)).isEmpty();
-    // Version 0.2.0 obeys the timeout of any record, and believes the rest only of the generation
-    // that has the delta lease.
-    var fields = records.read("host-2", new RecordKind("host", 1)).orElseThrow();
-    assertThat(fields.find("generation")).contains("0");
-    assertThat(fields.find("fire_timeout")).contains("90");
   }
 
   @Test
   void aRunThatCannotPublishIsRefusedOnlyIfOthersWouldNotWaitForIt() throws Exception {
     Files.createDirectories(directory.resolve(".leasehold/host-2/in-the-way"));
-    publishRun(60);
+    try (RunPublisher run = run(60)) {
+      assertThat(run.publish(joined()).orElseThrow()).contains("host id 2", "cannot be read");
+    }
     assertThatThrownBy(() -> publishRun(61))
         .isInstanceOf(LeaseFailure.class)
         .hasMessageContaining("cannot be written");
   }
 
-  /** Version 0.2.0 would believe the record that is left from an earlier lockspace. */
   @Test
   void aRunIsRefusedIfItCannotReplaceAShorterTimeoutOfItsOwnGeneration() throws Exception {
     publishAs(Optional.of("0123456789abcdef.kvm2"), new Member(2, GENERATION), 15);

@@ -72,9 +72,8 @@ public final class GuestDisks {
   }
 
   /**
-   * Whether the guest's {@link GuestLease} takes the place of a disk in the guest's record. Such a
-   * record is the same as one of version 0.2.0, so that a host of that version can restart the
-   * guest.
+   * Whether the guest's {@link GuestLease} takes the place of a disk in the guest's record. Version
+   * 0.4.0 writes and expects such records.
    */
   public static boolean isRecordedAsGuestLease(Domain domain, String disk) {
     return NetworkDisks.is(disk) && !GuestLease.is(disk) && guestLease(domain).isPresent();

@@ -59,8 +59,7 @@ record DebPackage(Path sources, Stage stage, Release release, Control control) {
           Suggests: libvirt-daemon-system\
           """
               .formatted(release.version());
-      // Before the first release, the runtime's files were in the program's package.
-      case RUNTIME -> "Depends: libc6 (>= 2.28), zlib1g\nReplaces: leasehold (<< 0.1.0)";
+      case RUNTIME -> "Depends: libc6 (>= 2.28), zlib1g";
     };
   }
 

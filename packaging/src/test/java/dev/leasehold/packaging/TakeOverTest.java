@@ -91,14 +91,6 @@ class TakeOverTest {
     assertThat(install(guarded)).contains("VIRTLOCKD GUARDS RUNNING GUESTS");
   }
 
-  /** Whoever had followed the former way from sanlock has enabled nothing else. */
-  @Test
-  void whatAnEarlierVersionStartedAtBootIsStartedStill() throws Exception {
-    String links = "/etc/systemd/system/multi-user.target.wants";
-    String enabled = "mkdir %1$s; ln -s /gone %1$s/leasehold-as-sanlock.service;".formatted(links);
-    assertThat(install(enabled + " trap 'ls " + links + "' EXIT;")).endsWith("leasehold.service\n");
-  }
-
   private static String install(String before) throws Exception {
     Tool.Result result = Tool.run("unshare", "--mount", "sh", "-c", INSTALL.formatted(before));
     assertThat(result.code()).as(result.out()).isZero();

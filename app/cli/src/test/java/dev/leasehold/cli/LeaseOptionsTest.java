@@ -103,7 +103,7 @@ class LeaseOptionsTest {
         .hasMessageContaining("ends in /sanlock.sock");
   }
 
-  /** After fast_failover was switched off, a daemon that takes over guests keeps its 15 s. */
+  /** After fast failover was switched off, a daemon that takes over guests keeps its 15 s. */
   @Test
   void hostsThatPublishNoFireTimeoutHaveThatOfTheFilesAndAMinuteAtLeast(@TempDir Path state)
       throws Exception {
@@ -113,7 +113,7 @@ class LeaseOptionsTest {
     assertThat(sanlockConf().build().number(unpublished))
         .as("without leasehold.conf")
         .isEqualTo(60);
-    assertThat(options("watchdog_fire_timeout = 15\nfast_failover = 1\n").number(unpublished))
+    assertThat(options("watchdog_fire_timeout = 15\nisolation_tolerance = 5\n").number(unpublished))
         .isEqualTo(60);
 
     ConfigFiles files = files("watchdog_fire_timeout = 120\n");

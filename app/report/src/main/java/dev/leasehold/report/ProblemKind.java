@@ -41,8 +41,8 @@ public enum ProblemKind {
   HOST_UNPROTECTED(Severity.CRITICAL),
 
   /**
-   * A guest has a network disk, whose lease another host ignores: that host runs version 0.2.0, or
-   * uses libvirt's sanlock plugin.
+   * A guest has a network disk, whose lease another host ignores: that host uses libvirt's sanlock
+   * plugin.
    */
   HOST_IGNORES_LEASE(Severity.CRITICAL),
 

@@ -92,7 +92,7 @@ public final class ProblemText {
                   + " start no guest there, and fix what \"leasehold check\" finds there")
               .formatted(problem.get(Field.HOST));
       case HOST_IGNORES_LEASE ->
-          "guest %s has a network disk, and host %s could start it a second time, because it takes no leases for such disks; upgrade that host if it has Leasehold 0.2.0, or replace libvirt's sanlock plugin there by Leasehold with lock_manager = \"lockd\""
+          "guest %s has a network disk, and host %s could start it a second time, because it takes no leases for such disks; replace libvirt's sanlock plugin there by Leasehold with lock_manager = \"lockd\""
               .formatted(guest, problem.get(Field.HOST));
       case SPLIT_BRAIN ->
           ("SPLIT BRAIN: guest %s runs on this host, but %s. Both may be writing to the disk:"

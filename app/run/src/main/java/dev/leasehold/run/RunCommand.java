@@ -183,10 +183,6 @@ public final class RunCommand extends Subcommand {
   @Option(names = "--quiet", description = "Print only errors.")
   boolean quiet;
 
-  /** A former option, which old scripts still give. */
-  @Option(names = "--own-engine", hidden = true)
-  boolean ownEngine;
-
   @Parameters(arity = "1..*", paramLabel = "COMMAND", parameterConsumer = AfterDelimiter.class)
   List<String> command = new ArrayList<>();
 
@@ -272,8 +268,7 @@ public final class RunCommand extends Subcommand {
     return Stream.of(
             hostId.equals("auto") ? "" : "--host-id",
             ioTimeout.isPresent() ? "--io-timeout" : "",
-            noWatchdog ? "--no-watchdog" : "",
-            ownEngine ? "--own-engine" : "")
+            noWatchdog ? "--no-watchdog" : "")
         .filter(name -> !name.isEmpty())
         .toList();
   }

@@ -130,7 +130,6 @@ class ServingDaemonTest {
     assertThat(find("--io-timeout", "5")).isPresent();
     assertThat(find("--host-id", "7")).isPresent();
     assertThat(find("--no-watchdog")).isPresent();
-    assertThat(find("--own-engine")).isPresent();
   }
 
   /** The user may look there, and no more. */

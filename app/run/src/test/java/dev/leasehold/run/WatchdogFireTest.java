@@ -25,7 +25,7 @@ class WatchdogFireTest {
   void ourFileCountsThenSanlocksThenTheUsual() throws Exception {
     String sanlock = "watchdog_fire_timeout = 90\n";
     assertThat(seconds("watchdog_fire_timeout = 120\n", sanlock)).isEqualTo(120);
-    assertThat(seconds("max_hosts = 10\n", sanlock)).isEqualTo(90);
+    assertThat(seconds("min_hosts = 10\n", sanlock)).isEqualTo(90);
     assertThat(seconds("", "")).isEqualTo(60);
     assertThat(WatchdogFire.of(directory.resolve("none"), directory.resolve("none"))).isEqualTo(60);
   }

@@ -129,7 +129,7 @@ public record ClusterSettings(
   /** Returns the fields of the record. */
   public Fields fields() {
     Fields fields = new Fields();
-    values.forEach((key, value) -> putValue(fields, key, value));
+    values.forEach((key, value) -> fields.put(key.text(), value));
     fireTimeoutBeforeFast.ifPresent(seconds -> fields.put(BEFORE_FAST, seconds));
     return serial == 0 ? fields : fields.put(SERIAL, serial);
   }
@@ -256,34 +256,16 @@ public record ClusterSettings(
   }
 
   /**
-   * Translates a value of {@code fast_failover} to one of {@code isolation_tolerance}; empty unless
-   * it is 0 or 1.
+   * Reads a setting from a record. A record that version 0.4.0 has only read may still have {@code
+   * fast_failover} in place of {@code isolation_tolerance}.
    */
-  public static Optional<String> isolationOf(String fastFailover) {
-    return Optional.of(fastFailover)
-        .filter(List.of("0", "1")::contains)
-        .map(it -> Integer.toString(OutageSettings.isolationOf(it.equals("1"))));
-  }
-
-  /**
-   * Reads a setting from a record, which has only {@code fast_failover} if version 0.3.0 wrote it.
-   */
-  public static Optional<String> valueIn(Fields record, Key key) throws DamagedRecordException {
+  private static Optional<String> valueIn(Fields record, Key key) {
     Optional<String> value = record.find(key.text());
-    return value.isEmpty() && key == Key.ISOLATION_TOLERANCE
-        ? record.find(Key.FAST_FAILOVER.text()).flatMap(ClusterSettings::isolationOf)
-        : value;
-  }
-
-  /** Adds a setting to a record, and also the {@code fast_failover} that version 0.3.0 reads. */
-  public static void putValue(Fields record, Key key, String value) {
-    record.put(key.text(), value);
-    if (key == Key.ISOLATION_TOLERANCE) {
-      boolean isFast =
-          parsed(key, value) instanceof ConfValue.IntegerValue seconds
-              && OutagePolicy.isFast(Duration.ofSeconds(seconds.value()));
-      record.put(Key.FAST_FAILOVER.text(), isFast ? "1" : "0");
+    if (value.isPresent() || key != Key.ISOLATION_TOLERANCE) {
+      return value;
     }
+    String fast = Long.toString(OutagePolicy.FAST_ISOLATION.toSeconds());
+    return record.find("fast_failover").map(flag -> flag.equals("1") ? fast : "0");
   }
 
   /**

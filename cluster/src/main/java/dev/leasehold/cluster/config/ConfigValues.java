@@ -68,7 +68,6 @@ final class ConfigValues {
   }
 
   LeaseholdConfig config() throws ConfException {
-    rejectRemovedLostLeaseAction();
     for (Map.Entry<Key, ConfigFiles.Found> one : found.entrySet()) {
       ConfValue value = one.getValue().value();
       KeyType type = one.getKey().type();
@@ -89,7 +88,6 @@ final class ConfigValues {
     List<String> stores = stores();
     boolean auto = flag(Key.AUTO_DISK_LEASES, true);
     int fire = number(Key.WATCHDOG_FIRE_TIMEOUT).orElse(60);
-    int maxHosts = number(Key.MAX_HOSTS).orElse(2000);
     return new LeaseholdConfig(
         auto,
         stores.getFirst(),
@@ -99,15 +97,13 @@ final class ConfigValues {
         account(Key.USER, name -> Account.ofUser(name).map(Account::uid)),
         account(Key.GROUP, name -> Account.group(name).stream().boxed().findFirst()),
         LeaseIdentity.valueOf(enumName(Key.LEASE_IDENTITY, "path")),
-        flag(Key.PROTECT_BACKING_FILES, true),
         LostLeaseAction.valueOf(enumName(Key.LOST_LEASE_ACTION, "poweroff")),
         gracePeriod(fire),
         WatchdogChoice.valueOf(enumName(Key.WATCHDOG, "auto")),
         text(Key.WATCHDOG_DEVICE).orElse(LeaseholdConfig.DEFAULT_WATCHDOG_DEVICE),
         fire,
         text(Key.HOST_NAME).filter(name -> !name.isEmpty()),
-        minHosts(maxHosts),
-        maxHosts,
+        number(Key.MIN_HOSTS).orElse(DEFAULT_MIN_HOSTS),
         served(Key.SANLOCK_SOCKET, "/run/sanlock/sanlock.sock"),
         served(Key.VIRTLOCKD_SOCKET, "/run/libvirt/virtlockd-sock"),
         text(Key.LIBVIRT_URI).orElse("qemu:///system"),
@@ -149,33 +145,8 @@ final class ConfigValues {
         Duration.ofSeconds(
             number(Key.OUTAGE_TOLERANCE).orElse((int) defaultValue.tolerance().toSeconds())),
         Duration.ofSeconds(
-            number(Key.ISOLATION_TOLERANCE)
-                .orElse(OutageSettings.isolationOf(flag(Key.FAST_FAILOVER, false)))),
+            number(Key.ISOLATION_TOLERANCE).orElse((int) defaultValue.isolation().toSeconds())),
         served(Key.WITNESS_LISTEN, defaultValue.listen().orElseThrow()));
-  }
-
-  /**
-   * Explains why the values "pause" and "guest" of version 0.1.0 are no longer accepted.
-   *
-   * <p>In the copy that the previous daemon has left ({@link LastStart}), they count as the default
-   * instead. After an upgrade the new daemon must be able to start from that copy, or the running
-   * guests would lose their leases.
-   */
-  private void rejectRemovedLostLeaseAction() throws ConfException {
-    String action = text(Key.LOST_LEASE_ACTION).orElse("");
-    ConfigFiles.Found setting = found.get(Key.LOST_LEASE_ACTION);
-    if (setting == null || !Set.of("pause", "guest").contains(action)) {
-      return;
-    }
-    if (!setting.place().startsWith(LastStart.directory() + "/")) {
-      throw fault(
-          Key.LOST_LEASE_ACTION,
-          ("\"%s\" is no longer supported: a guest whose leases are lost is never paused, because a"
-                  + " paused QEMU writes to its images when it is ended, and another host may be"
-                  + " using them by then; set \"poweroff\" (the default) or \"kill\"")
-              .formatted(action));
-    }
-    found.remove(Key.LOST_LEASE_ACTION);
   }
 
   private int gracePeriod(int fire) throws ConfException {
@@ -191,14 +162,6 @@ final class ConfigValues {
               .formatted(seconds, fire));
     }
     return seconds;
-  }
-
-  private int minHosts(int maxHosts) throws ConfException {
-    int hosts = number(Key.MIN_HOSTS).orElse(Math.min(DEFAULT_MIN_HOSTS, maxHosts));
-    if (hosts > maxHosts) {
-      throw fault(Key.MIN_HOSTS, hosts + " is more than max_hosts, " + maxHosts);
-    }
-    return hosts;
   }
 
   private List<String> stores() throws ConfException {

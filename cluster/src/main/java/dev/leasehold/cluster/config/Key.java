@@ -3,6 +3,7 @@ package dev.leasehold.cluster.config;
 
 import java.util.Arrays;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
@@ -21,7 +22,6 @@ public enum Key {
   GROUP(true, KeyType.TEXT),
   LEASE_IDENTITY(false, KeyType.choice("path", "canonical", "device")),
   LOCAL_DIRECTORIES(false, KeyType.ABSOLUTE_PATH_WORDS),
-  PROTECT_BACKING_FILES(false, KeyType.BOOL),
   LOST_LEASE_ACTION(false, KeyType.choice("poweroff", "kill")),
   GRACE_PERIOD(false, KeyType.whole(0, 3600)),
   WATCHDOG(false, KeyType.choice("auto", "wdmd", "device", "none")),
@@ -29,7 +29,6 @@ public enum Key {
   WATCHDOG_FIRE_TIMEOUT(false, KeyType.whole(1, 3600)),
   HOST_NAME(false, KeyType.TEXT),
   MIN_HOSTS(false, KeyType.whole(1, 2000)),
-  MAX_HOSTS(false, KeyType.whole(1, 2000)),
   SANLOCK_SOCKET(false, KeyType.TEXT),
   VIRTLOCKD_SOCKET(false, KeyType.TEXT),
   LIBVIRT_URI(false, KeyType.TEXT),
@@ -43,11 +42,20 @@ public enum Key {
   MIGRATE_OPTIONS(false, KeyType.TEXT),
   OUTAGE_TOLERANCE(false, KeyType.whole(0, 1800)),
   ISOLATION_TOLERANCE(false, KeyType.whole(0, 1200)),
-  FAST_FAILOVER(false, KeyType.BOOL),
   WITNESS_LISTEN(false, KeyType.TEXT),
   NOTIFY_COMMAND(false, KeyType.TEXT),
   METRICS_LISTEN(false, KeyType.TEXT),
   METRICS_NAMES(false, KeyType.TEXT);
+
+  /**
+   * The keys that version 0.4.0 still had, each with what applies now. Such a key gives a warning
+   * and no error, because the daemon must start after an upgrade.
+   */
+  static final Map<String, String> REMOVED =
+      Map.of(
+          "fast_failover", "for a fast failover, set isolation_tolerance to 5",
+          "max_hosts", "a new lease has room for every host that has ever joined",
+          "protect_backing_files", "backing files always have shared leases");
 
   /** An obsolete key that the Augeas lens for sanlock still has, and that the plugin ignores. */
   static final String OBSOLETE = "ignore_readonly_and_shared_disks";

@@ -29,7 +29,6 @@ import java.util.stream.Collectors;
  * @param uid owner of new files, if set
  * @param gid group of new files, if set
  * @param leaseIdentity the rule that decides when two paths are the same disk
- * @param protectBackingFiles whether backing files get shared leases
  * @param lostLeaseAction how a guest is ended when its leases are lost
  * @param gracePeriod seconds from the loss of the leases to SIGKILL, at most {@code
  *     watchdogFireTimeout}
@@ -38,7 +37,6 @@ import java.util.stream.Collectors;
  * @param watchdogFireTimeout seconds
  * @param hostName the name of this host, if it is set
  * @param minHosts fewest host ids that a new lease has room for
- * @param maxHosts most host ids that a new lease has room for
  * @param sanlockSocket the path of the sanlock socket; empty if it is not served
  * @param virtlockdSocket the path of the virtlockd socket; empty if it is not served
  * @param libvirtUri the libvirt that is asked to power off guests
@@ -62,7 +60,6 @@ public record LeaseholdConfig(
     OptionalInt uid,
     OptionalInt gid,
     LeaseIdentity leaseIdentity,
-    boolean protectBackingFiles,
     LostLeaseAction lostLeaseAction,
     int gracePeriod,
     WatchdogChoice watchdog,
@@ -70,7 +67,6 @@ public record LeaseholdConfig(
     int watchdogFireTimeout,
     Optional<String> hostName,
     int minHosts,
-    int maxHosts,
     Optional<String> sanlockSocket,
     Optional<String> virtlockdSocket,
     String libvirtUri,
@@ -178,9 +174,6 @@ public record LeaseholdConfig(
 
   /** How new leases are made. */
   public CreatePolicy creation() {
-    return CreatePolicy.DEFAULT
-        .withMaxHosts(maxHosts)
-        .withMinHosts(minHosts)
-        .owned(fileMode(), uid, gid);
+    return CreatePolicy.DEFAULT.withMinHosts(minHosts).owned(fileMode(), uid, gid);
   }
 }

@@ -36,9 +36,4 @@ public record OutageSettings(Duration tolerance, Duration isolation, Optional<St
   public static Duration failoverTime(Duration isolation, Timing timing) {
     return OutagePolicy.shortTime(isolation, timing).plusSeconds(timing.watchdogFire());
   }
-
-  /** Returns the {@code isolation_tolerance} that a value of {@code fast_failover} stands for. */
-  static int isolationOf(boolean isFast) {
-    return isFast ? (int) OutagePolicy.FAST_ISOLATION.toSeconds() : 0;
-  }
 }

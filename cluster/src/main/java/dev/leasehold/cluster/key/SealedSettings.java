@@ -14,8 +14,7 @@ import java.util.Optional;
 /**
  * The {@link ClusterSettings} in the primary store, as one host believes and writes them. A host
  * that has the cluster key obeys only a record that is sealed with it, and that is newer than its
- * own copy. The seal is a further field, so version 0.3.0 and hosts without the key can read the
- * record.
+ * own copy. The seal is a further field, so hosts without the key can read the record.
  *
  * <p>The methods block on storage.
  *
@@ -81,7 +80,7 @@ public record SealedSettings(Records primary, Optional<ClusterKey> key) {
     return new Accepted(
         copy,
         Optional.of(
-            "this host ignores the cluster's settings in %s%s, because they are %s. Check \"leasehold key\", and find out who has written them. To replace them, set any value on an upgraded host whose settings are right: leasehold settings KEY VALUE"
+            "this host ignores the cluster's settings in %s%s, because they are %s. Check \"leasehold key\", and find out who has written them. To replace them, set any value on a host whose settings are right: leasehold settings KEY VALUE"
                 .formatted(
                     primary.describe(ClusterSettings.RECORD),
                     changes.isEmpty() ? "" : " (" + changes + ")",
@@ -106,8 +105,8 @@ public record SealedSettings(Records primary, Optional<ClusterKey> key) {
   }
 
   /**
-   * Seals a record that has no seal, if it says what this host obeys anyway. That ends the upgrade
-   * from 0.3.0.
+   * Seals a record that has no seal, if it says what this host obeys anyway. Such a record was
+   * written before the cluster had a key.
    */
   public void sealIfEqual(ClusterSettings copy, Optional<Fields> record) throws IOException {
     if (key.isPresent()

@@ -6,8 +6,8 @@ import java.util.UUID;
 /**
  * The lease with which version 0.2.0 protected all network disks of a guest: the guest had a {@code
  * <lease>} element for it. A guest that still has the element gets this lease beside those of its
- * {@link NetworkDisks}, because hosts of 0.2.0 know no other. It is treated as the lease of an
- * imaginary disk named {@code network:UUID}.
+ * {@link NetworkDisks}, because its failover record names only this lease. It is treated as the
+ * lease of an imaginary disk named {@code network:UUID}.
  */
 public record GuestLease(UUID guest) {
   private static final String PREFIX = "network:";

@@ -131,13 +131,12 @@ class ClusterSettingsTest {
   }
 
   @Test
-  void fastFailoverIsReadAndWrittenAsAValueOfTheIsolationTolerance() throws Exception {
+  void theRecordsThatVersion040HasLeftKeepTheirIsolationTolerance() throws Exception {
     ClusterSettings fast = ClusterSettings.of(new Fields().put("fast_failover", "1"));
-    Fields raised = fast.withIsolation(Optional.of("600")).fields();
+    Fields raised = fast.withIsolation(Optional.of("600")).fields().put("fast_failover", "0");
 
     assertThat(fast.isolation()).hasSeconds(5);
-    assertThat(fast.fields().all("fast_failover")).containsExactly("1");
-    assertThat(raised.all("fast_failover")).containsExactly("0");
+    assertThat(fast.fields().keys()).containsExactly("isolation_tolerance");
     assertThat(ClusterSettings.of(raised).isolation()).hasSeconds(600);
   }
 }

@@ -44,7 +44,6 @@ class ConfigFilesTest {
                 OptionalInt.empty(),
                 OptionalInt.empty(),
                 LeaseIdentity.PATH,
-                true,
                 LostLeaseAction.POWEROFF,
                 40,
                 WatchdogChoice.AUTO,
@@ -52,7 +51,6 @@ class ConfigFilesTest {
                 60,
                 Optional.empty(),
                 14,
-                2000,
                 Optional.of("/run/sanlock/sanlock.sock"),
                 Optional.of("/run/libvirt/virtlockd-sock"),
                 "qemu:///system",
@@ -89,9 +87,9 @@ class ConfigFilesTest {
             """
             auto_disk_leases = 0; disk_lease_dir = '/l'; host_id = 2000
             require_lease_for_disks = 0; io_timeout = 1; user = "root"; group = "+7"
-            lease_identity = "device"; protect_backing_files = 1; lost_lease_action = "kill"
+            lease_identity = "device"; lost_lease_action = "kill"
             grace_period = 30; watchdog = "wdmd"; watchdog_device = "/dev/w"
-            watchdog_fire_timeout = 30; host_name = "kvm1"; min_hosts = 3; max_hosts = 4
+            watchdog_fire_timeout = 30; host_name = "kvm1"; min_hosts = 3
             sanlock_socket = ""; virtlockd_socket = "/v"; libvirt_uri = "x:///"
             fence_command = "off $LEASEHOLD_HOST"; notify_command = 'mail "$LEASEHOLD_TEXT"'
             fence_hosts = "kvm* db1"; local_directories = " /images  /a,b"
@@ -110,7 +108,6 @@ class ConfigFilesTest {
                 OptionalInt.of(0),
                 OptionalInt.of(7),
                 LeaseIdentity.DEVICE,
-                true,
                 LostLeaseAction.KILL,
                 30,
                 WatchdogChoice.WDMD,
@@ -118,7 +115,6 @@ class ConfigFilesTest {
                 30,
                 Optional.of("kvm1"),
                 3,
-                4,
                 Optional.empty(),
                 Optional.of("/v"),
                 "x:///",
@@ -170,7 +166,6 @@ class ConfigFilesTest {
   void newLeasesAreSmallUnlessMoreHostsAreToCome() throws ConfException {
     assertThat(config("").minHosts()).isEqualTo(14);
     assertThat(config("min_hosts = 2000").minHosts()).isEqualTo(2000);
-    assertThat(config("max_hosts = 10").minHosts()).isEqualTo(10);
   }
 
   @Test
@@ -213,7 +208,6 @@ class ConfigFilesTest {
         "min_hosts = 0 | min_hosts = 0: expected a number from 1 to 2000",
         "min_hosts = 2001 | min_hosts = 2001: expected a number from 1 to 2000",
         "min_hosts = \"62\" | min_hosts = \"62\": expected a number from 1 to 2000",
-        "min_hosts = 63;max_hosts = 62 | min_hosts = 63 is more than max_hosts, 62",
         "metrics_listen = \"9600\" | metrics_listen = \"9600\": expected \"HOST:PORT\","
             + " \"unix:PATH\" or \"\"",
         "sanlock_socket = \"s\" | sanlock_socket = \"s\": expected an absolute path of at most 107"
@@ -228,23 +222,15 @@ class ConfigFilesTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"pause", "guest"})
-  void aRemovedLostLeaseActionIsExplained(String action) {
-    assertThatThrownBy(() -> config("lost_lease_action = '" + action + "'"))
-        .hasMessageStartingWith(
-            "l.conf:1: lost_lease_action = \"" + action + "\" is no longer supported")
-        .hasMessageContaining("a paused QEMU writes to its images when it is ended")
-        .hasMessageEndingWith("set \"poweroff\" (the default) or \"kill\"");
-  }
-
-  @Test
-  void anUpgradedDaemonCanStartFromACopyWithARemovedLostLeaseAction() throws ConfException {
-    ConfFile copy =
-        ConfFile.parse(
-            LastStart.copyOf(ConfigFiles.LEASEHOLD).toString(),
-            "lost_lease_action = 'pause'".getBytes(StandardCharsets.UTF_8));
-    assertThat(ConfigFiles.of(copy, ConfFile.empty("q.conf")).config().lostLeaseAction())
-        .isEqualTo(LostLeaseAction.POWEROFF);
+  @CsvSource({"fast_failover, 1", "max_hosts, 10", "protect_backing_files, 0"})
+  void aKeyOfThePreviousVersionIsIgnoredWithAWarning(String key, int value) throws ConfException {
+    ConfigFiles files = read(key + " = " + value + "\nhost_id = 3", "");
+    assertThat(files.config()).isEqualTo(config("host_id = 3"));
+    assertThat(files.remarks())
+        .singleElement()
+        .asString()
+        .startsWith("l.conf:1: " + key + " no longer exists")
+        .endsWith("remove the line");
   }
 
   /** The file is libvirt's, and a new libvirt has new keys. */

@@ -66,7 +66,7 @@ class SealedSettingsTest {
   }
 
   @Test
-  void theFirstUpgradedHostSealsWhatItObeys() throws IOException {
+  void theFirstHostWithAKeySealsWhatItObeys() throws IOException {
     ON.write(share);
     assertThat(host.acceptedOver(ON).refusal()).isEmpty();
     host.sealIfEqual(ON, SealedSettings.read(share));

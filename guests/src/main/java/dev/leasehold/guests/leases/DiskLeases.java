@@ -386,9 +386,8 @@ public final class DiskLeases implements AutoCloseable {
   }
 
   /**
-   * The names of the guests that a host with version 0.2.0 or libvirt's sanlock plugin could start
-   * a second time, because they have a network disk and no lease element. Does not block on
-   * storage.
+   * The names of the guests that a host with libvirt's sanlock plugin could start a second time,
+   * because they have a network disk and no lease element. Does not block on storage.
    */
   public List<String> guestsThatNeedNetworkLeases() {
     return guests().stream()

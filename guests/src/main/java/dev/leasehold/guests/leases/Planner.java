@@ -65,8 +65,7 @@ final class Planner {
     Wanted.Disk top = new Wanted.Disk(disk.path(), disk.shared());
     add(wanted, top);
     disk.dataFiles().forEach(file -> add(wanted, new Wanted.Disk(file, disk.shared())));
-    boolean isProtected = config.protectBackingFiles() && !Domain.isReadersOverlay(disk.path());
-    if (isProtected || Domain.isTransientOverlay(disk.path())) {
+    if (!Domain.isReadersOverlay(disk.path())) {
       disk.backing().forEach(image -> add(wanted, new Wanted.Backing(image, top)));
     }
   }

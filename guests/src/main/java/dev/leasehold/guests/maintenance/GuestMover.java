@@ -172,8 +172,8 @@ public final class GuestMover {
 
   /**
    * Has the daemon of another host activate the guest's logical volumes, and returns why it has
-   * failed. A daemon of version 0.2.0 never answers. The migration is then tried all the same, and
-   * libvirt refuses it if a volume is missing.
+   * failed. If that daemon does not answer, the migration is tried all the same, and libvirt
+   * refuses it if a volume is missing.
    */
   private Optional<String> activateVolumes(String host, BooleanSupplier isCancelled)
       throws IOException {

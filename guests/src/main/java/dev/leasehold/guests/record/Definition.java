@@ -219,10 +219,10 @@ public record Definition(
   static Definition of(Fields fields) throws DamagedRecordException {
     boolean autostart = fields.get("autostart", Boolean::parseBoolean);
     Hardware hardware = new Hardware(fields.all("hardware"));
-    Instant edited = fields.find("edited", StoredTime::parse).orElse(Instant.EPOCH);
+    Instant edited = fields.get("edited", StoredTime::parse);
     return new Definition(
         autostart,
-        fields.find("marked", Boolean::parseBoolean).orElse(autostart),
+        fields.get("marked", Boolean::parseBoolean),
         fields
             .find("presence", Presence::valueOf)
             .orElse(hardware.equals(Hardware.UNKNOWN) ? Presence.TRANSIENT : Presence.DEFINED),

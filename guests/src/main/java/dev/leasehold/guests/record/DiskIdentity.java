@@ -112,12 +112,6 @@ public record DiskIdentity(String path, String type, String id, long inode, bool
               item.get("inode", Long::parseLong),
               item.get("with_leases", Boolean::parseBoolean)));
     }
-    // Earlier versions kept only the keys of the block devices, in the order of the disks.
-    List<String> keys = head.all("devices");
-    List<String> devices = head.all("disks").stream().filter(it -> it.startsWith("/dev/")).toList();
-    for (int i = 0; i < Math.min(keys.size(), devices.size()); i++) {
-      all.add(new DiskIdentity(devices.get(i), DEVICE, keys.get(i).replace("?", ""), 0, false));
-    }
     return all;
   }
 }

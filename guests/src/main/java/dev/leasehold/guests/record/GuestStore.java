@@ -83,7 +83,7 @@ public final class GuestStore implements GuestRecords {
   private final Supplier<Optional<UUID>> cluster;
   private final RecordListing listing;
   private final RecordCache<GuestRecord> guestCache = new RecordCache<>();
-  private final RecordCache<StoredOffer> offerCache = new RecordCache<>();
+  private final RecordCache<Offer> offerCache = new RecordCache<>();
   private final RecordCache<Policy> policyCache = new RecordCache<>();
   private final PolicyRecords policyRecords;
 
@@ -130,13 +130,6 @@ public final class GuestStore implements GuestRecords {
   }
 
   /**
-   * An offer as it was read.
-   *
-   * @param hasSerial false if a host with version 0.2.0 has written the offer
-   */
-  private record StoredOffer(Offer offer, boolean hasSerial) {}
-
-  /**
    * The record of a guest together with its archive, which has its definitions and firmware state.
    */
   public record RecordWithArchive(GuestRecord record, GuestArchive archive) {}
@@ -179,7 +172,7 @@ public final class GuestStore implements GuestRecords {
     this.serials = new SerialMemory(state.resolve("failover").resolve("serials"));
     this.cluster = cluster;
     this.listing = new RecordListing(directory);
-    this.policyRecords = new PolicyRecords(serials, this::hasHostWithoutSerials);
+    this.policyRecords = new PolicyRecords(serials);
   }
 
   /**
@@ -265,12 +258,12 @@ public final class GuestStore implements GuestRecords {
           }
         };
     Contents<GuestRecord> guests = guests();
-    Contents<StoredOffer> offers = hosts();
+    Contents<Offer> offers = hosts();
     guests.refused().forEach(note);
     offers.refused().forEach(note);
     return new Survey(
         guests.values(),
-        offers.values().stream().map(StoredOffer::offer).toList(),
+        offers.values(),
         refused,
         foreign.stream().limit(MAX_FOREIGN_KEYS).toList(),
         keptPolicies());
@@ -295,11 +288,6 @@ public final class GuestStore implements GuestRecords {
   @Override
   public boolean hasFile(UUID guest) throws IOException {
     return exists(GUEST + guest);
-  }
-
-  /** Whether a guest has a file that is not {@linkplain #withdraw withdrawn}. Needs no key. */
-  public boolean hasFileInForce(UUID guest) throws IOException {
-    return hasFile(guest) && !exists(WITHDRAWN + guest);
   }
 
   private boolean exists(String name) throws IOException {
@@ -416,7 +404,6 @@ public final class GuestStore implements GuestRecords {
             .put("pid_start", run.id().startTicks())
             .put("since", run.since())
             .put("noted", run.noted())
-            .put("ended", run.end() != End.NONE) // older versions read this field instead of "end"
             .put("paused", run.paused())
             .put("end", run.end())
             .putItems("lease", record.leases().stream().map(GuestStore::fields).toList())
@@ -536,8 +523,8 @@ public final class GuestStore implements GuestRecords {
             RunId.in(head),
             head.get("since", StoredTime::parse),
             head.get("noted", StoredTime::parse),
-            head.find("paused", Boolean::parseBoolean).orElse(false),
-            endOf(head),
+            head.get("paused", Boolean::parseBoolean),
+            head.get("end", End::valueOf),
             head.find("halt").flatMap(Halt::of)),
         held,
         head.all("restarts", StoredTime::parse),
@@ -549,11 +536,6 @@ public final class GuestStore implements GuestRecords {
   private static Optional<FirmwareVersion> firmwareIn(Fields head) throws DamagedRecordException {
     List<Fields> items = head.items("firmware");
     return items.isEmpty() ? Optional.empty() : Optional.of(FirmwareVersion.of(items.getFirst()));
-  }
-
-  private static End endOf(Fields head) throws DamagedRecordException {
-    boolean hasEnded = head.find("ended", Boolean::parseBoolean).orElse(false);
-    return head.find("end", End::valueOf).orElse(hasEnded ? End.ON_PURPOSE : End.NONE);
   }
 
   private static Optional<GuestRecord.InStore> additionalStore(Fields lease)
@@ -613,38 +595,32 @@ public final class GuestStore implements GuestRecords {
 
   @Override
   public List<Offer> offers() throws IOException {
-    return hosts().values().stream().map(StoredOffer::offer).toList();
+    return hosts().values();
   }
 
   /**
    * Reads all offers. They are listed at each call and set no change mark ({@link RecordListing}),
    * because in a large cluster some offer is renewed every few seconds.
    */
-  private Contents<StoredOffer> hosts() throws IOException {
+  private Contents<Offer> hosts() throws IOException {
     Map<String, ?> stamps = directory.stamps(HOST);
     return all(offerCache, new Object(), () -> stamps, this::readOffer);
   }
 
-  private Optional<StoredOffer> readOffer(SealedFiles files, String name) throws IOException {
+  private Optional<Offer> readOffer(SealedFiles files, String name) throws IOException {
     Optional<byte[]> head = files.head(name);
     if (head.isEmpty()) {
       return Optional.empty();
     }
     Fields fields = OFFER_KIND.decode(head.get());
     Offer offer = offerOf(fields);
-    Optional<Long> serial = SerialMemory.serialIn(fields);
-    // An offer of version 0.2.0 is judged by its time. That time is not remembered, because the
-    // clock of its host may be set back.
-    if (serial.orElse(SerialMemory.serialAt(offer.at())) < offerSerials.getOrDefault(name, 0L)) {
+    // A host that has been off since version 0.2.0 has left an offer without a serial number.
+    long serial = SerialMemory.serialIn(fields).orElse(0L);
+    if (serial < offerSerials.getOrDefault(name, 0L)) {
       throw new DamagedRecordException("it is older than an offer that this host has seen");
     }
-    serial.ifPresent(it -> offerSerials.put(name, it));
-    return Optional.of(new StoredOffer(offer, serial.isPresent()));
-  }
-
-  private boolean hasHostWithoutSerials() throws IOException {
-    return hosts().values().stream()
-        .anyMatch(it -> !it.hasSerial() && it.offer().isFresh(Instant.now()));
+    offerSerials.put(name, serial);
+    return Optional.of(offer);
   }
 
   private static Offer offerOf(Fields offer) throws DamagedRecordException {
@@ -655,7 +631,7 @@ public final class GuestStore implements GuestRecords {
         offer.get("at", StoredTime::parse),
         new MemoryCapacity(
             offer.get("room", Long::parseLong), offer.all("huge_pages", HugePages::parse)),
-        offer.find("fences", Boolean::parseBoolean).orElse(false),
+        offer.get("fences", Boolean::parseBoolean),
         Verdicts.in(offer),
         offer.all("keys"),
         offer.find("unfit").map(FailoverObstacle::of));

@@ -19,26 +19,17 @@ import java.util.Optional;
  */
 final class PolicyRecords {
   /**
-   * The record kind of a policy. It is still called "pause", as in the first version, so that hosts
-   * with that version see the pause.
+   * The record kind of a policy. It is called "pause", although a policy has more than the pause.
    */
   private static final RecordKind KIND = new RecordKind("pause", 1);
-
-  /** Says whether a host with version 0.2.0 is running, which writes no serial numbers. */
-  @FunctionalInterface
-  interface OldHosts {
-    boolean areRunning() throws IOException;
-  }
 
   /** The newest policy that this host has seen under one name. */
   private record Copy(long serial, Policy policy) {}
 
   private final SerialMemory serials;
-  private final OldHosts oldHosts;
 
-  PolicyRecords(SerialMemory serials, OldHosts oldHosts) {
+  PolicyRecords(SerialMemory serials) {
     this.serials = serials;
-    this.oldHosts = oldHosts;
   }
 
   /**
@@ -69,22 +60,16 @@ final class PolicyRecords {
   }
 
   /**
-   * Gives a serial number to a policy that version 0.2.0 has written. Nothing in such a policy
-   * tells its age, so it counts as a change only while a host with that version is running.
+   * Gives a serial number to a policy that nobody has changed since version 0.2.0. Nothing in such
+   * a policy tells its age, so it never replaces one that this host has seen.
    */
-  private long serialOfUnnumbered(Policy policy, Optional<Copy> copy) throws IOException {
-    if (copy.isEmpty()) {
-      return 0;
-    }
-    if (copy.get().policy().equals(policy)) {
-      return copy.get().serial();
-    }
-    if (!oldHosts.areRunning()) {
+  private static long serialOfUnnumbered(Policy policy, Optional<Copy> copy)
+      throws DamagedRecordException {
+    if (copy.isPresent() && !copy.get().policy().equals(policy)) {
       throw new DamagedRecordException(
-          "it was written by version 0.2.0, which no host with HA runs now, so it may be an old"
-              + " policy that was put back");
+          "it has no serial number, so it may be an old policy that was put back");
     }
-    return copy.get().serial() + 1;
+    return copy.map(Copy::serial).orElse(0L);
   }
 
   /**

@@ -21,8 +21,8 @@ import java.util.function.LongSupplier;
  * <p>After each change, its writer replaces the record {@value #MARK} with a random value. A daemon
  * reads that change mark first, and lists the records only if the mark is new. Opening a file makes
  * an NFS client ask its server, whatever attributes it has cached. A writer may die before it sets
- * the mark, or have an older version, so a listing is used only for a {@link PollInterval}. The
- * mark has no seal, because forging it can only delay a poll by that time. Thread-safe.
+ * the mark, so a listing is used only for a {@link PollInterval}. The mark has no seal, because
+ * forging it can only delay a poll by that time. Thread-safe.
  */
 final class RecordListing {
   /** The name of the change mark. */

@@ -36,7 +36,7 @@ final class SerialMemory {
   }
 
   /** The lowest serial number that a record gets if it is written at this time. */
-  static long serialAt(Instant time) {
+  private static long serialAt(Instant time) {
     return ChronoUnit.MICROS.between(Instant.EPOCH, time);
   }
 

@@ -32,7 +32,7 @@ public record UnfitReason(Kind kind, String message) {
     return new UnfitReason(Kind.DISK, message);
   }
 
-  /** Parses the field of a record, which has only the words, as in version 0.2.0. */
+  /** Parses the field of a record, which has only the words. */
   static Optional<UnfitReason> parse(String field) {
     return Stream.of(IN_BLOCK_JOB, WITHDRAWN, ofDisk(field))
         .filter(it -> !field.isEmpty() && it.message.equals(field))

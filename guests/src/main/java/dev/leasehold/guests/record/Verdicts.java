@@ -233,7 +233,7 @@ public final class Verdicts {
     return text.length() <= MAX_TEXT_LENGTH ? text : text.substring(0, MAX_TEXT_LENGTH) + "...";
   }
 
-  /** Reads the verdicts of an offer. An offer of an earlier version has none. */
+  /** Reads the verdicts of an offer. It may have none. */
   public static Verdicts in(Fields offer) throws DamagedRecordException {
     Map<Long, FailoverObstacle> obstacles = new HashMap<>();
     for (Fields item : offer.items("obstacle")) {

@@ -156,7 +156,7 @@ class NetworkDiskNamesTest {
   }
 
   @Test
-  void aGuestWithTheLeaseElementIsRecordedAsByTheEarlierVersion() {
+  void aGuestWithTheLeaseElementIsRecordedWithThatLeaseAlone() {
     GuestLease own = new GuestLease(GUEST);
     Domain domain =
         withDevices(

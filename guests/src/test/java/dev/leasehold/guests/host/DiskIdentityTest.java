@@ -4,12 +4,10 @@ package dev.leasehold.guests.host;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.naming.DiskFacts;
-import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.guests.record.DiskIdentity;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -56,14 +54,6 @@ class DiskIdentityTest {
         parts[1].replace("-", ""),
         Long.parseLong(parts[2]),
         Boolean.parseBoolean(parts[3]));
-  }
-
-  @Test
-  void theDevicesOfAnEarlierVersionsRecordAreStillCompared() throws IOException {
-    Fields head =
-        new Fields().putAll("disks", List.of("/web", "/dev/vg/web")).put("devices", "lvm:1:2");
-    assertThat(DiskIdentity.allIn(head))
-        .containsExactly(new DiskIdentity("/dev/vg/web", DiskIdentity.DEVICE, "lvm:1:2", 0, false));
   }
 
   @Test

@@ -15,7 +15,10 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** Records with exactly the fields that version 0.2.0 wrote are still read. */
+/**
+ * No upgrade rewrites a policy, or the record of a guest that does not run. So records with exactly
+ * the fields that version 0.2.0 wrote are still read.
+ */
 class EarlierRecordsTest {
   private static final Instant EDITED = THEN.minusSeconds(60);
   private static final Hardware HARDWARE =

@@ -379,10 +379,9 @@ class GuestStoreTest {
   }
 
   @Test
-  void aPolicyWithoutASerialNumberIsAChangeOnlyWhileAnOldHostRuns() throws IOException {
+  void aPolicyWithoutASerialNumberIsReadButReplacesNoOther() throws IOException {
     GuestStore oldHost = host("old", key, CLUSTER);
     Policy drained = Policy.DEFAULT.withDrained(true);
-    store.change("m1", _ -> Policy.DEFAULT);
     oldHost.offer(SampleOffers.of("m1", SampleRecords.KVM1, Instant.now(), key.ids()));
     dropSerial("offer", "host-m1");
     oldHost.change("m1", _ -> drained);
@@ -390,7 +389,7 @@ class GuestStoreTest {
     byte[] unnumbered = Files.readAllBytes(file.resolveSibling("pause-m1"));
     assertThat(store.policy("m1")).isEqualTo(drained);
 
-    offer(oldHost, "m1"); // The host was upgraded.
+    assertThat(store.offers()).hasSize(1);
     assertThat(store.policy("m1")).isEqualTo(drained);
     store.change("m1", it -> it.withDrained(false));
     Files.write(file.resolveSibling("pause-m1"), unnumbered);

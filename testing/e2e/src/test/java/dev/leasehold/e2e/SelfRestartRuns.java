@@ -92,11 +92,11 @@ class SelfRestartRuns {
 
       change(hosts, "ha", "on");
 
-      change(hosts, "settings", "fast_failover", "1");
+      change(hosts, "settings", "isolation_tolerance", "5");
       assertThat(fireTimeouts(box)).containsExactly(15, 15);
       awaitShortTime(hosts, 16);
 
-      change(hosts, "settings", "fast_failover", "0");
+      change(hosts, "settings", "isolation_tolerance", "0");
       assertThat(fireTimeouts(box)).containsExactly(60, 60);
       assertThat(hosts).allMatch(host -> host.guest.isAlive());
     }

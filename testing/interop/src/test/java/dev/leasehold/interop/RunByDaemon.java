@@ -180,8 +180,8 @@ abstract class RunByDaemon {
     processes(first).forEach(ProcessHandle::destroy);
     first.endsWith(128 + 15);
     assertThat(held()).isEmpty();
-    Run oldScript = run("two", "--own-engine", "--io-timeout", "1", "--", "sh", "-c", "exit 3");
-    assertThat(oldScript.endsWith(3).text())
+    Run withOption = run("two", "--io-timeout", "1", "--", "sh", "-c", "exit 3");
+    assertThat(withOption.endsWith(3).text())
         .contains("this host's daemon holds the leases", "--io-timeout has no effect");
   }
 

@@ -15,8 +15,7 @@ import java.util.function.Predicate;
 /**
  * The cluster keys that one host has.
  *
- * @param keys the ids of the keys, the newest first; none if the host has no key, or runs version
- *     0.2.0 without HA
+ * @param keys the ids of the keys, the newest first; none if the host has no key
  * @param lastOffer when the host has last published an offer; empty for a host without HA
  */
 record HostKeys(
@@ -49,18 +48,9 @@ record HostKeys(
     return List.copyOf(byName.values());
   }
 
-  /**
-   * Merges a host record into this entry. The record of a live host is newer than its offer, but
-   * version 0.2.0 names its keys only in the offer.
-   */
+  /** Merges a host record into this entry. The record of a live host is newer than its offer. */
   private HostKeys with(HostKeys member) {
-    return member.isLive
-        ? new HostKeys(
-            host,
-            member.keys.isEmpty() && lastOffer.isPresent() ? keys : member.keys,
-            true,
-            lastOffer)
-        : this;
+    return member.isLive ? new HostKeys(host, member.keys, true, lastOffer) : this;
   }
 
   /**

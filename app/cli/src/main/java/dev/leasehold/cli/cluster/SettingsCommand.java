@@ -104,8 +104,7 @@ public final class SettingsCommand extends Subcommand {
 
   @Override
   public int run(Terminal terminal) throws Failure {
-    List<String> operands =
-        withoutFastFailover(Stream.concat(givenKey.stream(), givenValue.stream()).toList());
+    List<String> operands = Stream.concat(givenKey.stream(), givenValue.stream()).toList();
     if (operands.size() == 1) {
       throw new UsageException("give a key and its value, or nothing");
     }
@@ -131,20 +130,6 @@ public final class SettingsCommand extends Subcommand {
       show(ClusterSettings.remembered(memory, config.diskLeaseDir()).values(), Map.of(), terminal);
     }
     return ExitCode.OK.number();
-  }
-
-  /** Translates {@code fast_failover} and its value to the setting that they stand for. */
-  private static List<String> withoutFastFailover(List<String> operands) throws UsageException {
-    if (operands.size() != 2 || !operands.getFirst().equals(Key.FAST_FAILOVER.text())) {
-      return operands;
-    }
-    String value = operands.getLast();
-    return List.of(
-        Key.ISOLATION_TOLERANCE.text(),
-        value.equals(UNSET)
-            ? UNSET
-            : ClusterSettings.isolationOf(value)
-                .orElseThrow(() -> new UsageException("fast_failover: expected 0 or 1")));
   }
 
   private void readAndShow(LeaseholdConfig config, Terminal terminal) throws Failure {

@@ -126,7 +126,7 @@ final class HostVerdict {
     return StatusVerdict.critical(ProblemText.NOT_PROTECTED + found.message(), found.remedy());
   }
 
-  /** Adds a denial by SELinux, which neither sanlock's daemon nor version 0.2.0 reports. */
+  /** Adds a denial by SELinux, which sanlock's daemon does not report. */
   private static StatusVerdict withDenial(StatusVerdict verdict, DaemonReport facts) {
     return LockSocket.denied()
         .filter(

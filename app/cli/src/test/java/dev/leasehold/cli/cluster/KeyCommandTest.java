@@ -123,7 +123,7 @@ class KeyCommandTest {
     KeyCommand.requireOnAllHosts("new", hosts, NOW, force);
   }
 
-  /** kvm1 was reset, kvm2 runs 0.2.0 with HA, and kvm3 has switched HA off. */
+  /** kvm1 was reset, kvm2 has HA, and kvm3 has switched HA off. */
   @Test
   void theNewestWordOfEachHostCounts() throws Failure {
     List<HostKeys> hosts =
@@ -132,7 +132,7 @@ class KeyCommandTest {
             member(11, "kvm1", "old"),
             member(1, "kvm1", "new", "old"),
             member(12, "kvm1", "old"),
-            member(2, "kvm2"),
+            member(2, "kvm2", "new", "old"),
             member(3, "kvm3", "new", "old"));
 
     KeyCommand.requireOnAllHosts("new", hosts, NOW, false);

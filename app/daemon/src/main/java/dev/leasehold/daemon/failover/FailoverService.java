@@ -29,7 +29,6 @@ import dev.leasehold.guests.control.GuestScheduler;
 import dev.leasehold.guests.control.Ports;
 import dev.leasehold.guests.host.ControlledStarts;
 import dev.leasehold.guests.host.DefinitionFiles;
-import dev.leasehold.guests.host.EarlierNotes;
 import dev.leasehold.guests.host.GuestStarter;
 import dev.leasehold.guests.host.HostFitness;
 import dev.leasehold.guests.host.HostOffers;
@@ -179,7 +178,6 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
     Path notesBelow =
         hasHa || context.environment().ownsState() ? state : context.environment().runDirectory();
     GuestNotes notes = openNotes(notesBelow);
-    EarlierNotes.convert(notesBelow, settings, notes);
     Optional<GuestStore> store = hasHa ? Optional.of(openStore(state)) : Optional.empty();
     LocalGuests guests =
         new LocalGuests(

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
-import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.host.HostSystem;
@@ -13,16 +12,11 @@ import dev.leasehold.guests.domain.LibvirtFiles;
 import dev.leasehold.guests.host.GuestFiles;
 import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.linux.Threads;
-import dev.leasehold.report.ProblemKind;
-import dev.leasehold.report.Report;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
-import java.util.Set;
-import java.util.concurrent.ConcurrentSkipListSet;
 
 /**
  * Cleans up on a host on which high availability has been turned off. The guests that still run
@@ -38,9 +32,6 @@ public final class RecordWithdrawal implements Service {
   private final LeaseholdConfig config;
   private final ClusterService cluster;
   private volatile boolean closed;
-
-  /** The guests that have lost their failover because this host's file overrides the cluster. */
-  private final Set<String> guestsWithoutFailover = new ConcurrentSkipListSet<>();
 
   /** Creates the service for a configuration without {@code restart_guests}. */
   public RecordWithdrawal(DaemonContext context, LeaseholdConfig config, ClusterService cluster) {
@@ -76,12 +67,8 @@ public final class RecordWithdrawal implements Service {
       }
       try {
         for (GuestFiles guest : runningGuests()) {
-          if (overridesCluster(host) && store.hasFileInForce(guest.uuid())) {
-            guestsWithoutFailover.add(guest.name());
-          }
           store.withdraw(guest.uuid());
         }
-        warning().ifPresent(context.log()::warn);
         return;
       } catch (IOException e) {
         context
@@ -93,33 +80,6 @@ public final class RecordWithdrawal implements Service {
         context.tasks().sleep(RETRY_DELAY);
       }
     }
-  }
-
-  private boolean overridesCluster(HostSystem host) {
-    return config.restarts().optsOut()
-        && ClusterSettings.remembered(host.memory(ClusterSettings.MEMORY), config.diskLeaseDir())
-            .switchesHaOn();
-  }
-
-  /**
-   * Version 0.2.0 ignored a host's "none" if the cluster had HA. So an upgrade can take HA from
-   * running guests, which must not happen silently.
-   */
-  private Optional<String> warning() {
-    return guestsWithoutFailover.isEmpty()
-        ? Optional.empty()
-        : Optional.of(
-            ("the cluster has HA, but this host's leasehold.conf says restart_guests = \"none\", so"
-                    + " these guests no longer fail over: %s. To give them HA again, remove that"
-                    + " line; to confirm the line, leave it. Then run: systemctl restart leasehold")
-                .formatted(String.join(", ", guestsWithoutFailover)));
-  }
-
-  @Override
-  public void report(Report.Builder report) {
-    warning()
-        .ifPresent(
-            message -> report.addProblem(ProblemKind.FAILOVER_FAILS.problem().because(message)));
   }
 
   /**

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.guard;
 
-import dev.leasehold.cluster.state.AtomicFile;
 import dev.leasehold.cluster.state.Fields;
-import dev.leasehold.console.FailureMessages;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.linux.HostLimits;
 import dev.leasehold.linux.LinuxClock;
@@ -18,7 +16,6 @@ import dev.leasehold.linux.socket.StreamListener;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.linux.watchdog.KernelWatchdogs;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -34,12 +31,6 @@ public final class GuardMain {
 
   static final String LOCK_MEMORY = "--lock-memory";
   static final String HIGH_PRIORITY = "--high-priority";
-
-  /**
-   * The file with the guard's pid. The guard of version 0.3.0 exits when it changes, and after a
-   * downgrade that version kills the process that it names.
-   */
-  private static final String PID_FILE = "leasehold.guard";
 
   private static final Duration FOREVER = Duration.ofDays(36_500);
 
@@ -209,10 +200,7 @@ public final class GuardMain {
               GuardProtocol.putDevice(new Fields(), feeder.apply(GuardProtocol.orders(message))));
       case SET_HOLDERS -> {
         stopper.set(GuardProtocol.holders(message));
-        if (daemon.filter(client::equals).isEmpty()) {
-          daemon = Optional.of(client);
-          writePid();
-        }
+        daemon = Optional.of(client);
         yield Optional.empty();
       }
       case ADD_HOLDERS -> {
@@ -229,15 +217,6 @@ public final class GuardMain {
   private synchronized void disconnected() {
     connections--;
     changed.raise();
-  }
-
-  private void writePid() {
-    byte[] pid = (ProcessHandle.current().pid() + "\n").getBytes(StandardCharsets.US_ASCII);
-    try {
-      AtomicFile.replaceWithoutFlush(directory.resolve(PID_FILE), pid, 0644).close();
-    } catch (IOException e) {
-      log(directory.resolve(PID_FILE) + " cannot be written: " + FailureMessages.describe(e));
-    }
   }
 
   /** Ends the guard when one of its tasks has thrown, so that the daemon starts a new guard. */

@@ -138,7 +138,7 @@ public final class OutageReporter implements LeaseListener {
   /**
    * Returns the problem that an outage would stop the guests, or else that a split of the storage
    * would no longer be detected. A host that has never answered is only worth a note, because a
-   * site need not open the port, and may have hosts with sanlock or version 0.2.0.
+   * site need not open the port, and may have hosts with sanlock.
    */
   private Optional<Problem> lostProtection(OutageStanding standing) {
     Problem problem =

@@ -115,7 +115,7 @@ public final class RunDirectory implements AutoCloseable {
         }
         throw new IOException("another daemon runs on " + path + ": it has the lock of " + file);
       }
-      // This comes only after the lock, because a running daemon of a former version writes to the
+      // This comes only after the lock, because sanlock's daemon may be running, and writes to the
       // directory as another user.
       Optional<String> foreignFilesWarning = provide(path);
       if (Files.notExists(file)) {

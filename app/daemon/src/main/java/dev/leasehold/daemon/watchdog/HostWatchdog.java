@@ -322,8 +322,7 @@ public final class HostWatchdog implements Watchdog {
         new WatchdogNote(
             device.fireTimeout() > 0 ? device.fireTimeout() : ordered,
             recovered.filesFireTimeout(),
-            running,
-            running.isPresent());
+            running);
     if (noted.filter(note::equals).isEmpty()) {
       noted = Optional.of(note);
       note.write(ports);

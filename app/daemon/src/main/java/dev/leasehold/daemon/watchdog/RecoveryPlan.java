@@ -85,15 +85,7 @@ record RecoveryPlan(
    * the guard later tries the running candidates first.
    */
   private static Optional<String> runningDevice(Findings found) {
-    boolean runs =
-        found.note().filter(WatchdogNote::isRunning).isPresent()
-            || found.journal().stream().anyMatch(space -> space.guardedBy() == ResetKind.DEVICE);
-
-    return found
-        .guard()
-        .device()
-        .path()
-        .or(() -> found.note().flatMap(WatchdogNote::device).filter(_ -> runs));
+    return found.guard().device().path().or(() -> found.note().flatMap(WatchdogNote::device));
   }
 
   /**

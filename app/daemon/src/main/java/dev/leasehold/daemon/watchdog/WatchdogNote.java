@@ -12,12 +12,9 @@ import java.util.Optional;
  *
  * @param fireTimeout the timeout in seconds that the next daemon obeys if it resumes a lockspace
  * @param filesFireTimeout the timeout in seconds that the host's own files had when it joined
- * @param device the watchdog device. Version 0.3.0 noted the configured device even if it did not
- *     use it
- * @param isRunning whether the timer of that device runs
+ * @param device the watchdog device whose timer runs
  */
-record WatchdogNote(
-    int fireTimeout, int filesFireTimeout, Optional<String> device, boolean isRunning) {
+record WatchdogNote(int fireTimeout, int filesFireTimeout, Optional<String> device) {
   private static final String FILE = "leasehold.watchdog";
   private static final RecordKind KIND = new RecordKind("armed-timeout", 1);
 
@@ -34,8 +31,7 @@ record WatchdogNote(
           new WatchdogNote(
               seconds,
               fields.find("of_files", WatchdogNote::timeout).orElse(seconds),
-              fields.find("device"),
-              fields.find("running", Boolean::parseBoolean).orElse(false)));
+              fields.find("device").filter(_ -> fields.all("running").contains("true"))));
     } catch (IOException e) {
       warn(ports, e);
       return Optional.empty();
@@ -56,7 +52,7 @@ record WatchdogNote(
         new Fields()
             .put("seconds", fireTimeout)
             .put("of_files", filesFireTimeout)
-            .put("running", isRunning);
+            .put("running", device.isPresent());
     device.ifPresent(path -> fields.put("device", path));
     try {
       ports.runDirectory().replace(FILE, KIND.encode(fields));

@@ -37,8 +37,6 @@ record PromiseDatagram(UUID store, PromiseMessage message) {
 
   private static final short QUESTION = 1;
   private static final short ANSWER = 2;
-
-  // Leasehold 0.2.0 ignores these two kinds.
   private static final short RENEWAL_QUESTION = 3;
   private static final short RENEWAL_ANSWER = 4;
 

@@ -175,30 +175,20 @@ class JournalTextTest {
         .containsExactly(GUEST);
   }
 
-  /** A new package goes on with the guests of the daemon that ran. */
   @Test
-  void oneOfTheVersionBeforeIsRead() {
-    String before =
-        TEXT.replaceFirst("^leasehold-journal-3 ", "leasehold-journal-2 ")
-            .replaceAll("(?m)^seen .*\n", "");
-    assertThat(before).startsWith("leasehold-journal-2 ").doesNotContain("\nseen ");
-    Resumption left = JournalText.decode(before).left();
-    assertThat(left.lockspaces()).containsExactly(JOINED);
-    assertThat(left.resources().holders()).containsExactly(GUEST, CLIENT);
-  }
-
-  @Test
-  void anEmptyOneOfAnEarlierVersionIsNone() throws IOException {
-    Path path = dir.resolve("journal");
-    Files.writeString(path, "leasehold-holders 1\nboot x\nend\n");
-    assertThat(new JournalFile(path).read()).isEmpty();
-    Files.writeString(path, "leasehold-holders 1\nboot x\nheld 1 2 - 0 0 -\nend\n");
-    assertThatThrownBy(() -> new JournalFile(path).read()).isInstanceOf(IOException.class);
+  void anUnknownVersionIsRefused() throws IOException {
+    for (String title : List.of("leasehold-journal-2", "leasehold-journal-4")) {
+      Path path =
+          Files.writeString(dir.resolve("journal"), TEXT.replace("leasehold-journal-3", title));
+      assertThatThrownBy(() -> new JournalFile(path).read())
+          .isInstanceOf(IOException.class)
+          .hasMessageContaining("cannot be understood");
+    }
   }
 
   @Test
   void whatIsNoJournalIsRefused() throws IOException {
-    for (String bad : List.of("", "leasehold-holders 1\nboot x\n", TEXT + "lease L\n", "x y\n")) {
+    for (String bad : List.of("", TEXT + "lease L\n", "x y\n")) {
       Path path = Files.writeString(dir.resolve("journal"), bad);
       assertThatThrownBy(() -> new JournalFile(path).read())
           .isInstanceOf(IOException.class)

@@ -84,7 +84,7 @@ class RunDirectoryTest {
     assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
         .isEqualTo("rw-------");
     Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-r--r--"));
-    lock(run).close(); // one of an earlier version is mended
+    lock(run).close(); // A lock file that is open to others is mended.
     assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)))
         .isEqualTo("rw-------");
   }
@@ -95,7 +95,7 @@ class RunDirectoryTest {
   void whatOthersHavePutThereIsSetAsideAndNobodyElseCanWriteThere() throws Exception {
     Path run = Files.createDirectory(dir.resolve("run"));
     Files.setPosixFilePermissions(run, PosixFilePermissions.fromString("rwxrwxr-x"));
-    for (String name : List.of("sanlock.pid", "leasehold.holders", "leasehold.guard")) {
+    for (String name : List.of("sanlock.pid", "leasehold.holders", "leasehold.watchdog")) {
       Files.setAttribute(Files.writeString(run.resolve(name), "1\n"), "unix:uid", MALLORY);
     }
     Path own = Files.writeString(run.resolve("leasehold.events"), "");
@@ -104,7 +104,7 @@ class RunDirectoryTest {
     Files.setAttribute(run, "unix:uid", MALLORY);
     try (RunDirectory locked = lock(run)) {
       assertThat(locked.foreignFilesWarning().orElseThrow())
-          .contains("leasehold.holders", "leasehold.guard", "leasehold.losses")
+          .contains("leasehold.holders", "leasehold.watchdog", "leasehold.losses")
           .doesNotContain("leasehold.events");
       assertThat(own).exists();
       assertThat(run.resolve("leasehold.holders")).doesNotExist();

@@ -21,7 +21,7 @@ class WatchdogNoteTest {
     WatchdogPorts ports =
         new WatchdogPorts(null, null, null, JournalFile.recordsIn(directory), null, null, _ -> {});
     Path file = directory.resolve("leasehold.watchdog");
-    WatchdogNote note = new WatchdogNote(15, 60, Optional.of("/dev/watchdog1"), true);
+    WatchdogNote note = new WatchdogNote(15, 60, Optional.of("/dev/watchdog1"));
     note.write(ports);
     assertThat(WatchdogNote.read(ports)).hasValue(note);
     Fuzzer.record(

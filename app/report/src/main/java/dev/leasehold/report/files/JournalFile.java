@@ -86,13 +86,6 @@ public final class JournalFile implements JournalStore {
     }
   }
 
-  /** Whether this is a journal of format 1 that was closed in order without any leases. */
-  private static boolean isOldAndEmpty(String text) {
-    return text.startsWith("leasehold-holders 1\n")
-        && text.endsWith("\nend\n")
-        && !text.contains("\nheld ");
-  }
-
   /** Reads a whole regular file. A pipe, which may never end, and a symbolic link are refused. */
   static String text(Path path) throws IOException {
     if (!Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS) && Files.exists(path)) {
@@ -122,7 +115,7 @@ public final class JournalFile implements JournalStore {
    */
   public static Optional<JournalText.Content> read(JournalStore store) throws IOException {
     try {
-      return store.lines().filter(text -> !isOldAndEmpty(text)).map(JournalText::decode);
+      return store.lines().map(JournalText::decode);
     } catch (IllegalArgumentException e) {
       throw new IOException(store.path() + " cannot be understood (" + e.getMessage() + ")", e);
     }

@@ -47,9 +47,6 @@ import java.util.function.Supplier;
 public final class JournalText {
   private static final String FIRST = "leasehold-journal-3";
 
-  /** The first word of the previous format, which had no {@code seen} lines. */
-  private static final String FORMER = "leasehold-journal-2";
-
   private static final String LOCKSPACE = "lockspace";
 
   /**
@@ -317,14 +314,14 @@ public final class JournalText {
 
     void read(Tokens tokens) {
       String kind = tokens.raw();
-      if (program.isEmpty() && !kind.equals(FIRST) && !kind.equals(FORMER)) {
+      if (program.isEmpty() && !kind.equals(FIRST)) {
         throw new IllegalArgumentException("a journal begins with " + FIRST);
       }
       OptionalLong until = pendingUntil;
       pendingUntil = OptionalLong.empty();
       switch (kind) {
         case UNTIL -> pendingUntil = OptionalLong.of(tokens.number());
-        case FIRST, FORMER -> {
+        case FIRST -> {
           bootId = tokens.text();
           program = Optional.of(tokens.process());
           hostName = tokens.name();

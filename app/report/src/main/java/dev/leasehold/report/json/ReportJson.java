@@ -3,8 +3,6 @@ package dev.leasehold.report.json;
 
 import com.fasterxml.jackson.annotation.JsonEnumDefaultValue;
 import com.fasterxml.jackson.annotation.JsonProperty;
-import com.fasterxml.jackson.annotation.JsonSetter;
-import com.fasterxml.jackson.annotation.Nulls;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.leasehold.cluster.config.StoreAddress;
@@ -74,7 +72,7 @@ public final class ReportJson {
 
   record Versioned(int version) {}
 
-  /** The whole report. A daemon of version 0.3.0 sends no deleted guests. */
+  /** The whole report. */
   record ReportForm(
       int version,
       Report.ThisHost host,
@@ -83,7 +81,7 @@ public final class ReportJson {
       List<StoreForm> stores,
       List<Report.Outage> outages,
       List<Report.Guest> guests,
-      @JsonSetter(nulls = Nulls.AS_EMPTY) List<String> deletedGuests,
+      List<String> deletedGuests,
       List<Problem> problems) {
     static ReportForm of(Report report) {
       return new ReportForm(

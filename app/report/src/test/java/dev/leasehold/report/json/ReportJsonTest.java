@@ -134,13 +134,13 @@ class ReportJsonTest {
   }
 
   @Test
-  void theReportOfVersion030AndAnUnknownStateOfAGuestAreRead() throws IOException {
+  void anUnknownStateOfAGuestIsRead() throws IOException {
     Report report =
         ReportJson.parse(
 """
 {"version":1,"host":{"name":"kvm1","obstacle":null,"joined_by":null,"watchdog_off":null},
- "hosts":[],"offline_hosts":[],"stores":[],"problems":[],
- "outages":[{"store":"/l","leasehold_format":true,"obstacle":null,"tolerance_seconds":900,
+ "hosts":[],"offline_hosts":[],"stores":[],"problems":[],"deleted_guests":[],
+             "outages":[{"store":"/l","leasehold_format":true,"obstacle":null,"tolerance_seconds":900,
    "failover_seconds":80,"witnesses":[],"announced_until":null,"note":null}],
  "guests":[{"name":"web","uuid":null,"state":"new_state","host":"kvm1","protected":true,
    "ha":"on","failover_at":null,"cause":""}]}

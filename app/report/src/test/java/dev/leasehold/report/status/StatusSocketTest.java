@@ -7,12 +7,10 @@ import dev.leasehold.report.status.StatusSocket.Question;
 import org.junit.jupiter.api.Test;
 
 class StatusSocketTest {
-  /** A daemon of version 0.3.0 answers only a line of five fields. */
   @Test
   void commandsAndDaemonsOfDifferentFormatsDoNotTalk() {
     Question question = new Question("/l", Detail.STATUS, LeaseQuery.NOTHING);
     assertThat(Question.parse(question.line())).hasValue(question);
-    assertThat(question.line().split("\0", -1)).hasSizeGreaterThan(5);
     assertThat(Question.parse("STATUS\0/l\0\0\0\n")).isEmpty();
     assertThat(Question.parse("STATUS\0/l\0\0\0other\0\n")).isEmpty();
   }

@@ -39,8 +39,6 @@ final class RunRecordText {
     line(text, "owner", run.owner());
     line(text, "lease-dir", run.leaseDirectory());
     line(text, "host-id", run.hostId());
-    // Waiting runs of an earlier version reject a record without this line.
-    line(text, "generation", "0");
     line(text, "io-timeout", run.ioTimeout());
     line(text, "since", run.since());
     line(text, "phase", run.phase().name());

@@ -48,7 +48,6 @@ class RunRecordTextTest {
         owner kvm1.0123456789ab
         lease-dir /srv/leases
         host-id 7
-        generation 0
         io-timeout 10
         since 1700000000
         phase HELD
@@ -62,7 +61,9 @@ class RunRecordTextTest {
         end
         """;
     assertThat(RunRecordText.encode(RUN)).isEqualTo(text);
-    assertThat(RunRecordText.decode(text.replace("generation 0", "generation 3"))).contains(RUN);
+    assertThat(RunRecordText.decode(text.replace("host-id 7\n", "host-id 7\ngeneration 0\n")))
+        .as("as version 0.4.0 writes it")
+        .contains(RUN);
   }
 
   @Test

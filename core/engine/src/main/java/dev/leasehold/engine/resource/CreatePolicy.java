@@ -75,7 +75,7 @@ public record CreatePolicy(
     if (highest > max) {
       throw ErrorCode.LEADER_NUMHOSTS.fault(
           ("host id %s is in use in lockspace %s, but new leases are to have room for %s host ids"
-                  + " only; raise max_hosts to at least %s, or use lower host ids")
+                  + " only; raise --max-hosts to at least %s, or use lower host ids")
               .formatted(highest, lockspace, max, highest));
     }
     return Math.min(max, roundedUp(Math.max(highest + HEADROOM, minHosts)));

@@ -61,7 +61,7 @@ class NumHostsTest {
                   host.holder(10),
                   ErrorCode.LEADER_NUMHOSTS,
                   exclusive("a").creating(CreatePolicy.DEFAULT.withMaxHosts(30)));
-          assertThat(refusal.message()).contains("host id 40", "raise max_hosts to at least 40");
+          assertThat(refusal.message()).contains("host id 40", "raise --max-hosts to at least 40");
           assertThat(world.storage.exists(World.path("a"))).isFalse();
         });
   }

@@ -71,7 +71,7 @@ public record KernelWatchdogs(Path root) implements WatchdogDevices {
         identity,
         timer,
         isStoppable,
-        // Version 0.3.0 did not halve the timeout of such a chip, so its number is ambiguous.
+        // Not every owner halves the timeout of such a chip, so its number is ambiguous.
         countsTwice(identity) ? OptionalInt.empty() : number(directory, "timeout"),
         defect(identity, options, isStoppable)
             .or(

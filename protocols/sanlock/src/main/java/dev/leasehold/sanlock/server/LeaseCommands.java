@@ -48,8 +48,8 @@ record LeaseCommands(ServerContext context) {
   private static final String NOT_HELD = "-";
 
   /**
-   * The modes that a {@link #memo} can name. An older version wrote other words, and a command with
-   * such a memo counts as not done.
+   * The modes that a {@link #memo} can name. A command whose memo has another word counts as not
+   * done.
    */
   private static final Set<String> MODES =
       Set.of(HoldMode.EXCLUSIVE.name(), HoldMode.SHARED.name());

@@ -57,7 +57,7 @@ class StateOfAHolderTest {
     assertThat(LeaseCommands.tookEffect(acquire, had, List.of(one, two, other))).isTrue();
     assertThat(LeaseCommands.tookEffect(acquire, "", List.of(other))).isFalse();
     assertThat(LeaseCommands.tookEffect(WireCommand.RELEASE.number(), "1f:EX", List.of(other)))
-        .as("as a former version has noted it")
+        .as("a memo that cannot be understood")
         .isFalse();
   }
 

@@ -66,7 +66,7 @@ class KeysTakeEffectTest {
     LeaseholdConfig config =
         config(
             "host_id = 5\nio_timeout = 3\nuser = \"+12345\"\ngroup = \"23456\"\n",
-            "max_hosts = 10\n");
+            "min_hosts = 30\n");
     try (TestHost host = new TestHost(directory, "kvm5", config)) {
       host.start();
       assertThat(start(host, "web", "/srv/a.raw")).isEmpty();
@@ -75,7 +75,7 @@ class KeysTakeEffectTest {
       assertThat(record(lockspace, 4).ioTimeout()).isEqualTo(3);
       LeaderRecord leader = record(lease("/srv/a.raw"), 0);
       assertThat(leader.ownerId()).isEqualTo(5);
-      assertThat(leader.numHosts()).isEqualTo(10);
+      assertThat(leader.numHosts()).isEqualTo(30);
       for (Path made : new Path[] {lockspace, lease("/srv/a.raw")}) {
         Map<String, Object> status = Files.readAttributes(made, "unix:uid,gid,mode");
         assertThat(status).containsEntry("uid", 12345).containsEntry("gid", 23456);

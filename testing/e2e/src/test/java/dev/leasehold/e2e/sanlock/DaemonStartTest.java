@@ -235,7 +235,7 @@ class DaemonStartTest {
     Path journal =
         Files.writeString(
             run().resolve("leasehold.holders"),
-            "leasehold-journal-2 "
+            "leasehold-journal-3 "
                 + boot
                 + " 1 1 planted\n"
                 + "lockspace LS 1 "

@@ -240,6 +240,7 @@ class SanlockDaemonTest {
     try (TestDaemon killed = TestDaemon.start(dir)) {
       join(killed, "10");
       Process holder = holder(killed);
+      ProcessHandle guard = JvmCommand.guardOf(killed.process().pid()).orElseThrow();
       killed.signal("KILL");
       killed.code();
       Files.write(journal, lease);
@@ -248,8 +249,7 @@ class SanlockDaemonTest {
         assertThat(next.log()).contains("cannot be understood", "guests have leases");
       }
       holder.destroyForcibly().waitFor();
-      long guard = Long.parseLong(Files.readString(dir.resolve("run/leasehold.guard")).strip());
-      Waiting.until("the guard's end", TestDaemon.TIMEOUT, () -> ProcessHandle.of(guard).isEmpty());
+      Waiting.until("the guard's end", TestDaemon.TIMEOUT, () -> !guard.isAlive());
     }
     try (TestDaemon _ = TestDaemon.start(dir)) {
       Report report = ReportSocket.read(dir.resolve("run/report.sock"), Duration.ofSeconds(30));

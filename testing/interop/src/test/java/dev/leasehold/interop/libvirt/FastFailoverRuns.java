@@ -12,8 +12,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Measures the time from a power cut until the guest runs on the other host, with {@code
- * fast_failover} and the usual io timeout (docs/reference/performance.md). Run by name only, on a
- * quiet machine; it takes four minutes.
+ * isolation_tolerance = 5} and the usual io timeout (docs/reference/performance.md). Run by name
+ * only, on a quiet machine; it takes four minutes.
  */
 @NeedsRoot
 class FastFailoverRuns {
@@ -75,10 +75,10 @@ class FastFailoverRuns {
     lab.define("a", "web", lab.disk("web.raw"));
     lab.start("a", "web").succeeded(); // this waits for the join
     lab.destroy("a", "web");
-    assertThat(lab.leasehold("a", "settings", "fast_failover", "1").failed().output())
+    assertThat(lab.leasehold("a", "settings", "isolation_tolerance", "5").failed().output())
         .contains("convert it first");
     lab.leasehold("a", "stores", "convert", "--to", "leasehold").succeeded();
-    lab.leasehold("a", "settings", "fast_failover", "1").succeeded();
+    lab.leasehold("a", "settings", "isolation_tolerance", "5").succeeded();
     for (String host : HOSTS) {
       eventually(
           "host " + host + " has read the setting",
