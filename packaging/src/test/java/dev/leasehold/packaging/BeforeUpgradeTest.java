@@ -105,6 +105,32 @@ class BeforeUpgradeTest {
     assertThat(refusal()).contains(configuration + " is a list", "keep only the first path");
   }
 
+  @Test
+  void aVersionBefore040IsRefused() throws Exception {
+    assertThat(run("upgrade", "0.4.0~previous")).isEqualTo(ACCEPTED);
+    assertThat(run("upgrade", "0.10.0")).isEqualTo(ACCEPTED);
+    Tool.Result refused = run("upgrade", "0.3.0");
+    assertThat(refused.code()).isEqualTo(1);
+    assertThat(refused.out()).contains("has version 0.3.0", "0.4.0 on all hosts first");
+
+    fakeProgram("rpm", "printf 0.3.0");
+    assertThat(run("2")).as("under rpm").isEqualTo(refused);
+  }
+
+  @Test
+  void anEarlierDaemonThatStillRunsIsRefused() throws Exception {
+    fakeProgram("systemctl", "exit 0");
+    Files.createFile(directory.resolve("leasehold.guard"));
+    assertThat(refusal()).contains("the running daemon is older than 0.4.0");
+    Files.createFile(directory.resolve("guard.sock"));
+    assertThat(run("upgrade")).isEqualTo(ACCEPTED);
+  }
+
+  private void fakeProgram(String name, String script) throws Exception {
+    Path program = Files.writeString(directory.resolve(name), "#!/bin/sh\n" + script + "\n");
+    Tool.ok("chmod", "+x", program.toString());
+  }
+
   private void list(String path, String stage) throws IOException {
     Fields fields =
         new Fields().put("path", path).put("primary", new UUID(1, 2)).put("stage", stage);
@@ -127,8 +153,14 @@ class BeforeUpgradeTest {
   }
 
   private Tool.Result run(String action) throws Exception {
+    return run(action, "");
+  }
+
+  private Tool.Result run(String action, String installed) throws Exception {
     return Tool.run(
         "env",
+        "PATH=" + directory + ":" + System.getenv("PATH"),
+        "SANLOCK_RUN_DIR=" + directory,
         "LEASEHOLD_STATE_DIR=" + directory,
         "LEASEHOLD_CONF=" + configuration,
         "LEASEHOLD_SANLOCK_CONF=" + directory.resolve("qemu-sanlock.conf"),
@@ -136,6 +168,7 @@ class BeforeUpgradeTest {
         "60",
         "sh",
         Tool.SOURCES.resolve(Control.BEFORE_UPGRADE).toString(),
-        action);
+        action,
+        installed);
   }
 }
