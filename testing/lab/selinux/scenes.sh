@@ -31,12 +31,12 @@ define() { # Name, type. Without QEMU's own lock of the image, which would refus
 XML
 }
 
-held() { soon "leasehold who /mnt/share/$1.img" kvm1; } # its exit code is 0 if somebody has the lease
+held() { soon "leasehold why --in-use /mnt/share/$1.img" kvm1; } # its exit code is 0 if somebody has the lease
 start() { # It has the label of its type, and its lease.
   local type=svirt_t; [ "$1" = kvm ] || type=svirt_tcg_t
   ok "virsh start $1 && ps -o label= \$(cat /run/libvirt/qemu/$1.pid)" ":$type:"; held "$1"
 }
-end() { ok "virsh destroy $1"; soon "leasehold who /mnt/share/$1.img | grep 'is free'"; }
+end() { ok "virsh destroy $1"; soon "leasehold why --json /mnt/share/$1.img | grep 'state.: .free'"; }
 
 # A second libvirt, to which guests can migrate. It asks the same daemon.
 kvm2() {

@@ -39,7 +39,7 @@ scene_hotplug() {
   local disk=nbd://10.7.0.9:10811/ output
   disk_create extra
   must $holder "virsh attach-device web --live /dev/stdin <<<\"$(disk_xml extra vdb)\""
-  await "$patience" on $holder "leasehold who --no-wait $disk | grep 'guest web'" || fail "web has got no lease for $disk"
+  await "$patience" on $holder "leasehold why --in-use --no-wait $disk | grep 'by guest web'" || fail "web has got no lease for $disk"
   define_guest $other extra 3
   output=$(on $other 'virsh start extra') && fail "two guests write to $disk"
   output=$(with_cause "$output" extra)

@@ -110,7 +110,7 @@ class CleanRootRuns {
     String out =
         ok(
             "leasehold run --quiet --io-timeout 5 --disk /disk -- sh -c"
-                + " 'leasehold who --no-wait /disk; echo done'");
+                + " 'leasehold why --in-use --no-wait /disk; echo done'");
     assertThat(out).contains("disk /disk is in use by").endsWith("done\n");
   }
 
@@ -131,7 +131,7 @@ class CleanRootRuns {
       upgrade("99.1");
       assertThat(ok("dpkg-query -W -f '${Version}' leasehold")).isEqualTo("99.1");
       assertThat(run.isAlive()).isTrue();
-      assertThat(sh("leasehold who /disk").out()).contains("disk /disk is in use by");
+      assertThat(sh("leasehold why --in-use /disk").out()).contains("disk /disk is in use by");
       Tool.Result second = sh("leasehold run --quiet --disk /disk -- true");
       assertThat(second.code()).as(second.out()).isEqualTo(75);
       run.getOutputStream().write('\n');

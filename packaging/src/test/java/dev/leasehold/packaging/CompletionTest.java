@@ -37,8 +37,12 @@ class CompletionTest {
     program(
         "leasehold",
         """
-        [ "$1" = hosts ] && name=kvm2 || name=web2
-        printf '      "name": "%s",\\n' $name 'w$(touch ran)'
+        if [ "$1" = status ]; then
+          echo 'ID  STATE  RENEWED  IO    NAME'
+          printf '2   alive  3 s ago  10 s  %s\\n' 'kvm2 (here)' 'k$(>ran)'
+          exit
+        fi
+        printf '      "name": "%s",\\n' web2 'w$(touch ran)'
         """);
     assertThat(complete("leasehold ha w")).isEqualTo("web1 web2");
     assertThat(complete("leasehold why w").split(" ", -1))

@@ -402,7 +402,7 @@ class PackagesTest {
     Path script = ROOT.resolve("usr/share/bash-completion/completions/leasehold");
     assertThat(complete(script, "leasehold ru")).isEqualTo("run");
     assertThat(complete(script, "leasehold run --identity ")).isEqualTo("path canonical");
-    assertThat(complete(script, "leasehold who --no")).isEqualTo("--no-wait");
+    assertThat(complete(script, "leasehold why --no")).isEqualTo("--no-wait");
   }
 
   private static String complete(Path script, String line) throws Exception {

@@ -72,7 +72,7 @@ final class PatternGuest {
 
   /** Waits until the lease names this guest, which is recorded a moment after the grant. */
   void awaitNameInLease(DebianHost reader) throws Exception {
-    reader.until("leasehold who --no-wait %s | grep 'guest %s'".formatted(image, name));
+    reader.until("leasehold why --in-use --no-wait %s | grep 'by guest %s'".formatted(image, name));
   }
 
   /** The path of the image with which the guest was defined. */

@@ -120,7 +120,7 @@ class SiteRecoveryTest {
 
     kvm1.ok("echo '%s *(rw)' >/etc/exports".formatted(LOCAL));
     awaitEvent(kvm1, "disk_shared", "router");
-    kvm2.until("leasehold who --no-wait %s | grep 'guest router'".formatted(image));
+    kvm2.until("leasehold why --in-use --no-wait %s | grep 'by guest router'".formatted(image));
     awaitState(kvm1, "router", "running");
 
     kvm1.ok("rm /etc/exports; virsh destroy router; virsh start router");

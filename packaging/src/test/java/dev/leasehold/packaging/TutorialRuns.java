@@ -151,8 +151,8 @@ class TutorialRuns {
     Path said = Tool.TARGET.resolve("tutorial-run");
     Process first = kvm1.begin(commands("in the background"), said);
     kvm1.until("pgrep -x sleep");
-    String who = "leasehold who --no-wait --lease-dir /mnt/share/leases /mnt/share/disk";
-    kvm2.until(who + " | grep 'by sleep'"); // that is noted down a moment after the grant
+    String why = "leasehold why --in-use --no-wait --lease-dir /mnt/share/leases /mnt/share/disk";
+    kvm2.until(why + " | grep 'by sleep'"); // that is noted down a moment after the grant
     Tool.Result refused = kvm2.type(commands("on another host, exit code 75"));
     assertThat(refused.code()).as(refused.out()).isEqualTo(75);
     assertSays(refused.out(), commands("output"));

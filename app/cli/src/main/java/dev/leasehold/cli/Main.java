@@ -20,10 +20,7 @@ import dev.leasehold.cli.libvirt.MigrateCommand;
 import dev.leasehold.cli.setup.SetupCommand;
 import dev.leasehold.cli.verify.VerifyStorageCommand;
 import dev.leasehold.cli.view.EventsCommand;
-import dev.leasehold.cli.view.HostsCommand;
 import dev.leasehold.cli.view.StatusCommand;
-import dev.leasehold.cli.view.TopCommand;
-import dev.leasehold.cli.view.WhoCommand;
 import dev.leasehold.cli.view.WhyCommand;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.Nearest;
@@ -60,6 +57,16 @@ import picocli.CommandLine.Model.UsageMessageSpec;
     optionListHeading = "%nOptions:%n",
     footer = "%n\"leasehold help COMMAND\" shows the options of a command with examples.")
 public final class Main {
+  /**
+   * What replaces the commands that version 0.4.0 had. A guess by spelling would lead from "who" to
+   * a plain "why", whose exit codes for a disk are the opposite.
+   */
+  private static final Map<String, String> REPLACEMENTS =
+      Map.of(
+          "who", "leasehold why --in-use",
+          "hosts", "leasehold status --wait",
+          "top", "watch leasehold status --no-wait");
+
   private Main() {}
 
   /** Runs one command and ends the process with its exit code. */
@@ -71,17 +78,8 @@ public final class Main {
   /** The commands by the headings under which help lists them, in its order. */
   private static SequencedMap<String, List<Subcommand>> groups() {
     SequencedMap<String, List<Subcommand>> groups = new LinkedHashMap<>();
-    groups.put(
-        "Guests",
-        List.of(new GuestsCommand(), new HaCommand(), new WhyCommand(), new WhoCommand()));
-    groups.put(
-        "Monitoring",
-        List.of(
-            new StatusCommand(),
-            new CheckCommand(),
-            new EventsCommand(),
-            new HostsCommand(),
-            new TopCommand()));
+    groups.put("Guests", List.of(new GuestsCommand(), new HaCommand(), new WhyCommand()));
+    groups.put("Monitoring", List.of(new StatusCommand(), new CheckCommand(), new EventsCommand()));
     groups.put(
         "Maintenance and fencing",
         List.of(
@@ -188,6 +186,10 @@ public final class Main {
       if (command.commandName().equals(name)) {
         return CommandLines.run(command, rest, terminal);
       }
+    }
+    if (REPLACEMENTS.containsKey(name)) {
+      throw new UsageException(
+          "the command \"%s\" was removed; use: %s".formatted(name, REPLACEMENTS.get(name)));
     }
     String guess = Nearest.of(name, names()).map(word -> "; did you mean " + word + "?").orElse("");
     throw new UsageException(

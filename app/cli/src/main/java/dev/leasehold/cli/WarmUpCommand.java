@@ -63,8 +63,7 @@ final class WarmUpCommand extends Subcommand {
       sanlock client status -D
       sanlock client host_status -s __LIBVIRT__DISKS__
       status --lease-dir DIR
-      hosts --lease-dir DIR
-      who --lease-dir DIR DIR/disk
+      why --lease-dir DIR DIR/disk
       sanlock client rem_lockspace -s __LIBVIRT__DISKS__:1:DIR/__LIBVIRT__DISKS__:0
       sanlock client shutdown -f 1 -w 1
       """;
@@ -92,8 +91,7 @@ final class WarmUpCommand extends Subcommand {
       for (String line : List.of("--help", "status --all", "status --json")) {
         runReadOnly(quiet, line.split(" "));
       }
-      runReadOnly(quiet, "who", disk);
-      runReadOnly(quiet, "who", "--json", disk);
+      runReadOnly(quiet, "why", "--json", disk);
       runReadOnly(quiet, "why", disk);
       passReport(quiet);
     }

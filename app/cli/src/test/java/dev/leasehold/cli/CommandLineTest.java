@@ -82,9 +82,11 @@ class CommandLineTest {
         "run --disk D/a.img -- D/a.img|126|a.img may not be executed",
         "run --disk D/none -- true|66|none does not exist",
         "run --disk D/none/a.img --create -- true|66|its directory must exist",
-        "who|64|Missing required parameter: 'DISK",
-        "who a b|64|Unmatched argument at index 1: 'b'",
-        "hosts -- x|64|Unmatched argument at index 1: 'x'",
+        "why|64|Missing required parameter: 'DISK",
+        "why a b|64|Unmatched argument at index 1: 'b'",
+        "who a|64|was removed; use: leasehold why --in-use",
+        "status --wait --no-wait|64|give only one of them",
+        "status -- x|64|Unmatched argument at index 1: 'x'",
         "guests --forgett|64|did you mean --forget?",
         "guests -x|64|has no option -x",
         "maintenance storage 999d|64|expected seconds from 0 to",
@@ -120,7 +122,7 @@ class CommandLineTest {
   void nothingAtAll() {
     assertThat(run(List.of())).isEqualTo(64);
     assertThat(err())
-        .contains("a command is missing. Give one of guests, ha, why, who, status, check, events,");
+        .contains("a command is missing. Give one of guests, ha, why, status, check, events,");
   }
 
   @ParameterizedTest

@@ -9,7 +9,7 @@ package dev.leasehold.console;
 public enum ExitCode {
   /** The command succeeded. */
   OK(0),
-  /** {@code who}: nobody holds the disk. {@code status}: this host's guests are not protected. */
+  /** The answer to the command's question is no, for example: the guests are not protected. */
   NO(1),
   /** The command line is wrong. */
   USAGE(64),

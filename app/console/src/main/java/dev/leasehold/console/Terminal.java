@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console;
 
-import dev.leasehold.linux.LiveTerminal;
+import dev.leasehold.linux.TerminalWidth;
 import java.io.IOError;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
+import java.util.OptionalInt;
 
 /**
  * Where a command writes: answers to standard output, everything else to standard error. Progress
@@ -74,9 +75,9 @@ public final class Terminal {
    * between words.
    */
   public void printWrapped(String text) {
-    Optional<LiveTerminal.Size> size =
-        out.equals(System.out) && isTerminal(1) ? LiveTerminal.size() : Optional.empty();
-    int width = size.map(LiveTerminal.Size::columns).orElse(Integer.MAX_VALUE);
+    OptionalInt columns =
+        out.equals(System.out) && isTerminal(1) ? TerminalWidth.ofOutput() : OptionalInt.empty();
+    int width = columns.orElse(Integer.MAX_VALUE);
     // Standard output is flushed with every call, so a long table is printed with a single call.
     StringBuilder all = new StringBuilder(text.length());
     text.lines().forEach(line -> all.append(wrapped(line, width)).append('\n'));

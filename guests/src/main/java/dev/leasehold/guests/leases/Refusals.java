@@ -103,7 +103,7 @@ final class Refusals {
     }
     return busy(
         ("the migration of guest %s to %s is not complete: its source has not given the disks up;"
-                + " try again when \"leasehold who %s\" shows one host only")
+                + " try again when \"leasehold why %s\" shows one host only")
             .formatted(guest.name(), host(migration), ShellWord.of(guest.name())));
   }
 

@@ -230,7 +230,7 @@ public final class Drain {
         }
       }
       if (site.guests().stream().noneMatch(it -> it.uuid().equals(guest.uuid()))) {
-        return "has ended here: " + causes.getLast() + "; see \"leasehold who\"";
+        return "has ended here: " + causes.getLast() + "; see \"leasehold why GUEST\"";
       }
     }
   }

@@ -126,8 +126,7 @@ class BadInputTest {
       assertThat(run.err()).doesNotContain("Exception").doesNotContain("\tat ");
       assertThat(Files.readAllBytes(file)).isEqualTo(content);
       if (code == 65) {
-        Cli who = box.start("who", "--lease-dir", "leases", disk.toString()).expect(65);
-        assertThat(who.out()).contains("has a lease file that cannot be used");
+        box.start("why", "--in-use", "--lease-dir", "leases", disk.toString()).expect(65);
         Cli why = box.start("why", "--lease-dir", "leases", disk.toString()).expect(1);
         assertThat(why.out()).startsWith("NOT KNOWN: who has disk " + disk + ": its lease file");
         assertThat(box.start("status", "--lease-dir", "leases").expect(0).out())

@@ -84,7 +84,8 @@ class ClusterCommandsRuns {
         retire.send("two");
       }
       assertThat(retire.expect(0).out()).contains("Host two is retired");
-      assertThat(box.query("hosts", "--all", "--lease-dir", dir).expect(0).out()).hasLineCount(2);
+      assertThat(StatusOutputs.hostRows(box.query("status", "--all", "--lease-dir", dir).out()))
+          .hasSize(1);
     }
   }
 }

@@ -46,7 +46,6 @@ class GuestRecordCommandsTest {
 
   private Sandbox box;
   private Cli daemon;
-  private GuestHost libvirt;
   private Path configuration;
   private LeaseStore leaseStore;
   private GuestStore store;
@@ -55,7 +54,7 @@ class GuestRecordCommandsTest {
   void aHostWithTheKeyJoins() throws Exception {
     box = Sandbox.create();
     Path own = Files.createDirectory(box.directory().resolve("host"));
-    libvirt = GuestHost.of(box);
+    GuestHost libvirt = GuestHost.of(box);
     configuration = Files.copy(libvirt.configuration(), own.resolve("leasehold.conf"));
     ClusterKey.generate().write(own.resolve("cluster.key"));
     daemon = leasehold("daemon").awaitErr("event=lockspace_joined");
@@ -118,10 +117,6 @@ class GuestRecordCommandsTest {
   /** The command sees an empty directory in place of the store, so its list is the daemon's. */
   @Test
   void theDaemonReadsTheRecordsForEachListOfGuests() throws Exception {
-    // "who" knows a guest only if that guest has had a lease.
-    Process qemu = libvirt.process();
-    assertThat(libvirt.start("web", qemu, box.disk("web.img"))).isEmpty();
-    qemu.destroyForcibly().waitFor();
     daemon.signal("TERM");
     daemon.code();
     Files.writeString(configuration, "\nrestart_guests = \"all\"\n", StandardOpenOption.APPEND);
@@ -136,14 +131,6 @@ class GuestRecordCommandsTest {
     assertThat(guestsJson(blind)).contains(NEW.toString(), "\"stopped\"", "\"paused_until\": null");
     store.change(NEW.toString(), it -> it.withPause(Instant.now().plus(Duration.ofHours(1))));
     assertThat(guestsJson(blind)).contains("its failover is paused until");
-
-    store.keep(crashedWeb(NEW), GuestArchive.EMPTY);
-    blind.pollUntil(
-        it -> it.contains("on host kvm2 since") && it.contains(", where its QEMU has crashed"),
-        "who",
-        "web",
-        "--lease-dir",
-        box.leases().toString());
   }
 
   /** Asks again if a busy machine has kept the daemon from reading in time. */

@@ -41,11 +41,8 @@ class JsonSchemaTest {
       assertThat(check(box, "\"read_at\": \"", "status --no-wait" + dir)).contains("guest web1");
       for (Sandbox machine : List.of(box, box.otherMachine("two"))) {
         check(machine, "guest web1", "status --no-wait" + dir);
-        check(machine, "raw_name", "hosts --no-wait" + dir);
-        check(machine, "guest web1", "who --no-wait web1" + dir);
-        check(machine, "guest web1", "who --no-wait " + disk + dir);
+        check(machine, "guest web1", "why --no-wait " + disk + dir);
         check(machine, "guest web1", "why --no-wait web1" + dir);
-        check(machine, "web1", "top --count 1" + dir);
       }
       check(box, "findings", "check --config " + host.configuration());
       check(box, "disk_state", "cleanup --dry-run --config " + host.configuration());

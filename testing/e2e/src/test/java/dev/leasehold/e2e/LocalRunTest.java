@@ -38,7 +38,7 @@ class LocalRunTest {
       Cli run = run(box, "a.img", "--", "sh", "-c", script).input("hello\n").expect(3);
       assertThat(run.out()).isEqualTo(run.pid() + " got hello\n");
       assertThat(run.err()).contains("SigBlk:\t0000000000000000");
-      assertThat(box.start("who", "a.img").expect(1).out()).contains("a.img is free");
+      assertThat(box.start("why", "--in-use", "a.img").expect(1).out()).contains("a.img is free");
       assertThat(box.locks()).isEmptyDirectory();
     }
   }

@@ -33,7 +33,9 @@ class OneDiskTest {
     assertThat(run.err()).contains(" is in use by sh -c echo started; exec sleep 300 (pid ");
     assertThat(run.out()).isEmpty();
     // Its name is noted down a moment after it has the lease.
-    box.pollUntilResult(out -> out.contains(" is in use by sh "), "who", disk.toString()).expect(0);
+    box.pollUntilResult(
+            out -> out.contains(" is in use by sh "), "why", "--in-use", disk.toString())
+        .expect(0);
   }
 
   @Test

@@ -61,7 +61,11 @@ class RestartedDaemonTest {
       daemon = killedAndStarted(one, daemon);
       for (Path its : new Path[] {disk, plugged}) {
         box.pollUntil(
-            out -> out.contains("web1"), "who", "" + its, "--lease-dir", "" + box.leases());
+            out -> out.contains("by guest web1"),
+            "why",
+            "" + its,
+            "--lease-dir",
+            "" + box.leases());
         assertThat(two.start("web1", two.process(), its)).contains("in use by guest web1");
       }
       assertThat(two.addLease("web1", two.process(), element, "web")).contains("in use");
@@ -224,7 +228,11 @@ class RestartedDaemonTest {
       assertThat(one.startSharing("web1", guest, shared)).isEmpty();
       for (Path its : new Path[] {disk, shared}) {
         box.pollUntil(
-            out -> out.contains("guest web1"), "who", "--lease-dir", "" + box.leases(), "" + its);
+            out -> out.contains("by guest web1"),
+            "why",
+            "--lease-dir",
+            "" + box.leases(),
+            "" + its);
       }
       daemon.signal("KILL");
       daemon.code();

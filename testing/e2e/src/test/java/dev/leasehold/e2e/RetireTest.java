@@ -26,12 +26,13 @@ class RetireTest {
           .contains("host two is alive");
 
       daemon.signal("KILL");
-      box.pollUntil(out -> out.matches("(?s).*(unresponsive|dead).*"), "hosts", "--lease-dir", dir);
+      box.pollUntil(out -> out.matches("(?s).*\n[0-9]+ +(unresponsive|dead) .*"), status);
       assertThat(box.start("retire", "two", "--yes", "--lease-dir", dir).expect(0).out())
           .contains("the leases of two are free", "Host two is retired");
       assertThat(box.pollUntil(out -> out.contains("cluster of one since"), status))
           .doesNotContain("fenced by");
-      assertThat(box.query("hosts", "--all", "--lease-dir", dir).expect(0).out()).hasLineCount(2);
+      assertThat(StatusOutputs.hostRows(box.query("status", "--all", "--lease-dir", dir).out()))
+          .hasSize(1);
       box.start("retire", "two", "--lease-dir", dir).expect(66);
 
       two.daemon();

@@ -44,10 +44,13 @@ class RunTest {
               .expect(3);
       assertThat(run.out()).isEqualTo("got hello\n");
       assertThat(run.err()).contains("oops\n");
-      assertThat(box.start("who", "--lease-dir", box.leases().toString(), "a.img").expect(1).out())
+      assertThat(
+              box.start("why", "--in-use", "--lease-dir", box.leases().toString(), "a.img")
+                  .expect(1)
+                  .out())
           .isEqualTo("disk " + disk + " is free\n");
-      assertThat(box.start("hosts", "--lease-dir", box.leases().toString()).expect(0).out())
-          .isEqualTo("no host uses " + box.leases() + "\n");
+      assertThat(box.start("status", "--lease-dir", box.leases().toString()).expect(0).out())
+          .contains("\nno hosts\n");
       assertThat(box.locks()).isEmptyDirectory();
     }
   }
@@ -239,8 +242,8 @@ class RunTest {
       for (Cli run : runs) {
         run.awaitOut("started");
       }
-      String hosts = box.start("hosts", "--lease-dir", box.leases().toString()).expect(0).out();
-      assertThat(hosts.lines().skip(1).map(line -> line.split(" ", 2)[0]))
+      String status = box.start("status", "--lease-dir", box.leases().toString()).expect(0).out();
+      assertThat(StatusOutputs.hostRows(status).stream().map(line -> line.split(" ", 2)[0]))
           .hasSize(3)
           .doesNotHaveDuplicates();
     }

@@ -11,6 +11,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
@@ -79,7 +80,7 @@ class StatusBesideDaemonTest {
               .run("--host-id", "9", "--disk", disk.toString(), "--", "sh", "-c", script)
               .awaitOut("started");
       String dir = box.leases().toString();
-      String[] hosts = {"hosts", "--no-wait", "--json", "--lease-dir", dir};
+      String[] hosts = {"status", "--no-wait", "--json", "--lease-dir", dir};
       Map<String, Object> seen =
           until(
               box,
@@ -100,18 +101,20 @@ class StatusBesideDaemonTest {
 
       there.signal("STOP");
       until(box, all -> "silent".equals(host(all, 9).get("state")), hosts);
-      String[] who = {"who", "--no-wait", "--lease-dir", dir, "a.img"};
-      assertThat(box.pollUntil(out -> out.contains("unresponsive"), who))
+      String[] why = {"why", "--no-wait", "--lease-dir", dir, "a.img"};
+      assertThat(box.pollUntil(out -> out.contains("the host is unresponsive"), why))
           .containsPattern(
               "the host is unresponsive since "
                   + CLOCK
                   + "; its disks are free at "
                   + CLOCK
                   + "; ");
-      String[] top = {"top", "--json", "--count", "1", "--lease-dir", dir};
-      Map<String, Object> heard = until(box, all -> all.get("daemon") != null, top);
-      // The run obeys 60 s, whatever the daemon's own file says.
-      assertThat(host(heard, 9)).containsEntry("dead_after_seconds", 77L);
+      Instant asked = Instant.now();
+      Map<String, Object> run = host(until(box, StatusBesideDaemonTest::isJoined, hosts), 9);
+      // The run obeys 60 s, whatever the daemon's own file says, so it is dead after 77 s.
+      long left = 77 - (Long) run.get("silent_seconds");
+      assertThat(Instant.parse((String) run.get("free_at")).minusSeconds(left))
+          .isBetween(asked.minusSeconds(2), Instant.now().plusSeconds(2));
     }
   }
 

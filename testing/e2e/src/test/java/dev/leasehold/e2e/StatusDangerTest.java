@@ -13,8 +13,8 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
- * Situations in which a wrong word of {@code status}, {@code who} or {@code why} has somebody start
- * a guest whose disk another one still writes to, or trust in leases that nobody has.
+ * Situations in which a wrong word of {@code status} or {@code why} has somebody start a guest
+ * whose disk another one still writes to, or trust in leases that nobody has.
  */
 @Slow
 @Execution(ExecutionMode.CONCURRENT)
@@ -104,8 +104,9 @@ class StatusDangerTest {
       daemon.signal("STOP");
       guest.destroyForcibly().waitFor();
       String used = " is in use by guest web1";
-      machine.query("who", "" + disk, "--no-wait", "--lease-dir", "" + box.leases()).expect(0);
-      pollFor(machine, used, "who", "" + disk, "--no-wait").expect(0);
+      machine
+          .query("why", "--in-use", "" + disk, "--no-wait", "--lease-dir", "" + box.leases())
+          .expect(0);
       pollFor(machine, used, "why", "" + disk, "--no-wait").expect(1);
     }
   }
@@ -164,7 +165,7 @@ class StatusDangerTest {
       assertThat(host.start("web1", guest, former)).isEmpty();
       guest.destroyForcibly().waitFor();
       box.pollUntil(
-          out -> out.contains("is free"), "who", "" + former, "--lease-dir", "" + box.leases());
+          out -> out.contains("is free"), "why", "" + former, "--lease-dir", "" + box.leases());
       assertThat(host.start("db2", host.process(), former)).isEmpty();
       assertThat(host.startSharing("db3", host.process(), disk)).isEmpty();
       Path guests = Files.createDirectories(box.libvirt().resolve("qemu"));

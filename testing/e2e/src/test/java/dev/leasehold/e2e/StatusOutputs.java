@@ -73,6 +73,16 @@ record StatusOutputs(Sandbox box, String leases, Path configuration, Path page) 
     return box.pollUntilResult(out -> out.contains(message), line.toArray(String[]::new));
   }
 
+  /** The rows of the table of hosts in the output of {@code status}. */
+  static List<String> hostRows(String status) {
+    return status
+        .lines()
+        .dropWhile(line -> !line.startsWith("ID "))
+        .skip(1)
+        .takeWhile(line -> !line.isEmpty())
+        .toList();
+  }
+
   /** Waits until what the page shows is so. */
   void awaitPage(Waiting.Condition condition) throws IOException {
     try {

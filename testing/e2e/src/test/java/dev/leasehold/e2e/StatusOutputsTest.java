@@ -52,10 +52,9 @@ class StatusOutputsTest {
                   .formatted(disk));
       StatusOutputs all = StatusOutputs.of(box, host);
       String message = "guest old runs here without leases";
-      assertThat(
-              all.assertAllShow(
-                  message, 2, false, "why old", "who old", "who " + disk, "check", "events"))
+      assertThat(all.assertAllShow(message, 2, false, "why old", "check", "events"))
           .startsWith("NOT PROTECTED: " + message);
+      all.ask("why --in-use " + disk, message).expect(75);
     }
   }
 
@@ -69,21 +68,19 @@ class StatusOutputsTest {
       Path disk = box.disk("a.img");
       assertThat(host.start("web1", host.process(), disk)).isEmpty();
       Sandbox blind = box.mounting("mount -t tmpfs none " + box.leases());
-      for (String command : List.of("status", "top", "hosts")) {
-        String out =
-            blind.pollUntil(
-                it -> it.contains(" alive ") && !it.contains("NOT "),
-                command,
-                "--lease-dir",
-                host.leases());
-        assertThat(out)
-            .contains(command.equals("hosts") ? "kvm1 (here)" : "a.img")
-            .doesNotContain("__LIBVIRT__DISKS__", "GEN");
-      }
+      String status =
+          blind.pollUntil(
+              it -> it.contains(" alive ") && !it.contains("NOT "),
+              "status",
+              "--lease-dir",
+              host.leases());
+      assertThat(status)
+          .contains("kvm1 (here)", "a.img")
+          .doesNotContain("__LIBVIRT__DISKS__", "GEN");
       String link =
           Files.createSymbolicLink(box.directory().resolve("link"), box.leases()).toString();
       blind.pollUntil(
-          it -> it.contains("in use by guest web1"), "who", "" + disk, "--lease-dir", link);
+          it -> it.contains("in use by guest web1"), "why", "" + disk, "--lease-dir", link);
       blind.pollUntil(
           it -> it.startsWith("guest web1 runs"), "why", "web1", "--lease-dir", host.leases());
 
@@ -108,9 +105,7 @@ class StatusOutputsTest {
           StatusOutputs.of(
               machine, GuestHost.of(machine, ALONE, "disk_lease_dir = \"" + usual + "\""));
       String message = usual + " is on tmpfs, which no other host sees";
-      assertThat(
-              all.assertAllShow(
-                  message, 2, false, "why " + box.disk("a.img"), "who a.img", "check"))
+      assertThat(all.assertAllShow(message, 2, false, "why " + box.disk("a.img"), "check"))
           .startsWith("NOT PROTECTED: " + message)
           .contains("; set disk_lease_dir in leasehold.conf to a directory that all hosts share");
     }
@@ -175,7 +170,7 @@ class StatusOutputsTest {
       loseLeases(box, guest);
       String message =
           "(guest web1) was stopped, but what it wrote may still reach none (binfmt_misc)";
-      assertThat(all.assertAllShow(message, 2, false, "why web1", "who web1", "check", "events"))
+      assertThat(all.assertAllShow(message, 2, false, "why web1", "check", "events"))
           .startsWith("NOT PROTECTED: process " + guest.pid())
           .endsWith("Power it off before its guests are started elsewhere");
     }
@@ -201,7 +196,7 @@ class StatusOutputsTest {
       Processes.killWithGuard(daemon.pid());
       guest.destroyForcibly();
       all.awaitPage(() -> !state(all.status()).equals("alive"));
-      assertThat(all.ask("hosts --no-wait --json", "\"silent\"").out()).contains("kvm1");
+      assertThat(all.ask("status --no-wait --json", "\"silent\"").out()).contains("kvm1");
       assertThat(all.ask("why web1 --no-wait", "unresponsive").expect(1).out())
           .containsPattern("is unresponsive since " + CLOCK + "; its disks are free at " + CLOCK)
           .endsWith("; if you know that it is off: leasehold fenced kvm1\n");
@@ -222,12 +217,12 @@ class StatusOutputsTest {
           StatusOutputs.of(
               rebooted, GuestHost.of(rebooted, ALONE, "host_name = \"kvm1\"", "host_id = 3"));
       String back = "; a host of that name has joined since, as host id 3";
-      assertThat(all.assertAllShow(back, 2, true, "why web1", "who web1"))
+      assertThat(all.assertAllShow(back, 2, true, "why web1"))
           .startsWith("GUESTS DOWN: ")
           .contains(
               back + "; if that is the same host, start it; else make sure that host kvm1 is");
       assertThat(all.served("metrics")).doesNotContain("leasehold_host_missing{");
-      assertThat(all.ask("hosts --no-wait", "kvm1").out())
+      assertThat(String.join("\n", StatusOutputs.hostRows(all.ask("status --no-wait", back).out())))
           .containsOnlyOnce("kvm1")
           .doesNotContain("dead");
       all.ask("events", "host kvm1 is back, as host id 3");
@@ -299,7 +294,6 @@ class StatusOutputsTest {
       assertThat(lease.get("name")).isEqualTo("guest web1");
       assertThat(lease.get("host")).isEqualTo("kvm2");
       all.ask("why web1", "guest web1 runs on host kvm2 (host id 2) since ").expect(0);
-      all.ask("who web1", "is in use by guest web1").expect(0);
 
       // Given back by its owner; then a third host writes the lease for it.
       Path lease1 = box.leases().resolve(Disk.leaseName(disk.toString()));
@@ -308,8 +302,8 @@ class StatusOutputsTest {
       Waiting.until("its release", Cli.TIMEOUT, () -> read(lease1, 0).isFree());
       change(lease1, 0, _ -> held.toBuilder().writeId(3).build());
       assertThat(read(lease1, 0).isFree()).isFalse();
-      all.ask("who " + disk, "disk " + disk + " is free").expect(1);
-      all.ask("why web1", "guest web1 can start").expect(0);
+      all.ask("why --in-use " + disk, "disk " + disk + " is free").expect(1);
+      all.ask("why --in-use web1", "guest web1 can start").expect(1);
       all.ask("status --no-wait", "of these free: 1").expect(0);
       all.awaitPage(() -> all.status().get("leases_of_others").equals(List.of()));
       assertThat(one.start("web1", one.process(), disk)).isEmpty();

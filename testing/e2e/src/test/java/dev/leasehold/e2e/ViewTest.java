@@ -9,6 +9,10 @@ import dev.leasehold.daemon.config.OwnName;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.testkit.JsonReader;
+import java.io.IOException;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.ServerSocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -18,10 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/**
- * {@code status}, {@code who}, {@code hosts} and {@code dump}: what they say, and that they only
- * look.
- */
+/** {@code status}, {@code why} and {@code dump}: what they say, and that they only look. */
 @Execution(ExecutionMode.CONCURRENT)
 class ViewTest {
   private static final String[] LONG = {"--", "sh", "-c", "echo started; exec sleep 300"};
@@ -134,38 +135,44 @@ class ViewTest {
               org.assertj.core.groups.Tuple.tuple(a.toString(), "exclusive"),
               org.assertj.core.groups.Tuple.tuple(b.toString(), "shared"));
 
-      who(box, a, b, c, dir);
+      why(box, a, b, c, dir);
       dump(box, a, dir);
     }
   }
 
-  private static void who(Sandbox box, Path a, Path b, Path c, String dir) throws Exception {
-    assertThat(alive(1, box, "who", "--lease-dir", dir, "a.img").out())
+  private static void why(Sandbox box, Path a, Path b, Path c, String dir) throws Exception {
+    assertThat(alive(1, box, "why", "--in-use", "--lease-dir", dir, "a.img").out())
         .startsWith("disk " + a + " is in use by sh (pid ")
         .contains(") on host " + HostName.current() + " (host id 1) since ")
         .contains("; the host is alive (last renewal ")
         .hasLineCount(1);
-    assertThat(box.start("who", "--lease-dir", dir, b.toString()).expect(0).out())
+    assertThat(box.start("why", "--in-use", "--lease-dir", dir, b.toString()).expect(0).out())
         .contains("disk " + b + " is in shared use by sh ")
         .hasLineCount(2);
-    assertThat(box.start("who", "--lease-dir", dir, c.toString()).expect(1).out())
+    assertThat(box.start("why", "--in-use", "--lease-dir", dir, c.toString()).expect(1).out())
         .isEqualTo("disk " + c + " is free\n");
-    assertThat(box.start("who", "--lease-dir", dir, "never.img").expect(1).out())
-        .contains("called never.img: nobody ever took a lease on it in " + dir);
-    assertThat(box.start("who", "--lease-dir", dir, box.disk("unused").toString()).expect(1).out())
+    assertThat(box.start("why", "--in-use", "--lease-dir", dir, "./never.img").expect(66).out())
+        .contains("never.img does not exist here");
+    assertThat(
+            box.start("why", "--in-use", "--lease-dir", dir, box.disk("unused").toString())
+                .expect(1)
+                .out())
         .contains("unused is free: nobody ever took a lease on it in " + dir);
     String file = dir + "/" + Disk.leaseName(a.toString());
-    assertThat(box.start("who", "--no-wait", file).expect(0).out())
-        .startsWith("lease " + Disk.leaseName(a.toString()) + " is in use by sh ");
-    Map<String, Object> answer = json(box.start("who", "--json", "--lease-dir", dir, b.toString()));
-    assertThat(answer.get("state")).isEqualTo("shared");
-    assertThat(list(answer.get("holders")))
+    assertThat(box.start("why", "--in-use", "--no-wait", file).expect(0).out())
+        .startsWith("disk " + a + " is in use by sh ");
+    Map<String, Object> answer =
+        json(box.start("why", "--in-use", "--json", "--lease-dir", dir, b.toString()));
+    assertThat(answer.get("in_use")).isEqualTo(true);
+    Map<String, Object> lease = list(answer.get("leases")).getFirst();
+    assertThat(lease.get("state")).isEqualTo("shared");
+    assertThat(list(lease.get("holders")))
         .allMatch(holder -> holder.get("holds").equals(true))
         .allMatch(holder -> holder.get("holder").equals("sh"))
         .allMatch(holder -> holder.get("host_name").equals(HostName.current()))
         .extracting(holder -> holder.get("host_id"))
         .containsExactly(1L, 2L);
-    assertThat(list(answer.get("holders")).getFirst().keySet())
+    assertThat(list(lease.get("holders")).getFirst().keySet())
         .containsExactly(
             "mode",
             "holds",
@@ -206,17 +213,43 @@ class ViewTest {
       run.signal("STOP");
       String dir = box.leases().toString();
       Sandbox other = box.otherMachine("two");
-      assertThat(other.start("hosts", "--no-wait", "--lease-dir", dir).expect(0).out())
+      assertThat(other.start("status", "--no-wait", "--lease-dir", dir).expect(0).out())
           .containsPattern("1 +unknown +not known +2 s ");
-      assertThat(other.start("who", "--lease-dir", dir, a.toString()).expect(0).out())
+      assertThat(other.start("why", "--in-use", "--lease-dir", dir, a.toString()).expect(0).out())
           .containsPattern(
               "the host has been unresponsive for at least [0-9]+ s; its disks are free by "
                   + CLOCK
                   + "; if you know that it is off: leasehold fenced ");
-      Map<String, Object> hosts = json(other.start("hosts", "--json", "--lease-dir", dir));
-      assertThat(list(hosts.get("hosts")).getFirst())
+      Cli watched = statusInAlarm(other);
+      assertThat(list(((Map<?, ?>) JsonReader.read(watched.out())).get("hosts")).getFirst())
           .containsEntry("state", "silent")
           .containsEntry("renewed_seconds_ago", null);
+    }
+  }
+
+  /**
+   * Runs {@code status --wait} beside a daemon that hangs up on every client, which is an alarm.
+   */
+  private static Cli statusInAlarm(Sandbox machine) throws Exception {
+    Path run = Files.createDirectories(Path.of(machine.environment().get("SANLOCK_RUN_DIR")));
+    String dir = machine.leases().toString();
+    try (ServerSocketChannel daemon = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
+      daemon.bind(UnixDomainSocketAddress.of(run.resolve("sanlock.sock")));
+      Thread.ofPlatform().daemon().start(() -> hangUpOnClients(daemon));
+      assertThat(machine.start("status", "--lease-dir", dir).expect(1).out())
+          .containsPattern("1 +unknown ")
+          .contains("--wait finds out their states");
+      return machine.start("status", "--wait", "--json", "--lease-dir", dir).expect(1);
+    }
+  }
+
+  private static void hangUpOnClients(ServerSocketChannel daemon) {
+    try {
+      while (daemon.isOpen()) {
+        daemon.accept().close();
+      }
+    } catch (IOException _) {
+      // The test has closed the socket.
     }
   }
 
@@ -231,8 +264,7 @@ class ViewTest {
       Sandbox other = box.otherMachine("two");
       String dir = box.leases().toString();
       other.start("status", "--all", "--lease-dir", dir).expect(0);
-      other.start("hosts", "--all", "--lease-dir", dir).expect(0);
-      other.start("who", "--lease-dir", dir, a.toString()).expect(1);
+      other.start("why", "--in-use", "--lease-dir", dir, a.toString()).expect(1);
       other.start("dump", lease.toString()).expect(0);
       assertThat(Files.readAllBytes(box.lockspace())).isEqualTo(lockspaceBefore);
       assertThat(Files.readAllBytes(lease)).isEqualTo(leaseBefore);
@@ -249,10 +281,11 @@ class ViewTest {
       assertThat(box.start("status", "--lease-dir", "leases").expect(0).out())
           .contains("not created yet: the first \"leasehold run\" creates it")
           .contains("no hosts");
-      assertThat(box.start("hosts", "--lease-dir", "leases").expect(0).out())
-          .isEqualTo("no host uses " + box.leases() + "\n");
+      // An empty directory may be the mount point of a share that is not mounted.
+      String disk = box.disk("a.img").toString();
+      assertThat(box.start("why", "--in-use", "--lease-dir", "leases", disk).expect(66).err())
+          .contains("has no lockspace");
       assertThat(box.start("status").expect(0).out()).contains("uses a disk of this machine now");
-      assertThat(box.start("hosts").expect(66).err()).contains("no lease directory is named");
     }
   }
 }

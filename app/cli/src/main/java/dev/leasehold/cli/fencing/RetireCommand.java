@@ -248,7 +248,7 @@ public final class RetireCommand extends Subcommand {
     if (slots.isEmpty() && retirement.machines().isEmpty()) {
       throw new Failure(
           ExitCode.NO_INPUT,
-          "the cluster has no host %s, or it is retired already%n\"leasehold hosts --all\" lists the hosts."
+          "the cluster has no host %s, or it is retired already%n\"leasehold status --all\" lists the hosts."
               .formatted(host));
     }
     if (slots.stream().anyMatch(HostSlot::isAlive) && retirement.machines().isEmpty()) {

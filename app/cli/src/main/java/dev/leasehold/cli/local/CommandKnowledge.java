@@ -6,22 +6,18 @@ import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
-import dev.leasehold.engine.RenewalRecord;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.lease.Member;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.report.files.LossReport;
 import dev.leasehold.report.hostdaemon.DaemonAnswer;
 import dev.leasehold.report.hostdaemon.DaemonInquiry.Responsiveness;
-import dev.leasehold.report.hostdaemon.DaemonReader;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.status.HostKnowledge;
 import dev.leasehold.report.status.StoreReport;
 import dev.leasehold.report.verdict.SeenHost;
 import dev.leasehold.report.verdict.StatusVerdict;
 import dev.leasehold.report.verdict.StopOutcomes;
-import dev.leasehold.sanlock.client.SanlockException;
-import java.io.IOException;
 import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -115,15 +111,6 @@ final class CommandKnowledge implements HostKnowledge {
   @Override
   public List<LeaseLine> held(LeaseDirectory store, List<LeaseLine> read) {
     return LocalLeaseLines.ofDaemon(in(store));
-  }
-
-  @Override
-  public List<RenewalRecord> renewals(LeaseDirectory store) {
-    try {
-      return new DaemonReader(primary.daemon().socket(), DaemonReader.LIMIT).renewals(store);
-    } catch (IOException | SanlockException e) {
-      return List.of();
-    }
   }
 
   @Override

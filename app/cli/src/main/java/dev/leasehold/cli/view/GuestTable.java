@@ -14,10 +14,6 @@ public final class GuestTable {
 
   /** Returns the table of these guests; empty if there are none. */
   public static Optional<String> of(List<Guest> guests, Instant now) {
-    return table(guests, now).text();
-  }
-
-  static Table table(List<Guest> guests, Instant now) {
     Table table = new Table("GUEST", "STATE", "HOST", "DISKS", "HA", "NOTE");
     for (Guest guest : guests) {
       table.row(
@@ -28,7 +24,7 @@ public final class GuestTable {
           GuestText.ha(guest),
           guest.cause());
     }
-    return table;
+    return table.text();
   }
 
   /**

@@ -36,6 +36,11 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
     return !isGone() && hasEnded;
   }
 
+  /** Whether the heartbeat of the holder's host is overdue. */
+  boolean isUnresponsive() {
+    return host.filter(SeenHost::isUnresponsive).isPresent();
+  }
+
   /** Whether the holder's host has left or rejoined since, which frees the lease for everybody. */
   private boolean isGone() {
     return !holder.isLocal() && host.map(seen -> seen.hasEnded(holder.generation())).orElse(true);
@@ -170,10 +175,10 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
    * @param start the advice on how to start the guest that wants the disk
    */
   StatusVerdict blockingVerdict(String disk, String start, View view) {
-    if (host.isEmpty() || !host.get().isUnresponsive()) {
+    if (!isUnresponsive()) {
       boolean isGuest = label().filter(HolderLabel::guest).isPresent();
       return StatusVerdict.critical(
-          use(disk), isGuest ? "shut that guest down first" : "stop that process first");
+          use(disk, view), isGuest ? "shut that guest down first" : "stop that process first");
     }
     String message = use(disk) + "; " + describeUnresponsive(host.get(), view);
     if (host.get().liveness() != Liveness.DEAD) {

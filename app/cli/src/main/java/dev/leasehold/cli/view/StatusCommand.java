@@ -10,6 +10,7 @@ import dev.leasehold.console.Printable;
 import dev.leasehold.console.Program;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
+import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.guests.check.ConfinementCheck;
@@ -28,15 +29,16 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code leasehold status}: shows whether guests are protected, and who holds which lease. */
+/** {@code leasehold status}: shows whether guests are protected, and the hosts and leases. */
 @Command(
     name = "status",
-    header = "show whether guests are protected, and who holds which lease",
+    header = "show whether guests are protected, and the hosts and leases",
     description =
         """
         The first line says whether this host's guests are protected, and if not, what
-        to do. Below it are the leases and hosts of a lease directory. The command
-        changes nothing.
+        to do. Below it are the hosts and the leases of a lease directory. A host is
+        alive while it writes heartbeats, unresponsive when they are overdue, and dead
+        when its leases have expired. The command changes nothing.
 
         The exit code is 0 if guests are protected, 1 if not or if some are down. With
         --monitor there is one line, and the codes are those of Nagios: 0 OK, 1
@@ -45,7 +47,7 @@ import picocli.CommandLine.Option;
     footer =
         """
           leasehold status
-              Shows the state of this host, and the leases that are held.
+              Shows the state of this host, which hosts are alive, and who holds what.
           leasehold status --monitor
               The same in one line, as a check of Nagios.
           leasehold status --lease-dir /mnt/share/leases --json
@@ -56,11 +58,20 @@ public final class StatusCommand extends Subcommand {
   @Option(names = "--lease-dir", paramLabel = "DIR", description = LeaseDirectories.OPTION_HELP)
   Optional<String> leaseDir = Optional.empty();
 
-  @Option(names = "--all", description = ViewOptions.ALL)
+  @Option(
+      names = "--all",
+      description = "Also show what is not in use: free leases, and hosts that have left.")
   boolean all;
 
   @Option(names = "--no-wait", description = ViewOptions.NO_WAIT)
   boolean noWait;
+
+  @Option(
+      names = "--wait",
+      description =
+          "Watch the heartbeats even if the first line is an alarm, for example because the"
+              + " daemon does not run. Without this option an alarm is shown at once.")
+  boolean waitInAlarm;
 
   @Option(
       names = "--monitor",
@@ -72,6 +83,9 @@ public final class StatusCommand extends Subcommand {
 
   @Override
   public int run(Terminal terminal) throws Failure {
+    if (waitInAlarm && (noWait || monitor)) {
+      throw new UsageException("--wait contradicts --no-wait and --monitor; give only one of them");
+    }
     LeaseDirectory directory = LeaseDirectories.toInspect(leaseDir, DaemonInquiry::uses);
     if (monitor) {
       // A View scans the records of runs. Any user can make that scan fail, and so hide an alarm.
@@ -80,7 +94,8 @@ public final class StatusCommand extends Subcommand {
     }
     Detail detail = all || json ? Detail.ALL_LEASES : Detail.STATUS;
     View view = View.of(directory, detail, terminal);
-    if (!noWait && !view.report().verdict().isAlarming() && watchHosts(view)) {
+    boolean isUrgent = !waitInAlarm && view.report().verdict().isAlarming();
+    if (!noWait && !isUrgent && watchHosts(view)) {
       view = view.again(detail, LeaseQuery.NOTHING);
     }
     if (view.store().here().isEmpty() && view.report().own().isOk()) {
@@ -91,6 +106,9 @@ public final class StatusCommand extends Subcommand {
       terminal.print(Json.indented(ViewJson.status(view, all)));
     } else {
       terminal.printWrapped(StatusText.of(view, all));
+      if (isUrgent && view.fault().isEmpty() && view.hosts().stream().anyMatch(View::needsWatch)) {
+        terminal.printWrapped("\nSome hosts were not watched; --wait finds out their states.\n");
+      }
       for (Finding risk : risks(view)) {
         terminal.printWrapped(
             "\nSecurity: %s; %s.\n".formatted(Printable.line(risk.message()), risk.remedy()));

@@ -236,7 +236,7 @@ public final class StatusText {
         + runs(view, true, "own watchdog", "wdmd, ")
         + guests
         + "\n"
-        + HostsCommand.table(view, all).orElse(staleness.isPresent() ? "" : "no hosts\n")
+        + HostTable.of(view, all).orElse(staleness.isPresent() ? "" : "no hosts\n")
         + "\n"
         + (staleness.isPresent()
             ? heldHere(view)

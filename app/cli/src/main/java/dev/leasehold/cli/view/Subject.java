@@ -50,11 +50,10 @@ import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * What {@code who} and {@code why} are asked about: a disk, a lease file, or a guest.
+ * What {@code why} is asked about: a disk, a lease file, or a guest.
  *
  * @param operand the operand as it was given
  * @param lease the name of the lease, if the operand is a disk or a lease file
@@ -69,17 +68,12 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
    */
   private static final int MAX_RUN_SUBJECTS = 4;
 
-  /** A query about one interpretation of the operand. */
-  interface Question<T> {
-    T ask(Subject subject) throws Failure;
-  }
-
   /**
    * The interpretations of the operand, in the order in which they are tried; a disk may have
    * several names. A path in a lease directory that has a lease's name is that lease, and any other
    * path is a disk.
    */
-  private static List<Subject> all(String operand, Optional<String> leaseDir) throws Failure {
+  static List<Subject> all(String operand, Optional<String> leaseDir) throws Failure {
     LeaseDirectory named = LeaseDirectories.toInspect(leaseDir, DaemonInquiry::uses);
     if (NetworkDisks.is(operand)) {
       return List.of(ofDisk(named, operand, NetworkDisks.ofTyped(operand)));
@@ -109,29 +103,6 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
             names.stream().map(name -> ofDisk(named, operand, name)))
         .distinct()
         .toList();
-  }
-
-  /**
-   * Queries each interpretation of the operand until an answer is enough. Otherwise the last answer
-   * counts, because the earlier answers are about {@code leasehold run} processes that have their
-   * leases in another directory.
-   */
-  static <T> T ask(
-      String operand, Optional<String> leaseDir, Question<T> question, Predicate<T> isEnough)
-      throws Failure {
-    List<Subject> subjects = all(operand, leaseDir);
-    for (Subject subject : subjects.subList(0, subjects.size() - 1)) {
-      try {
-        T answer = question.ask(subject);
-        if (isEnough.test(answer)) {
-          return answer;
-        }
-      } catch (Failure | IllegalArgumentException _) {
-        // Try the next interpretation; the requested directory comes last. The record of a
-        // "leasehold run" may name an invalid path.
-      }
-    }
-    return question.ask(subjects.getLast());
   }
 
   /**
@@ -203,10 +174,10 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
   }
 
   /**
-   * Returns the verdict if this subject is a local guest, or a local disk that a guest uses. They
-   * have no leases, so the verdict comes from libvirt's files.
+   * Explains this subject if it is a local guest, or a local disk that a guest uses. They have no
+   * leases, so the verdict comes from libvirt's files.
    */
-  Optional<StatusVerdict> local() {
+  Optional<Explanation> local() {
     LocalDisks local = LastStart.localDisks();
     if (local.directories().isEmpty()) {
       return Optional.empty();
@@ -232,19 +203,22 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
               _ ->
                   StatusVerdict.ok(
                       guest() + " can start: its disks are local, and need no lease",
-                      WhyCommand.start(operand, true, false)));
+                      WhyCommand.start(operand, true, false)))
+          .map(verdict -> Explanation.ofLocal(verdict, /* isInUse= */ false));
     }
     if (user.get().name().equals(operand)) {
-      return Optional.of(
+      StatusVerdict runs =
           StatusVerdict.ok(guest() + " runs on this host, and has only local disks", "")
-              .claiming(StatusVerdict.Claim.GUEST_RUNS));
+              .claiming(StatusVerdict.Claim.GUEST_RUNS);
+      return Optional.of(Explanation.ofLocal(runs, /* isInUse= */ true));
     }
     String what = guest.isPresent() ? "a disk of " + guest() : description();
-    return Optional.of(
+    StatusVerdict taken =
         StatusVerdict.critical(
             "%s is in use by guest %s on this host"
                 .formatted(what, Printable.line(user.get().name())),
-            "end that guest first"));
+            "end that guest first");
+    return Optional.of(Explanation.ofLocal(taken, /* isInUse= */ guest.isEmpty()));
   }
 
   /** Whether libvirt knows a guest of that name on this host. */
@@ -261,11 +235,31 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
     return "guest " + Printable.line(operand);
   }
 
+  /** Whether the operand means a guest, and not a disk. */
+  boolean isGuest(View view) {
+    return !ofGuest(view).isEmpty()
+        || isDefinedGuest()
+        || (view.lease(lease).isEmpty() && view.recordedGuests().isKnown(operand));
+  }
+
+  /** The lease of the disk, or the leases of the guest. */
+  List<LeaseLine> leases(View view) {
+    return view.lease(lease)
+        .map(line -> List.of(disk.map(line::withDisk).orElse(line)))
+        .orElseGet(() -> ofGuest(view));
+  }
+
+  /** The holders of one of the {@link #leases}: all for a disk, and only itself for a guest. */
+  List<Holding> users(LeaseLine line, View view) {
+    boolean isDisk = line.name().equals(lease);
+    return view.holders(line).stream().filter(it -> isDisk || it.isGuest(operand)).toList();
+  }
+
   /**
    * The leases of the guest that the operand names: those of its definition on this host, and all
    * that it ever had. The list is empty if the operand is a disk.
    */
-  List<LeaseLine> ofGuest(View view) {
+  private List<LeaseLine> ofGuest(View view) {
     if (isPath() || view.lease(lease).isPresent()) {
       return List.of();
     }
@@ -314,38 +308,20 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
 
   /**
    * A clause that says on which host the guest ran last, after a semicolon; empty if that is not
-   * known. The clause comes from the daemon's report. The command reads the guest's record itself
-   * only if the daemon has read no records of guests.
+   * known.
    */
-  String home(View view, Instant now) throws Failure {
-    if (view.report().guestsReadAt().isEmpty()) {
-      return home(lastRun(view), now);
-    }
-    return reported(view)
-        .flatMap(
-            guest ->
-                view.report().histories().stream()
-                    .filter(history -> guest.uuid().equals(Optional.of(history.uuid())))
-                    .map(history -> home(guest.host(), history.since(), history.hasCrashed(), now))
-                    .findFirst())
-        .orElse("");
-  }
-
-  /** Like {@link #home(View, Instant)}, from a record that was read already. */
   static String home(Optional<GuestRecord> lastRun, Instant now) {
     return lastRun
         .filter(GuestRecord::isListed)
         .map(GuestRecord::run)
-        .map(run -> home(run.host(), run.since(), run.end() == GuestRecord.End.CRASHED, now))
+        .map(
+            run ->
+                "; it has been on host %s since %s%s"
+                    .formatted(
+                        Printable.line(run.host()),
+                        ClockTime.of(run.since(), now),
+                        run.end() == GuestRecord.End.CRASHED ? ", where its QEMU has crashed" : ""))
         .orElse("");
-  }
-
-  private static String home(String host, Instant since, boolean hasCrashed, Instant now) {
-    return "; it has been on host %s since %s%s"
-        .formatted(
-            Printable.line(host),
-            ClockTime.of(since, now),
-            hasCrashed ? ", where its QEMU has crashed" : "");
   }
 
   /** A verdict if the guest's definition on this host is older than its last run or its data. */

@@ -29,7 +29,7 @@ public final class Table {
   }
 
   /** The lines of the table, including the header. */
-  List<String> lines() {
+  private List<String> lines() {
     int columns = rows.getFirst().size();
     int[] widths = new int[columns];
     for (List<String> row : rows) {

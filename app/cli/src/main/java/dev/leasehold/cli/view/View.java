@@ -252,6 +252,11 @@ public final class View {
     return rows;
   }
 
+  /** Whether the state of a host is unknown, and watching its heartbeat would reveal it. */
+  static boolean needsWatch(SeenHost seen) {
+    return seen.liveness() == Liveness.UNKNOWN && !seen.isDamaged();
+  }
+
   /** Watches the hosts that these leases name. */
   void observeHostsOf(Stream<LeaseLine> named) throws Failure {
     Set<Long> ids =
@@ -272,7 +277,7 @@ public final class View {
     for (boolean hasWatched = false; ; hasWatched = true) {
       OptionalLong left =
           hosts().stream()
-              .filter(it -> it.liveness() == Liveness.UNKNOWN && !it.isDamaged() && which.test(it))
+              .filter(it -> needsWatch(it) && which.test(it))
               .mapToLong(seen -> seen.age().unresponsiveAfter() + 1 - seen.age().age())
               .max();
       if (left.isEmpty() || store.fault().isPresent()) {

@@ -29,8 +29,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The JSON of {@code status}, {@code hosts} and {@code who}, as
- * docs/reference/leasehold.schema.json promises it.
+ * The JSON of {@code status} and {@code why}, as docs/reference/leasehold.schema.json promises it.
  */
 final class ViewJson {
   private ViewJson() {}
@@ -83,9 +82,6 @@ final class ViewJson {
 
   record Stopped(int pid, String name, boolean guest, String state, Optional<Instant> ended) {}
 
-  record HostList(
-      String leaseDir, List<Host> hosts, Optional<String> fault, Optional<Instant> readAt) {}
-
   record Host(@JsonUnwrapped SeenHost.AsJson seen, Optional<Run> run, Optional<String> fault) {}
 
   record Run(int supervisorPid, Optional<Integer> commandPid, String command) {}
@@ -110,13 +106,8 @@ final class ViewJson {
       Optional<Instant> since,
       boolean sinceExact) {}
 
-  record WhoDisk(String leaseDir, @JsonUnwrapped Lease content) {}
-
-  record WhoGuest(
-      String leaseDir,
-      String guest,
-      List<Lease> leases,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) String state) {}
+  record Why(
+      @JsonUnwrapped StatusVerdict.AsJson verdict, Optional<Boolean> inUse, List<Lease> leases) {}
 
   static Status status(View view, boolean all) throws Failure {
     return new Status(
@@ -139,9 +130,8 @@ final class ViewJson {
         view.withAdditional().stream().skip(1).map(it -> store(it, all)).toList());
   }
 
-  static HostList hostList(LeaseDirectory named, View view, boolean all) {
-    return new HostList(
-        named.path(), hosts(view, all), view.fault().map(Failure::message), readAt(view));
+  static Why why(Explanation answer) {
+    return new Why(answer.verdict().json(), answer.certainUse(), answer.leases());
   }
 
   private static Store store(View view, boolean all) {
@@ -203,7 +193,7 @@ final class ViewJson {
     return view.hosts(all).stream().map(host -> host(host, view.runs())).toList();
   }
 
-  static Host host(SeenHost host, OwnRuns runs) {
+  private static Host host(SeenHost host, OwnRuns runs) {
     return new Host(
         host.json(host.name()), runs.named(host.signed()).map(ViewJson::run), host.fault());
   }

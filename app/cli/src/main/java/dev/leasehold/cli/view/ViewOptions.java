@@ -10,7 +10,5 @@ final class ViewOptions {
           + " until each has renewed its lease or has had the time for it: up to 46 s with the"
           + " usual io timeout.";
 
-  static final String ALL = "Also show what is not in use: free leases, and hosts that have left.";
-
   private ViewOptions() {}
 }

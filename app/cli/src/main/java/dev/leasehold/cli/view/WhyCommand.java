@@ -20,8 +20,6 @@ import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.FullReport;
 import dev.leasehold.report.verdict.HostStanding;
-import dev.leasehold.report.verdict.RecordedGuests;
-import dev.leasehold.report.verdict.SeenHost;
 import dev.leasehold.report.verdict.StatusVerdict;
 import dev.leasehold.report.verdict.StopOutcome;
 import java.time.Instant;
@@ -30,30 +28,35 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code leasehold why GUEST}: explains why a guest does not start, or why it was stopped. */
+/** {@code leasehold why}: says who uses a disk, where a guest runs, or why it does not start. */
 @Command(
     name = "why",
-    header = "explain why a guest does not start, or why it was stopped",
+    header = "show who uses a disk, where a guest runs, or why it does not",
     description =
         """
-        Explains what keeps GUEST from starting on this host: a problem of this host,
-        or another holder of its disks. It also says whether the guest was stopped
-        here because its leases were lost. The disks are taken from the guest's
-        definition on this host, or else from the leases that it has had. DISK is a
-        path, as for "leasehold who".
+        For GUEST, says where it runs, or what keeps it from starting on this host: a
+        problem of this host, or another holder of its disks. It also says whether the
+        guest was stopped here because its leases were lost. For DISK, which is the
+        path of a disk or of a lease file, it says who holds the lease.
 
-        The exit code is 0 if the guest can start, and 1 if it cannot, or if you must
-        check something first. The command changes nothing.
+        The exit code is 0 if the guest runs or can start, or if the disk can be used.
+        It is 1 if not, or if you must check something first. The command changes
+        nothing.
         """,
     footer =
         """
           leasehold why web1
-              Says why guest web1 does not run, and what to do.
+              Says where guest web1 runs, or why it does not, and what to do.
+          leasehold why vm.qcow2
+              Says which process on which host uses vm.qcow2.
+          leasehold why --in-use vm.qcow2
+              The same for a script. Only the exit code 1 means that it is free.
         """)
 public final class WhyCommand extends Subcommand {
 
@@ -63,6 +66,13 @@ public final class WhyCommand extends Subcommand {
   @Option(names = "--no-wait", description = ViewOptions.NO_WAIT)
   boolean noWait;
 
+  @Option(
+      names = "--in-use",
+      description =
+          "Exit with 0 if the disk has a holder or the guest holds a disk, with 1 if it is"
+              + " free, and with a higher code if that is not certain.")
+  boolean inUse;
+
   @Option(names = "--json", description = JSON_HELP)
   boolean json;
 
@@ -71,39 +81,92 @@ public final class WhyCommand extends Subcommand {
 
   @Override
   public int run(Terminal terminal) throws Failure {
-    StatusVerdict answer =
-        Subject.ask(
-            operand,
-            leaseDir,
-            subject -> {
-              Optional<StatusVerdict> local = subject.local();
-              return local.isPresent() ? local.get() : inAllStores(subject, terminal);
-            },
-            one -> !one.isOk());
+    Explanation answer = explainOperand(terminal);
     if (json) {
-      terminal.print(Json.indented(answer.json()));
+      terminal.print(Json.indented(ViewJson.why(answer)));
     } else {
-      terminal.printWrapped(answer.lines());
+      terminal.printWrapped(answer.verdict().lines());
     }
-    return (answer.isOk() ? ExitCode.OK : ExitCode.NO).number();
+    boolean isYes =
+        inUse ? answer.certainUse().orElseThrow(() -> uncertain(answer)) : answer.verdict().isOk();
+    return (isYes ? ExitCode.OK : ExitCode.NO).number();
   }
 
-  /** The worst verdict of all stores. A store that shows the guest as running takes precedence. */
-  private StatusVerdict inAllStores(Subject asked, Terminal terminal) throws Failure {
+  private Failure uncertain(Explanation answer) {
+    Failure doubt = answer.doubt().orElseThrow();
+    return new Failure(
+        doubt.code(),
+        "it is not certain that %s is free: %s".formatted(Printable.line(operand), doubt.message()),
+        doubt);
+  }
+
+  /**
+   * Explains each interpretation of the operand until one has a holder. Otherwise the first
+   * obstacle counts. Without an obstacle the last interpretation counts, because the earlier ones
+   * are other names of the disk, or are about {@code leasehold run} processes that have their
+   * leases in another directory.
+   */
+  private Explanation explainOperand(Terminal terminal) throws Failure {
+    List<Subject> subjects = Subject.all(operand, leaseDir);
+    List<Explanation> unused = new ArrayList<>();
+    List<Failure> doubts = new ArrayList<>();
+    for (Subject subject : subjects.subList(0, subjects.size() - 1)) {
+      try {
+        Explanation answer = explain(subject, terminal);
+        if (answer.isInUse()) {
+          return answer;
+        }
+        unused.add(answer);
+        answer.doubt().ifPresent(doubts::add);
+      } catch (Failure e) {
+        doubts.add(e);
+      } catch (IllegalArgumentException _) {
+        // The record of a "leasehold run" names an invalid path, where no lease can lie.
+      }
+    }
+    Explanation last = explain(subjects.getLast(), terminal);
+    if (last.isInUse()) {
+      return last;
+    }
+    return unused.stream()
+        .filter(it -> !it.verdict().isOk())
+        .findFirst()
+        .orElse(last)
+        .orDoubt(doubts.stream().findFirst());
+  }
+
+  private Explanation explain(Subject subject, Terminal terminal) throws Failure {
+    Optional<Explanation> local = subject.local();
+    return local.isPresent() ? local.get() : inAllStores(subject, terminal);
+  }
+
+  private Explanation inAllStores(Subject asked, Terminal terminal) throws Failure {
     View first = asked.search(terminal);
     List<Failure> unread = new ArrayList<>();
-    List<StatusVerdict> all = new ArrayList<>();
+    List<Explanation> all = new ArrayList<>();
     for (Subject subject : asked.inStores(first, unread::add)) {
       View view = subject.equals(asked) ? first : first.in(subject.directory());
       try {
-        all.add(inOneStore(subject, view));
+        all.add(Explanation.of(inOneStore(subject, view), subject, view));
       } catch (Failure e) {
         if (unread.isEmpty()) {
           throw e;
         }
-        all.add(ofHost(subject, view)); // the daemon may know the answer without the storage
+        // The daemon may know the answer without the storage.
+        all.add(Explanation.of(ofHost(subject, view), subject, view));
       }
     }
+    return new Explanation(
+        worstOfStores(all.stream().map(Explanation::verdict).toList(), unread),
+        all.stream().flatMap(one -> one.leases().stream()).toList(),
+        all.stream().anyMatch(Explanation::isInUse),
+        Stream.concat(unread.stream(), all.stream().flatMap(one -> one.doubt().stream()))
+            .findFirst());
+  }
+
+  /** The worst verdict of all stores. A store that shows the guest as running takes precedence. */
+  private static StatusVerdict worstOfStores(List<StatusVerdict> read, List<Failure> unread) {
+    List<StatusVerdict> all = new ArrayList<>(read);
     Optional<StatusVerdict> runs =
         all.stream().filter(one -> one.claim() == StatusVerdict.Claim.GUEST_RUNS).findFirst();
     if (runs.isPresent() || (all.size() == 1 && unread.isEmpty())) {
@@ -123,31 +186,15 @@ public final class WhyCommand extends Subcommand {
 
   private StatusVerdict inOneStore(Subject subject, View view) throws Failure {
     if (view.store().hangs()) {
-      StatusVerdict known = ofHost(subject, view);
-      String then =
-          view.recordedGuests()
-              .lastHost(subject.operand())
-              .map(
-                  name ->
-                      "; %s was on host %s then".formatted(subject.guest(), Printable.line(name)))
-              .orElse("");
-      return view.staleness()
-          .map(message -> known.combinedWith(List.of(StatusVerdict.warning(message + then, ""))))
-          .orElse(known);
+      return inOutage(subject, view);
     }
     try {
       view.requireNoError();
-      List<LeaseLine> guests = subject.ofGuest(view);
-      List<LeaseLine> leases =
-          guests.isEmpty() ? view.lease(subject.lease()).stream().toList() : guests;
+      List<LeaseLine> leases = subject.leases(view);
       if (!noWait) {
         view.observeHostsOf(leases.stream());
       }
-      RecordedGuests recorded = view.recordedGuests();
-      boolean isGuest =
-          !guests.isEmpty()
-              || subject.isDefinedGuest()
-              || (leases.isEmpty() && recorded.isKnown(subject.operand()));
+      boolean isGuest = subject.isGuest(view);
       if (isGuest || !leases.isEmpty() || subject.isPath() || !subject.isMissing()) {
         return of(subject, leases, isGuest, view);
       }
@@ -159,6 +206,35 @@ public final class WhyCommand extends Subcommand {
       return besideFailure(known, e);
     }
     return unknown(subject, view);
+  }
+
+  /**
+   * Answers without the storage. The daemon still knows its own leases, and on which host each
+   * guest was last.
+   */
+  private static StatusVerdict inOutage(Subject subject, View view) {
+    String then =
+        view.recordedGuests()
+            .lastHost(subject.operand())
+            .map(
+                name -> "; %s was on host %s then".formatted(subject.guest(), Printable.line(name)))
+            .orElse("");
+    List<StatusVerdict> known = new ArrayList<>();
+    known.add(StatusVerdict.warning(view.staleness().orElseThrow() + then, ""));
+    known.addAll(uses(subject, view, _ -> true));
+    return ofHost(subject, view).combinedWith(known);
+  }
+
+  /** A line for each of the chosen {@linkplain Subject#users users} of the subject's disks. */
+  private static List<StatusVerdict> uses(Subject subject, View view, Predicate<Holding> which) {
+    List<StatusVerdict> lines = new ArrayList<>();
+    for (LeaseLine lease : subject.leases(view)) {
+      String disk = "disk " + Printable.line(lease.title());
+      subject.users(lease, view).stream()
+          .filter(which)
+          .forEach(holding -> lines.add(StatusVerdict.ok(holding.use(disk, view), "")));
+    }
+    return lines;
   }
 
   private static StatusVerdict besideFailure(StatusVerdict known, Failure failure) {
@@ -202,7 +278,7 @@ public final class WhyCommand extends Subcommand {
         leases.stream()
             .flatMap(lease -> view.holders(lease).stream())
             .filter(holding -> isGuest && holding.isGuest(subject.operand()))
-            .filter(holding -> holding.host().filter(SeenHost::isUnresponsive).isEmpty())
+            .filter(holding -> !holding.isUnresponsive())
             .findFirst();
     boolean isIdleGuest = isGuest && running.isEmpty();
     Optional<GuestRecord> lastRun = isIdleGuest ? subject.lastRun(view) : Optional.empty();
@@ -225,6 +301,12 @@ public final class WhyCommand extends Subcommand {
       if (lease.fault().isPresent()) {
         reasons.add(unreadable(lease, isGuest ? disk : subject.description(), view));
       }
+      if (!isGuest && view.state(lease) == LeaseState.KEPT) {
+        reasons.add(
+            StatusVerdict.warning(
+                disk + " is used by nobody, but its lease was not released",
+                "\"leasehold status --all\" says when other hosts can take it"));
+      }
       for (Holding holding : view.holders(lease)) {
         boolean itself = isGuest && holding.isGuest(subject.operand());
         boolean isRival = !isGuest || subject.isBlockedBy(lease, holding.holder());
@@ -234,6 +316,10 @@ public final class WhyCommand extends Subcommand {
       }
     }
     if (running.isPresent()) {
+      // During a migration the guest has its disks on a second host.
+      long hostId = running.get().holder().hostId();
+      reasons.addAll(
+          uses(subject, view, it -> it.holder().hostId() != hostId && !it.isUnresponsive()));
       String where = running.get().forDisplay().place(now, ZoneId.systemDefault());
       String state = isPaused(subject.operand(), view) ? " is paused, and has its disks" : " runs";
       return StatusVerdict.ok(subject.guest() + state + where, "")
@@ -260,7 +346,11 @@ public final class WhyCommand extends Subcommand {
         .ifPresent(reasons::addFirst);
     newer.ifPresent(reasons::addFirst);
     Optional<StatusVerdict> stopped = stopped(subject, view, leases, now);
+    String home = Subject.home(lastRun, now);
     if (!reasons.isEmpty()) {
+      if (!home.isEmpty() && down.isEmpty() && uses(subject, view, _ -> true).isEmpty()) {
+        reasons.add(StatusVerdict.ok(subject.guest() + " holds no lease" + home, ""));
+      }
       stopped.map(past -> StatusVerdict.ok(past.message(), "")).ifPresent(reasons::add);
       return StatusVerdict.worstFirst(reasons);
     }
@@ -268,15 +358,14 @@ public final class WhyCommand extends Subcommand {
       return StatusVerdict.ok(stopped.get().message(), stopped.get().remedy());
     }
     if (isGuest) {
-      return StatusVerdict.ok(
-              subject.guest() + " can start: its disks are free" + Subject.home(lastRun, now),
-              start)
+      return StatusVerdict.ok(subject.guest() + " can start: its disks are free" + home, start)
           .with(here.isOk() ? List.of() : List.of(here));
     }
-    return StatusVerdict.ok(
-        subject.description()
-            + (leases.isEmpty() ? " can be used: " + subject.nobody() : " is free"),
-        "");
+    if (!leases.isEmpty()) {
+      return StatusVerdict.ok(subject.description() + " is free", "");
+    }
+    String state = subject.isMissing() ? " does not exist here, and " : " is free: ";
+    return StatusVerdict.ok(subject.description() + state + subject.nobody(), "");
   }
 
   /** A verdict for each disk that has a file lock although nobody holds its lease. */

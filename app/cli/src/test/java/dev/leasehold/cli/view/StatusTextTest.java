@@ -30,7 +30,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -122,17 +121,12 @@ class StatusTextTest {
   }
 
   @Test
-  void statusAndTopNameTheDiskOfARunThatHasNotWrittenItsNote() throws Exception {
+  void statusNamesTheDiskOfARunThatHasNotWrittenItsNote() throws Exception {
     createLeases(201); // The report then has the daemon's lease, and none of the empty files.
     Disk disk = new Disk("/images/0", DiskMode.EXCLUSIVE, Optional.empty());
     RunRecord run = RunRecord.of(leases.toString(), 10, "sleep 300", List.of(disk));
     View view = view(Guest.State.RUNNING, false, List.of(run));
 
     assertThat(StatusText.of(view, false)).contains(disk.path());
-    LeaseWatch top = new LeaseWatch();
-    assertThat(top.take(view.store(), view::wasDaemons, view::holding, Instant.EPOCH)).isEmpty();
-    assertThat(top.held(view::holding))
-        .extracting(TopSnapshot.ShownLease::title)
-        .containsExactly(disk.path());
   }
 }

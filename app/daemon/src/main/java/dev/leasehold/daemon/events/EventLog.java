@@ -646,7 +646,7 @@ public final class EventLog implements LeaseListener {
     if (ofHosts > MAX_HOST_EVENTS) {
       counts.merge(name, 1L, Long::sum);
     } else if (ofHosts == MAX_HOST_EVENTS) {
-      add(name, lockspace, facts, message + "; there may be more: \"leasehold hosts\" shows all");
+      add(name, lockspace, facts, message + "; there may be more: \"leasehold status\" shows all");
     } else {
       add(name, lockspace, facts, message);
     }

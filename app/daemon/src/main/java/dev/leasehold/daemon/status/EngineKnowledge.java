@@ -8,7 +8,6 @@ import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.engine.EngineSnapshot;
 import dev.leasehold.engine.LockspaceView;
-import dev.leasehold.engine.RenewalRecord;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.HolderSnapshot;
@@ -123,11 +122,6 @@ final class EngineKnowledge implements HostKnowledge {
         .filter(lease -> lease.where().id().lockspace().sameName(Name.of(store.lockspace())))
         .map(lease -> lease.where().id().resource().toString())
         .collect(Collectors.toSet());
-  }
-
-  @Override
-  public List<RenewalRecord> renewals(LeaseDirectory store) {
-    return viewOf(store).map(daemon::renewals).orElse(List.of());
   }
 
   @Override

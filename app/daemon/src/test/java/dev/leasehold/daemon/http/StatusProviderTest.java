@@ -238,11 +238,10 @@ class StatusProviderTest {
   }
 
   @Test
-  void aLiveScreenDoesNotSayThatAllIsWellBeforeItHasReadTheLeasesOfALostHost() throws Exception {
+  void aReportDoesNotSayThatAllIsWellBeforeItHasReadTheLeasesOfALostHost() throws Exception {
     TestHost other = join(2);
     TestHost here = join(1);
     var _ = other.guest("web", "/srv/web");
-    createLeaseFiles(100); // They are read first, and are more than one refresh reads.
     other.freeze(true);
     StatusProvider daemon = here.statusProvider();
     Waiting.until(
@@ -250,7 +249,7 @@ class StatusProviderTest {
         TIMEOUT,
         () -> askUntilRead(daemon, Detail.VERDICT).verdict().message().startsWith("GUESTS DOWN"));
 
-    assertThat(ask(here.statusProvider(), Detail.LIVE).verdict().isOk()).isFalse();
+    assertThat(ask(here.statusProvider(), Detail.HOSTS).verdict().isOk()).isFalse();
   }
 
   /** A lockspace that was created anew gives the same host ids and generations again. */

@@ -7,7 +7,6 @@ import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.engine.HostState;
-import dev.leasehold.engine.RenewalRecord;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.sanlock.client.ClientTimeouts;
@@ -162,14 +161,6 @@ public final class DaemonReader {
         .filter(one -> one.name().sameName(Name.of(directory.lockspace())))
         .filter(one -> isSame(one, directory.lockspacePath()))
         .findFirst();
-  }
-
-  /** Returns the latest renewals of the lockspace in this directory, oldest first. */
-  public List<RenewalRecord> renewals(LeaseDirectory directory)
-      throws IOException, SanlockException {
-    return client.renewals(Name.of(directory.lockspace())).stream()
-        .map(StatusReplyParser::renewal)
-        .toList();
   }
 
   /**

@@ -2,7 +2,6 @@
 package dev.leasehold.report.hostdaemon;
 
 import dev.leasehold.console.HolderNames;
-import dev.leasehold.engine.RenewalRecord;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.Name;
@@ -14,7 +13,6 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.ToLongFunction;
 
 /** Interprets the key-value pairs of one STATUS reply (docs/spec/wire.md 4.21). */
 public final class StatusReplyParser {
@@ -119,16 +117,6 @@ public final class StatusReplyParser {
   /** Whether the storage gave no answer to the last renewal. */
   static boolean hangs(WireState space) {
     return ErrorCode.AIO_TIMEOUT.number() == number(space.properties(), "renewal_last_result", 0);
-  }
-
-  static RenewalRecord renewal(WireState renewal) {
-    ToLongFunction<String> field = name -> Math.max(0, number(renewal.properties(), name, 0));
-    return new RenewalRecord(
-        field.applyAsLong("timestamp"),
-        Duration.ofMillis(field.applyAsLong("read_ms")),
-        Duration.ofMillis(field.applyAsLong("write_ms")),
-        (int) field.applyAsLong("next_timeouts"),
-        (int) field.applyAsLong("next_errors"));
   }
 
   static Optional<Geometry> geometry(WireState space) {

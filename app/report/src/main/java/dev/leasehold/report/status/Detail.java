@@ -10,8 +10,6 @@ public enum Detail {
   HOSTS,
   /** The hosts, and the records of the guests. */
   GUESTS,
-  /** The few leases that were read least recently, for a screen that is refreshed again soon. */
-  LIVE,
   /** All leases if a guest may be down, because the verdict then depends on them. */
   VERDICT,
   /** Like {@link #VERDICT}, and all leases unless there are too many to be listed. */

@@ -24,7 +24,7 @@ import java.util.Set;
  * @param losses the losses of leases in this boot of the host, in any lockspace, oldest first
  * @param guestsHere the names of the guests that have leases on this host
  * @param guestsReadAt when the records of the guests were read; empty if they were not
- * @param histories empty unless the command has asked for {@link Detail#GUESTS}, or seeks a guest
+ * @param histories empty unless the command has asked for {@link Detail#GUESTS}
  * @param guestsLeftOut how many guests of other hosts are missing in the report, because they run
  *     well, or because their states are unknown while the primary store cannot be read. Guests are
  *     left out only for {@link Detail#STATUS} in a large cluster

@@ -16,7 +16,6 @@ import java.util.stream.Stream;
  * What {@code leasehold guests} shows of a guest beyond its row in the report.
  *
  * @param since when the guest was started on the host that has it or had it last
- * @param hasCrashed whether the guest's QEMU has crashed on that host
  * @param restarts when high availability has restarted the guest lately
  * @param pausedUntil when the pause of failover ends that is set for the guest or for its host
  * @param unfit why the guest's record does not allow a restart, in words for people
@@ -24,7 +23,6 @@ import java.util.stream.Stream;
 public record GuestHistory(
     UUID uuid,
     Instant since,
-    boolean hasCrashed,
     List<Instant> restarts,
     Optional<Instant> pausedUntil,
     Optional<String> unfit) {
@@ -39,7 +37,6 @@ public record GuestHistory(
     return new GuestHistory(
         record.uuid(),
         record.run().since(),
-        record.run().end() == GuestRecord.End.CRASHED,
         record.restarts(),
         Stream.of(record.uuid().toString(), record.run().machine())
             .flatMap(what -> policies.apply(what).pauseAt(now).stream())

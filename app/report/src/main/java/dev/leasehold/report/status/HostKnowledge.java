@@ -3,7 +3,6 @@ package dev.leasehold.report.status;
 
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.LeaseDirectory;
-import dev.leasehold.engine.RenewalRecord;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.lease.Member;
 import dev.leasehold.report.Report;
@@ -58,9 +57,6 @@ public interface HostKnowledge {
   default Set<String> knownInFull(LeaseDirectory store) {
     return Set.of();
   }
-
-  /** Returns the daemon's last renewals in a store, oldest first. */
-  List<RenewalRecord> renewals(LeaseDirectory store);
 
   /** Returns the losses of leases in this boot, in any lockspace, oldest first. */
   List<LossReport> losses();

@@ -29,7 +29,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.UUID;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -87,6 +86,16 @@ public final class HostStatus {
     return scanned.stream().mapToInt(it -> it.scan().leftOut()).sum();
   }
 
+  /** Returns the names of all leases in the store at this path. */
+  List<String> leaseNames(String path) {
+    return scanned.stream()
+        .filter(it -> it.report().address().path().equals(path))
+        .findFirst()
+        .flatMap(it -> it.scan().head())
+        .map(Head::names)
+        .orElse(List.of());
+  }
+
   private StoreReport reportOf(LeaseDirectory store, Scan scan, ScanMode mode) {
     Optional<DaemonSpace> here = host.facts(store).flatMap(DaemonReport::here);
     List<SeenHost> hosts = host.hosts(store, scan.hosts());
@@ -110,11 +119,8 @@ public final class HostStatus {
         // A host id that is renewed again belongs to a new member, which is not retired.
         ids(hosts, it -> scan.retired().contains(it.hostId()) && it.liveness() != Liveness.ALIVE),
         readAt.filter(_ -> mode == ScanMode.DAEMON || fault.isPresent()),
-        scan.head().map(Head::readTime),
         names.size(),
-        names,
         host.leases(store, scan.leases()),
-        List.of(),
         fault);
   }
 
@@ -245,7 +251,7 @@ public final class HostStatus {
   boolean listsAllLeases(Detail detail, StoreReport store) {
     return switch (detail) {
       case HOSTS, GUESTS, VERDICT, QUERY -> false;
-      case LIVE, ALL_LEASES -> true;
+      case ALL_LEASES -> true;
       case STATUS ->
           report()
               .filter(it -> it.isPrimary(store.address().lockspacePath()))
@@ -263,10 +269,7 @@ public final class HostStatus {
    *     would take the missing leases for free ones
    */
   Optional<FullReport> answer(
-      Detail detail,
-      LeaseQuery query,
-      Map<LeaseDirectory, List<LeaseLine>> found,
-      Optional<GuestSource> guests) {
+      Detail detail, Map<LeaseDirectory, List<LeaseLine>> found, Optional<GuestSource> guests) {
     List<StoreReport> shown = new ArrayList<>();
     for (Scanned each : scanned) {
       StoreReport store = shown(each, detail);
@@ -295,36 +298,22 @@ public final class HostStatus {
                 .collect(Collectors.toSet()),
             guests.flatMap(GuestSource::guestsReadAt).map(this::wallTime),
             guests
-                .map(it -> detail == Detail.GUESTS ? it.histories() : historiesOf(query, it))
+                .filter(_ -> detail == Detail.GUESTS)
+                .map(GuestSource::histories)
                 .orElse(List.of()),
             guestsIn(report()).size() - guestsIn(listed).size()));
   }
 
   private StoreReport shown(Scanned each, Detail detail) {
     StoreReport store = each.report();
-    return store.with(
-        detail == Detail.LIVE ? store.names() : List.of(),
+    return store.withOnly(
         store.fault().isEmpty() && listsAllLeases(detail, store)
             ? store.leases()
-            : host.held(each.directory(), each.scan().leases()),
-        detail == Detail.LIVE && store.here().isPresent()
-            ? host.renewals(each.directory())
-            : List.of());
+            : host.held(each.directory(), each.scan().leases()));
   }
 
   private static List<Report.Guest> guestsIn(Optional<Report> report) {
     return report.map(Report::guests).orElse(List.of());
-  }
-
-  private List<GuestHistory> historiesOf(LeaseQuery query, GuestSource source) {
-    List<UUID> named =
-        guestsIn(report()).stream()
-            .filter(guest -> query.guest().filter(guest.name()::equals).isPresent())
-            .flatMap(guest -> guest.uuid().stream())
-            .toList();
-    return named.isEmpty()
-        ? List.of()
-        : source.histories().stream().filter(it -> named.contains(it.uuid())).toList();
   }
 
   /**

@@ -29,7 +29,7 @@ import java.util.function.Supplier;
  * maker of its own. Thread-safe.
  */
 public final class ReportMaker {
-  /** How many leases are read for each refresh of a live screen. */
+  /** How many leases are read for each refresh of the status page. */
   private static final int LEASES_PER_REFRESH = 64;
 
   /** How often the stores are read for the status page, however many people watch it. */
@@ -153,7 +153,7 @@ public final class ReportMaker {
     wait.awaitReads(reading.values(), /* withLeases= */ false);
     HostStatus first = new HostStatus(host, stores, mode, clock);
 
-    LeaseQuery query = question.query().given(storeAt(question.store(), first).names());
+    LeaseQuery query = question.query().given(first.leaseNames(question.store()));
     List<StoreScanner> withLeases = readLeases(reading, first, detail, askedAt);
     wait.awaitReads(withLeases, /* withLeases= */ true);
     Map<LeaseDirectory, List<LeaseLine>> found =
@@ -176,7 +176,7 @@ public final class ReportMaker {
     boolean isOld = readsGuests || hasPassed(KEEP_ALIVE, askedAt);
     HostStatus status =
         isOld || hasRead ? new HostStatus(isOld ? later.get() : host, stores, mode, clock) : first;
-    return status.answer(detail, query, found, guests);
+    return status.answer(detail, found, guests);
   }
 
   private static StoreReport storeAt(String path, HostStatus status) {
@@ -244,11 +244,7 @@ public final class ReportMaker {
         (directory, scanner) -> {
           StoreReport store = storeAt(directory.path(), status);
           if (store.fault().isEmpty() && (isVerdictOpen || status.listsAllLeases(detail, store))) {
-            if (detail == Detail.LIVE) {
-              scanner.wantLeases(LEASES_PER_REFRESH);
-            } else {
-              scanner.wantAllLeases(since);
-            }
+            scanner.wantAllLeases(since);
             started.add(scanner);
           }
         });

@@ -7,7 +7,6 @@ import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.area.LeaseLine;
-import dev.leasehold.engine.RenewalRecord;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.verdict.SeenHost;
@@ -31,11 +30,8 @@ import java.util.stream.Stream;
  * @param retired the host ids of retired hosts
  * @param readAt when the hosts were read last; empty if they never were, or if the command itself
  *     has just read them
- * @param readTime how long the last read of the lockspace took
  * @param leaseCount how many leases the store has
- * @param names the names of all leases; a command gets them only with {@link Detail#LIVE}
  * @param leases this host's leases, and the other leases that were read lately
- * @param renewals this host's last renewals, oldest first
  * @param fault why the store cannot be read now
  */
 public record StoreReport(
@@ -46,11 +42,8 @@ public record StoreReport(
     Set<Long> own,
     Set<Long> retired,
     Optional<Instant> readAt,
-    Optional<Duration> readTime,
     int leaseCount,
-    List<String> names,
     List<LeaseLine> leases,
-    List<RenewalRecord> renewals,
     Optional<Fault> fault) {
 
   /** The most leases that {@code status} lists for all hosts. Each lease costs several reads. */
@@ -104,7 +97,7 @@ public record StoreReport(
   }
 
   /** Says when the storage was read last, and how long ago that is. */
-  public static String age(Optional<Instant> readAt, Instant now) {
+  private static String age(Optional<Instant> readAt, Instant now) {
     return readAt
         .map(
             at ->
@@ -123,26 +116,13 @@ public record StoreReport(
   public StoreReport with(List<LeaseLine> found) {
     Map<String, LeaseLine> all = new TreeMap<>();
     Stream.concat(leases.stream(), found.stream()).forEach(line -> all.put(line.name(), line));
-    return with(names, List.copyOf(all.values()), renewals);
+    return withOnly(List.copyOf(all.values()));
   }
 
-  /** Returns this report with other names, leases and renewals. */
-  StoreReport with(
-      List<String> otherNames, List<LeaseLine> otherLeases, List<RenewalRecord> otherRenewals) {
+  /** Returns this report with these leases in place of its own. */
+  StoreReport withOnly(List<LeaseLine> otherLeases) {
     return new StoreReport(
-        address,
-        here,
-        lockspace,
-        hosts,
-        own,
-        retired,
-        readAt,
-        readTime,
-        leaseCount,
-        otherNames,
-        otherLeases,
-        otherRenewals,
-        fault);
+        address, here, lockspace, hosts, own, retired, readAt, leaseCount, otherLeases, fault);
   }
 
   /** Returns the hosts that are not retired. */

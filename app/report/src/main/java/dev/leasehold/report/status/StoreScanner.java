@@ -120,8 +120,7 @@ final class StoreScanner {
       boolean hasAllNames,
       Optional<String> lockspace,
       List<Slot> slots,
-      Set<Long> retired,
-      Duration readTime) {}
+      Set<Long> retired) {}
 
   /**
    * A lease as it was read last.
@@ -402,22 +401,14 @@ final class StoreScanner {
       if (StoreAddress.isAdditional(directory.lockspace())) {
         throw LeaseDirectories.notMounted(directory);
       }
-      return new Head(names, isWhole, Optional.empty(), List.of(), Set.of(), Duration.ZERO);
+      return new Head(names, isWhole, Optional.empty(), List.of(), Set.of());
     }
     try (LockspaceAreaReader area = LockspaceAreaReader.open(directory, storage)) {
-      long began = clock.bootNanos();
-      return area.inspect(
-          image ->
-              headOf(image, names, isWhole, Duration.ofNanos(clock.bootNanos() - began), bounds));
+      return area.inspect(image -> headOf(image, names, isWhole, bounds));
     }
   }
 
-  private Head headOf(
-      LockspaceImage image,
-      List<String> names,
-      boolean hasAllNames,
-      Duration readTime,
-      Limits bounds)
+  private Head headOf(LockspaceImage image, List<String> names, boolean hasAllNames, Limits bounds)
       throws Failure {
     List<Slot> used = image.used();
     if (used.size() > bounds.hosts()) {
@@ -437,8 +428,7 @@ final class StoreScanner {
         hasAllNames,
         Optional.of(image.describe(shown, clock.wallTime())),
         used,
-        Set.copyOf(gone),
-        readTime);
+        Set.copyOf(gone));
   }
 
   /** Lists the store. Blocks on its storage. */

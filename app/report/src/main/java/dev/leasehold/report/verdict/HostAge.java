@@ -140,25 +140,6 @@ public record HostAge(Heartbeat heartbeat, Known known, Instant lastHeartbeat) {
   }
 
   /**
-   * Describes the next deadline: {@code leases end in 71 s}, or for a lost host {@code dead at
-   * 10:21:52 (45 s)}.
-   *
-   * @param now the wall clock
-   */
-  public String describe(Instant now) {
-    if (isDead()) {
-      return "its leases are free";
-    }
-    if (isLost() && deadAfter() == NEVER) {
-      return "needs manual fencing";
-    }
-    String prefix = known == Known.AT_LEAST ? "\u2264 " : "";
-    return isLost()
-        ? "dead at " + ClockTime.of(deadAt(), now) + " (" + prefix + (deadAfter() - age()) + " s)"
-        : "leases end in " + prefix + (lostAfter() - age()) + " s";
-  }
-
-  /**
    * Says since when a host has been unresponsive, and when its disks become free.
    *
    * @param free for example {@code its disks are free}

@@ -284,12 +284,7 @@ public record SeenHost(
 
   /** Returns the host's state as a table shows it. */
   public String stateLabel() {
-    return labelOf(stateText());
-  }
-
-  /** Returns one of the {@link #STATE_TEXTS} as a table shows it. */
-  public static String labelOf(String stateText) {
-    return stateText.equals("silent") ? "unresponsive" : stateText;
+    return stateText().equals("silent") ? "unresponsive" : stateText();
   }
 
   /** Whether the host is unresponsive or dead. */

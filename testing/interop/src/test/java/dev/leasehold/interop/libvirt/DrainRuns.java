@@ -421,7 +421,9 @@ class DrainRuns {
         .contains("Host laba is retired", "leasehold key new --stolen");
     lab.leasehold("b", "guests", "off", "--forget").succeeded();
     await("status names no laba", () -> !status(lab, "b").contains("laba"));
-    for (String command : List.of("hosts --all", "key", "settings", "check")) {
+    assertThat(lab.leasehold("b", "status", "--all").output())
+        .doesNotContainPattern("(?m)^[-0-9]+ .*laba");
+    for (String command : List.of("key", "settings", "check")) {
       assertThat(lab.leasehold("b", command.split(" ", -1)).output()).doesNotContain("laba");
     }
     assertThat(running(lab, "b")).containsExactly("web");

@@ -87,14 +87,7 @@ class FrozenStorageTest {
   /** The guest is stopped 40 s after the storage began to hang, so all commands run at once. */
   private void viewsAnswerWithTheirAge() {
     List<CompletableFuture<String>> answers =
-        Stream.of(
-                "guests",
-                "hosts",
-                "top --count 2 --interval 1",
-                "who web1",
-                "why web1",
-                "status",
-                "settings")
+        Stream.of("guests", "why web1", "status", "why --in-use db2", "settings")
             .map(
                 line ->
                     CompletableFuture.supplyAsync(
@@ -102,18 +95,15 @@ class FrozenStorageTest {
                         task -> Thread.ofPlatform().start(task)))
             .toList();
     List<String> said = answers.stream().map(CompletableFuture::join).toList();
-    // From an age of 10 s on, the sentence is too long for one line of top.
     String age =
-        "the storage of %s does not answer(; |\n)last read at %s, [0-9]+ s ago"
-            .formatted(LEASES, TIME);
+        "the storage of %s does not answer; last read at %s, [0-9]+ s ago".formatted(LEASES, TIME);
     assertThat(said)
         .allSatisfy(
             it -> assertThat(it).containsPattern(age).doesNotContain("__LIBVIRT__DISKS__", "GEN"));
     assertThat(said.get(0)).containsPattern("\nweb1 +active +laba");
-    assertThat(said.get(1)).containsPattern("\n1 +alive ");
-    assertThat(said.get(2))
-        .containsPattern("(?s)\nGUEST .*\nweb1 .*\nHOST .* leasehold top .*\nweb1 ");
-    assertThat(said.get(3)).contains("is in use by guest web1");
+    assertThat(said.get(1)).contains("is in use by guest web1");
+    assertThat(said.get(2)).containsPattern("\n1 +alive ");
+    assertThat(said.get(3)).contains("it is not certain that db2 is free");
   }
 
   @Test

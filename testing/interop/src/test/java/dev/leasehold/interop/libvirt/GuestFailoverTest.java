@@ -221,7 +221,7 @@ class GuestFailoverTest {
         "guest snap has autostart enabled, but was not started here: it has been on host labb");
     assertThat(running(lab, "a")).isEmpty();
     assertThat(running(lab, "b")).containsExactly("held", "net", "saved");
-    assertThat(lab.query("a", "who", "snap").output()).contains("it has been on host labb since");
+    assertThat(lab.query("a", "why", "snap").output()).contains("it has been on host labb since");
     lab.awaitLog("a", "guest held has moved to host labb, so its definition here was put aside");
     assertThat(virsh(lab, "a", "list --all --name"))
         .contains("snap", "asleep", "off")

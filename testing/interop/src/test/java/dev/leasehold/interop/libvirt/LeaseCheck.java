@@ -4,7 +4,7 @@ package dev.leasehold.interop.libvirt;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cli.view.StatusCommand;
-import dev.leasehold.cli.view.WhoCommand;
+import dev.leasehold.cli.view.WhyCommand;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Terminal;
@@ -41,7 +41,7 @@ import java.util.stream.Stream;
 
 /**
  * Who holds the leases of some disks, as three witnesses have it: the lease files, read with our
- * library; {@code leasehold status}; {@code leasehold who} of each disk. They must agree. Not
+ * library; {@code leasehold status}; {@code leasehold why} of each disk. They must agree. Not
  * thread-safe.
  */
 final class LeaseCheck {
@@ -88,8 +88,10 @@ final class LeaseCheck {
     assertThat(without(ignored, inStatus())).as("leasehold status").isEqualTo(wanted);
     for (String disk : disks.values()) {
       boolean held = wanted.stream().anyMatch(one -> one.disk().equals(disk));
-      Answer answer = ask(new WhoCommand(), disk);
-      assertThat(answer.code()).as("who %s: %s", disk, answer.text()).isEqualTo(held ? 0 : 1);
+      String answer = ask(new WhyCommand(), disk).text();
+      // A disk without a lease is not called free while a QEMU has a file lock on it.
+      String unheld = answer.contains("has a file lock") ? "null" : "false";
+      assertThat(answer).as("why %s", disk).contains("\"in_use\": " + (held ? "true" : unheld));
     }
   }
 
@@ -137,7 +139,7 @@ final class LeaseCheck {
     LibvirtLab.eventually(
         "the lease of " + disk + " names " + guest,
         SOON,
-        () -> ask(new WhoCommand(), disk).text().contains("\"holder\": \"guest " + guest + "\""));
+        () -> ask(new WhyCommand(), disk).text().contains("\"holder\": \"guest " + guest + "\""));
   }
 
   /** None of the watched disks is held. */

@@ -89,7 +89,9 @@ class SplitStorageRuns {
         "b",
         "that laba is unresponsive for longer than a dead host",
         () ->
-            lab.leasehold("b", "hosts").output().matches("(?s).*\\b([3-9][0-9]|[0-9]{3}) s ago.*"));
+            lab.leasehold("b", "status")
+                .output()
+                .matches("(?s).*\n[0-9]+ [^\n]*\\b([3-9][0-9]|[0-9]{3}) s ago.*"));
     assertAlarm(lab);
     assertThat(lab.log("b")).doesNotContain("event=host_dead", "event=guest_restarted");
     lab.await("b", "the fencing", () -> lab.leasehold("b", "fenced", "--yes", "laba").code() == 0);

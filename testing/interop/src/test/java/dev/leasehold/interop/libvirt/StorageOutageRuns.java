@@ -151,11 +151,9 @@ class StorageOutageRuns {
     lab.fault("hang", LEASES, "a", "b");
     assertThat(awaitStatus(lab, "a", "STORAGE OUTAGE"))
         .contains("guests are kept until", "because labb promises to wait");
-    for (String command : List.of("guests", "top")) {
-      assertThat(lab.leasehold("a", command).succeeded().output())
-          .containsPattern("NOT CURRENT: the storage of \\S+ does not answer(; |\n)last read at ")
-          .containsPattern("\nmail +(running|active) +laba");
-    }
+    assertThat(lab.leasehold("a", "guests").succeeded().output())
+        .containsPattern("NOT CURRENT: the storage of \\S+ does not answer; last read at ")
+        .containsPattern("\nmail +(running|active) +laba");
     // Each host notices the outage at its own next renewal.
     awaitStatus(lab, "b", "STORAGE OUTAGE");
     assertThat(metrics(lab, "b"))

@@ -1,31 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.cli.view;
+package dev.leasehold.report.verdict;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.cli.view.TopSnapshot.Change;
-import dev.leasehold.cli.view.TopSnapshot.Kind;
 import dev.leasehold.cluster.Liveness;
-import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.console.area.HolderLine;
-import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.area.LockspaceImage;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.ondisk.AreaImages;
 import dev.leasehold.ondisk.Geometry;
-import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.HostEvent;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSighting;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;
-import dev.leasehold.report.status.StoreReport;
-import dev.leasehold.report.verdict.HostAge;
-import dev.leasehold.report.verdict.HostAge.Known;
-import dev.leasehold.report.verdict.HostWatch;
-import dev.leasehold.report.verdict.SeenHost;
 import java.lang.foreign.MemorySegment;
 import java.time.Duration;
 import java.time.Instant;
@@ -34,13 +23,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.Set;
-import java.util.TreeSet;
-import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/** What changes from one look to the next. */
-class TopWatchTest {
+/** How the state of a host follows from one read of its record after the other. */
+class HostWatchTest {
   private static final Name SPACE = Name.of("__LIBVIRT__DISKS__");
   private static final Instant NOW = Instant.parse("2026-11-22T10:21:07Z");
 
@@ -156,105 +142,6 @@ class TopWatchTest {
     assertThat(known(80, true, 46, 50).liveness()).as("long ago").isEqualTo(Liveness.UNKNOWN);
     seconds += 1; // since the daemon was asked
     assertThat(known(100, true, 1, 46).liveness()).isEqualTo(Liveness.UNRESPONSIVE);
-  }
-
-  private final Map<String, Long> holders = new HashMap<>();
-
-  private Optional<String> named = Optional.empty();
-
-  private final LeaseWatch leases = new LeaseWatch();
-
-  private static HolderNote note(String command) {
-    return new HolderNote(
-        false, false, 1, 1, 1, 100, 4711, 1, command, Optional.empty(), "kvm", "/vm.qcow2");
-  }
-
-  /** Returns a report in which only the first leases were read. */
-  private StoreReport report(TreeSet<String> files, int read) {
-    return new StoreReport(
-        StoreAddress.primary("/l"),
-        Optional.empty(),
-        Optional.empty(),
-        List.of(),
-        Set.of(),
-        Set.of(),
-        Optional.empty(),
-        Optional.empty(),
-        files.size(),
-        List.copyOf(files),
-        files.stream().limit(read).map(this::lease).toList(),
-        List.of(),
-        Optional.empty());
-  }
-
-  private List<Change> poll(TreeSet<String> files) {
-    return leases.take(report(files, files.size()), _ -> false, this::holding, NOW);
-  }
-
-  private Holding holding(HolderLine holder) {
-    return new Holding(holder, held(holder), false, NOW);
-  }
-
-  private Optional<SeenHost> held(HolderLine holder) {
-    HostAge age = HostAge.of(Duration.ZERO, Known.AT_LEAST, 10, 60, NOW);
-    return Optional.of(
-        new SeenHost(
-            holder.hostId(),
-            "kvm",
-            holder.generation(),
-            1,
-            10,
-            Liveness.ALIVE,
-            age,
-            Optional.empty()));
-  }
-
-  private LeaseLine lease(String name) {
-    List<HolderLine> by =
-        holders.containsKey(name)
-            ? List.of(new HolderLine(1, 1, false, holders.get(name), named.map(TopWatchTest::note)))
-            : List.of();
-    return new LeaseLine(name, Optional.empty(), List.of(), by, false, Optional.empty(), false);
-  }
-
-  @Test
-  void leasesThatComeAndGoAreToldAndThoseThatWereThereAreNot() {
-    TreeSet<String> files = new TreeSet<>();
-    IntStream.range(0, 8).forEach(i -> files.add(String.format("%032x", i)));
-
-    holders.put(String.format("%032x", 1), 100L);
-    for (int i = 0; i < 3; i++) {
-      assertThat(leases.take(report(files, 4 * i), _ -> false, this::holding, NOW)).isEmpty();
-    }
-    assertThat(leases.counts(this::holding)).isEqualTo(new TopSnapshot.Counts(8, 1, 7, 0, 0));
-
-    String fresh = "f".repeat(32);
-    files.add(fresh);
-    holders.put(fresh, 200L);
-    assertThat(poll(files))
-        .extracting(Change::kind, Change::lease)
-        .containsExactly(org.assertj.core.groups.Tuple.tuple(Kind.TAKEN, fresh));
-    holders.put(fresh, 300L);
-    assertThat(poll(files)).extracting(Change::kind).containsExactly(Kind.TAKEN);
-    holders.remove(fresh);
-    assertThat(poll(files)).extracting(Change::kind).containsExactly(Kind.GIVEN_BACK);
-    files.remove(fresh);
-    assertThat(poll(files)).extracting(Change::kind).containsExactly(Kind.REMOVED);
-    assertThat(leases.counts(this::holding).total()).isEqualTo(8);
-  }
-
-  @Test
-  void whoTakesALeaseIsToldWithItsNameAsSoonAsThatIsNotedDown() {
-    TreeSet<String> files = new TreeSet<>(List.of("a".repeat(32)));
-    assertThat(poll(files)).isEmpty();
-    holders.put("a".repeat(32), 100L);
-    assertThat(leases.hasNamelessHolder(report(files, 1), this::holding)).isTrue();
-    named = Optional.of("sleep 300");
-    assertThat(leases.hasNamelessHolder(report(files, 1), this::holding)).isFalse();
-    assertThat(poll(files))
-        .singleElement()
-        .satisfies(change -> assertThat(change.who().orElseThrow()).contains("sleep 300"));
-    assertThat(poll(files)).isEmpty();
   }
 
   @Test
