@@ -19,7 +19,6 @@ import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.SafeText;
-import dev.leasehold.storage.Reason;
 import dev.leasehold.storage.StorageException;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -29,69 +28,41 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.BiConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
- * The part of {@code leasehold check} that is about the cluster: each store, its lockspace, and
- * this host's membership in it. It joins nothing, and blocks on storage.
+ * The part of {@code leasehold check} that is about the cluster: the lease store, its lockspace,
+ * and this host's membership in it. It joins nothing, and blocks on storage.
  *
  * @param hostName the name of this host
- * @param ownHostId returns the host id that this host's daemon has in the primary store now, or 0
- *     if it has none
+ * @param ownHostId returns the host id that this host's daemon has in the lease store now, or 0 if
+ *     it has none
  */
 public record ClusterCheck(
     HostSystem host, LeaseholdConfig config, String hostName, LongSupplier ownHostId) {
   private static final String NO_GUEST =
       "until then no guest with leases can be started on this host";
 
-  /**
-   * Checks all stores.
-   *
-   * @param answers whether the storage of an additional store answers; a call to storage that hangs
-   *     would hang, too
-   */
-  public List<Finding> examine(StoreAddress primary, Predicate<StoreAddress> answers) {
-    LeaseStore store = LeaseStore.at(host, primary);
+  /** Checks the store at an address. */
+  public List<Finding> examine(StoreAddress address) {
     Findings found = new Findings();
-    if (!examine(store, found, this::examineAbsentPrimary)) {
-      return found.all();
-    }
-    try {
-      List<StoreAddress> additional = StoreList.read(store).used();
-      for (StoreAddress address : additional) {
-        Findings there = new Findings();
-        if (answers.test(address)) {
-          boolean _ = examine(LeaseStore.at(host, address), there, ClusterCheck::examineAbsent);
-        } else {
-          there.unsafe(Topic.DIRECTORY, "its storage does not answer", "check that storage");
-        }
-        there.all().forEach(it -> found.add(it.about("additional store " + address.path())));
-      }
-    } catch (IOException e) {
-      found.warning(
-          Topic.DIRECTORY,
-          "the list of stores in " + primary.path() + " cannot be read: " + Reason.of(e),
-          "until then no guest can be started here");
-    }
+    examine(LeaseStore.at(host, address), found);
     return found.all();
   }
 
-  /** Checks one store, and returns whether its storage is present. */
-  private boolean examine(
-      LeaseStore store, Findings found, BiConsumer<LeaseStore, Findings> withoutLockspace) {
+  private void examine(LeaseStore store, Findings found) {
     store.layerFindings().forEach(found::add);
     if (!store.check(config, found)) {
-      return false;
+      return;
     }
     try {
       Optional<LockspaceSnapshot> lockspace = store.lockspace();
       if (lockspace.isPresent()) {
         examineLockspace(store, lockspace.get(), found);
       } else {
-        withoutLockspace.accept(store, found);
+        examineAbsent(store, found);
       }
     } catch (LeaseException e) {
       unusable(
@@ -102,7 +73,6 @@ public record ClusterCheck(
       found.unsafe(Topic.LOCKSPACE, e.message(), NO_GUEST);
     }
     found.add(store.checkLeases());
-    return true;
   }
 
   private static String remedy(LeaseStore store, ErrorCode fault) {
@@ -124,14 +94,7 @@ public record ClusterCheck(
         Topic.LOCKSPACE, "the lockspace cannot be used: " + message, NO_GUEST + "; " + remedy);
   }
 
-  private static void examineAbsent(LeaseStore store, Findings found) {
-    found.warning(
-        Topic.LOCKSPACE,
-        "the cluster's lockspace is not there, so no guest with a lease there can be started",
-        "mount the right storage");
-  }
-
-  private void examineAbsentPrimary(LeaseStore store, Findings found) {
+  private void examineAbsent(LeaseStore store, Findings found) {
     try {
       KnownStore known = new KnownStore(host, store);
       requireShared(known);
@@ -151,34 +114,18 @@ public record ClusterCheck(
   }
 
   private void requireShared(KnownStore known) throws LeaseFailure {
-    new PrimaryChange(host, known, config.timing(), _ -> false).requireShared();
+    new StoreSwitch(host, known, config.timing(), _ -> false).requireShared();
   }
 
   private void examineLockspace(LeaseStore store, LockspaceSnapshot lockspace, Findings found)
       throws LeaseException, LeaseFailure {
-    String name = lockspace.address().lockspace();
-    if (!name.equals(store.address().lockspace()) && StoreAddress.isStore(name)) {
-      unusable(
-          found,
-          store.address().lockspacePath() + " is that of another store",
-          "do not remove it; \"leasehold stores\" on the other hosts says which is the primary"
-              + " one");
-      return;
-    }
-    lockspace.first().verifyDelta(Name.of(store.address().lockspace()));
-    if (!lockspace.isOpen()) {
-      found.warning(
-          Topic.LOCKSPACE,
-          "it is being removed, so no guest with a lease there can be started",
-          "wait until \"leasehold stores remove\" has ended");
-      return;
-    }
+    lockspace.first().verifyDelta(Name.of(LeaseholdConfig.LOCKSPACE));
     KnownStore known = new KnownStore(host, store);
-    if (store.address().equals(config.primary())) {
+    if (store.address().equals(config.store())) {
       requireShared(known);
       known.requireSame(lockspace.identity());
       known.requireCurrent();
-      requireAgreed(store, lockspace);
+      new AdditionalStores(host, store).requireNone();
     } else {
       known.requireSame(lockspace.identity());
     }
@@ -190,14 +137,6 @@ public record ClusterCheck(
     examineSettings(store, lockspace, found);
     store.deadHostStall().ifPresent(stall -> examineStall(stall, lockspace, found));
     examineFencing(lockspace, found);
-  }
-
-  private void requireAgreed(LeaseStore primary, LockspaceSnapshot lockspace) throws LeaseFailure {
-    try {
-      StoreList.read(primary).requireAgreed(host, config, lockspace.identity());
-    } catch (IOException e) {
-      // The check of the additional stores reports this error.
-    }
   }
 
   private void examineSettings(LeaseStore store, LockspaceSnapshot lockspace, Findings found) {
@@ -214,9 +153,7 @@ public record ClusterCheck(
           .values()
           .forEach((key, value) -> values.computeIfAbsent(key, _ -> new TreeSet<>()).add(value));
     }
-    if (store.address().identity().isEmpty()) { // Only the primary store is compared.
-      lackingKeys(hosts).forEach(found::add);
-    }
+    lackingKeys(hosts).forEach(found::add);
     if (timeouts.stream().anyMatch(timeout -> timeout != config.ioTimeout())) {
       found.warning(
           Topic.LOCKSPACE,

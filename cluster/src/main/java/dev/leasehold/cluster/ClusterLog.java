@@ -2,7 +2,6 @@
 package dev.leasehold.cluster;
 
 import dev.leasehold.cluster.config.Key;
-import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.ondisk.Name;
 
 /** The administrator's log of events in the cluster. Thread-safe. */
@@ -32,11 +31,6 @@ public interface ClusterLog {
    */
   default void cannotJoin(Name lockspace, String why) {
     warn(why + "; retrying");
-  }
-
-  /** Reports that a store was removed from the cluster, and that this host has left it. */
-  default void removed(StoreAddress store) {
-    info(store.path() + " is not a store of the cluster any more");
   }
 
   /** Reports that this host has taken a new value of one of the cluster's settings. */

@@ -6,7 +6,6 @@ import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.cluster.host.HostSystem;
-import dev.leasehold.cluster.store.PlaceholderClaim;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.port.Tasks;
@@ -58,18 +57,10 @@ record ClusterServices(
   /** The values that this daemon obeys, for all keys that a cluster can set. */
   ClusterSettings settingsInEffect() {
     RestartPolicy restarts =
-        config.restarts().following(host.memory(ClusterSettings.MEMORY), config.primary().path());
+        config.restarts().following(host.memory(ClusterSettings.MEMORY), config.store().path());
     Map<Key, String> values = new HashMap<>(ClusterSettings.allOf(config).values());
     values.put(Key.WATCHDOG_FIRE_TIMEOUT, Integer.toString(fireTimeout()));
     values.put(Key.RESTART_GUESTS, restarts.guests().name().toLowerCase(Locale.ROOT));
     return new ClusterSettings(values);
-  }
-
-  /**
-   * Returns the {@link StoreChange} with which the daemon repairs an interrupted {@code leasehold
-   * stores} command.
-   */
-  StoreChange storeChange() {
-    return new StoreChange(host, config, () -> new PlaceholderClaim(manager, host), tasks::sleep);
   }
 }

@@ -20,7 +20,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * What a member publishes about itself in each store that it has joined. The record outlives the
+ * What a member publishes about itself in the store that it has joined. The record outlives the
  * membership and even the lockspace, so {@link #isOf} says whether it belongs to a delta lease.
  *
  * @param member the host id and the generation with which the host has joined this store

@@ -2,6 +2,7 @@
 package dev.leasehold.cluster;
 
 import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.BoundedCalls;
 import dev.leasehold.cluster.host.HostSystem;
@@ -318,28 +319,16 @@ final class HostRegistry implements HostPublications {
   }
 
   private Name lockspace() {
-    return Name.of(store.address().lockspace());
+    return Name.of(LeaseholdConfig.LOCKSPACE);
   }
 
   /**
-   * The part of a record that is kept in memory. Only the primary store's records are shown to
-   * people. Of the records in other stores only the timeouts are kept, because each store can have
-   * 2,000 records, which an attacker may have filled.
+   * The part of a record that is kept in memory. Its texts are cut, because a store can have 2,000
+   * records, which an attacker may have filled.
    */
   private HostRecord kept(HostRecord record) {
     // A name that is cut here is too long to be the name in any delta lease.
     Optional<String> owner = record.owner().map(name -> SafeText.start(name, MAX_SHOWN));
-    if (store.address().identity().isPresent()) {
-      return new HostRecord(
-          record.member(),
-          owner,
-          "",
-          NO_FACTS,
-          record.fireTimeout(),
-          ClusterSettings.NONE,
-          List.of(),
-          record.isRun());
-    }
     HostFacts told = record.facts();
     return new HostRecord(
         record.member(),
@@ -360,15 +349,6 @@ final class HostRegistry implements HostPublications {
 
   private static String shown(String text) {
     return SafeText.start(SafeText.escaped(text), MAX_SHOWN);
-  }
-
-  /**
-   * Drops the records of a store that this host has left for good. They would otherwise stay in
-   * memory, because the engine keeps a reference to this registry.
-   */
-  void forget() {
-    last = NOTHING;
-    asked.clear();
   }
 
   /** Reads this host's record. A damaged one counts as missing, so that it is replaced. */

@@ -20,7 +20,6 @@ import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.SafeText;
-import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.time.Instant;
@@ -49,16 +48,10 @@ public final class KnownStore {
   private static final RecordKind KIND = new RecordKind("known-store", 1);
 
   /**
-   * The topic of the records for this host's present and former primary stores. Each record is
-   * named after a digest of the store's path.
+   * The topic of the records for this host's present and former lease stores. Each record is named
+   * after a digest of the store's path.
    */
-  private static final String PRIMARY_TOPIC = "lease-directories";
-
-  /**
-   * The topic of the records for additional stores. Each record is named after the store's
-   * lockspace.
-   */
-  private static final String ADDITIONAL_TOPIC = "additional-stores";
+  private static final String TOPIC = "lease-directories";
 
   /**
    * The most former host ids that are remembered. A virtual machine takes another host id after
@@ -106,9 +99,8 @@ public final class KnownStore {
   public KnownStore(HostSystem host, LeaseStore store) {
     this.host = host;
     this.store = store;
-    boolean isNamedAfterIdentity = store.address().identity().isPresent();
-    this.memory = host.memory(isNamedAfterIdentity ? ADDITIONAL_TOPIC : PRIMARY_TOPIC);
-    this.name = isNamedAfterIdentity ? store.address().lockspace() : LeaseName.ofPath(store.path());
+    this.memory = host.memory(TOPIC);
+    this.name = LeaseName.ofPath(store.path());
   }
 
   /** Like the constructor, for the store at an address. */
@@ -158,7 +150,7 @@ public final class KnownStore {
     requireMounted();
   }
 
-  /** Checks that the primary store was not rolled back, and is not being recovered. */
+  /** Checks that the lease store was not rolled back, and is not being recovered. */
   void requireCurrent() throws LeaseFailure {
     try {
       Recovery.requireFinished(store);
@@ -193,12 +185,8 @@ public final class KnownStore {
             .map(type -> ", on " + type)
             .orElse(", since the directory is not there");
     String remedy =
-        store.address().identity().isPresent()
-            ? "If the old one is gone for good, end all guests that had leases there, on all hosts,"
-                + " then: leasehold stores remove --gone "
-                + ShellWord.of(store.path())
-            : "If it was replaced or restored, run on each host: %s. If this host is to leave its cluster: %s"
-                .formatted(Recovery.command(store.path()), FORGET);
+        "If it was replaced or restored, run on each host: %s. If this host is to leave its cluster: %s"
+            .formatted(Recovery.command(store.path()), FORGET);
     return LeaseFailure.unavailable(
         ("the lockspace in %s is not the one that this host has used (%s): %s%s. No guest is"
                 + " started here; mount the right storage. %s")
@@ -234,7 +222,7 @@ public final class KnownStore {
     return identified().map(Identified::identity);
   }
 
-  /** The id of the cluster whose primary store this is; empty if this host has never joined it. */
+  /** The id of the cluster whose lease store this is; empty if this host has never joined it. */
   public Optional<UUID> clusterId() {
     return identity().map(LockspaceIdentity::id);
   }
@@ -244,11 +232,11 @@ public final class KnownStore {
     return identified().map(Identified::storageType).filter(type -> !type.isEmpty());
   }
 
-  /** The primary store that this host joined last, if that is not this store. */
+  /** The lease store that this host joined last, if that is not this store. */
   public Optional<KnownStore> former() {
     return newest()
         .filter(last -> !last.path().equals(store.path()))
-        .map(last -> at(host, StoreAddress.primary(last.path())));
+        .map(last -> at(host, new StoreAddress(last.path())));
   }
 
   private Optional<Memory> newest() {
@@ -264,8 +252,7 @@ public final class KnownStore {
 
   /** Makes a host forget all stores that it has used, and their settings. */
   public static void forgetAll(HostSystem host) throws IOException {
-    for (String topic :
-        List.of(PRIMARY_TOPIC, ADDITIONAL_TOPIC, LastSeen.TOPIC, ClusterSettings.MEMORY)) {
+    for (String topic : List.of(TOPIC, LastSeen.TOPIC, ClusterSettings.MEMORY)) {
       for (String name : host.memory(topic).names("")) {
         host.memory(topic).remove(name);
       }

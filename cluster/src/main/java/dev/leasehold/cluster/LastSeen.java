@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What a host has last seen in its primary store, kept on its own disk. It shows that the store was
+ * What a host has last seen in its lease store, kept on its own disk. It shows that the store was
  * rolled back, and tells a {@link Recovery} what a lost store was like.
  *
  * @param hosts the names of the hosts that have been in the store, except the retired ones

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster;
 
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.store.LeaseStore;
@@ -118,7 +120,7 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
       try {
         FormatConversion.convertUnused(
             new LeaseArea(file, 0, lockspace.geometry()),
-            Name.of(store.address().lockspace()),
+            Name.of(LeaseholdConfig.LOCKSPACE),
             toLeasehold,
             TIMEOUT,
             host.clock());
@@ -192,7 +194,7 @@ public record OutagePreparation(HostSystem host, LeaseStore store, Consumer<Dura
   private LockspaceSnapshot read() throws LeaseException, LeaseFailure {
     return store
         .lockspace()
-        .filter(found -> found.address().equals(store.address()))
+        .filter(found -> StoreAddress.isStore(found.first().spaceName().toString()))
         .orElseThrow(
             () ->
                 LeaseFailure.unavailable(

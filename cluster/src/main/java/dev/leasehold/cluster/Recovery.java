@@ -14,7 +14,6 @@ import dev.leasehold.cluster.store.StoreEntry;
 import dev.leasehold.lease.FencedHost;
 import dev.leasehold.lease.Pause;
 import dev.leasehold.lease.Timing;
-import dev.leasehold.lease.ValidityCheck;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.LockspaceIdentity;
@@ -28,10 +27,9 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
-import java.util.function.Predicate;
 
 /**
- * The recovery of a primary store that was lost, restored from a backup or rolled back
+ * The recovery of a lease store that was lost, restored from a backup or rolled back
  * (docs/decisions/0102-a-cluster-is-recovered-by-setup.md). The cluster keeps its id, and its
  * lockspace gets a new creation time, so each host refuses the store until it has {@linkplain
  * #rejoin rejoined}. No host joins while one is awaited, because that host may still run guests.
@@ -132,7 +130,7 @@ public record Recovery(LockspaceIdentity identity, String fingerprint, List<Stri
       throws LeaseFailure, LeaseException, StorageException, IOException {
     if (store.supports(LeaseStore.Use.WITHOUT_DAEMON) && store.absence().isEmpty()) {
       for (String lease : store.leases()) {
-        removeIf(store, lease, it -> it != StoreEntry.Content.OTHER);
+        removeLease(store, lease);
       }
     }
     store.initialize(first, config, _ -> {});
@@ -145,7 +143,9 @@ public record Recovery(LockspaceIdentity identity, String fingerprint, List<Stri
    * @param hosts all former hosts, including this one
    */
   public static Recovery begin(HostSystem host, LeaseStore store, List<String> hosts)
-      throws IOException, LeaseException, StorageException {
+      throws IOException, LeaseException, LeaseFailure {
+    // Only version 0.4.0 can bring the forwarding records of a backup up to date.
+    new AdditionalStores(host, store).requireNone();
     LockspaceSnapshot found =
         store
             .lockspace()
@@ -159,25 +159,20 @@ public record Recovery(LockspaceIdentity identity, String fingerprint, List<Stri
             found.identity().map(LockspaceIdentity::id).orElseGet(host::randomId), now);
     Recovery begun = new Recovery(identity, store.fingerprint().orElse(""), hosts);
     begun.write(store);
-    store.records().remove(PrimaryChange.SUCCESSOR);
-    if (store.supports(LeaseStore.Use.FORWARDING)) {
-      // Leases may have moved since the backup, so "stores add" must write their forwarding records
-      // anew.
-      StoreList.disown(store.records());
-      for (String lease : store.leases()) {
-        removeIf(store, lease, StoreEntry.Content.FORWARDING::equals);
-      }
-    }
+    store.records().remove(StoreSwitch.SUCCESSOR);
     store.reset(found, identity);
     return begun;
   }
 
-  private static void removeIf(
-      LeaseStore store, String lease, Predicate<StoreEntry.Content> isMeant)
+  private static void removeLease(LeaseStore store, String lease)
       throws LeaseException, StorageException, IOException {
-    if (store.inspect(lease).map(StoreEntry::content).filter(isMeant).isPresent()) {
+    if (store
+        .inspect(lease)
+        .map(StoreEntry::content)
+        .filter(it -> it != StoreEntry.Content.OTHER && it != StoreEntry.Content.FORWARDING)
+        .isPresent()) {
       try (BlockStore file = store.open(lease, Duration.ofSeconds(10))) {
-        store.unlink(lease, file, ValidityCheck.NONE);
+        store.unlink(lease, file);
       }
     }
   }

@@ -2,6 +2,7 @@
 package dev.leasehold.cluster;
 
 import dev.leasehold.cluster.config.ClusterSettings;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.BoundedCalls;
@@ -48,7 +49,7 @@ public final class RunPublisher implements AutoCloseable {
     this.manager = manager;
     this.host = host;
     this.store = LeaseStore.at(host, address);
-    this.lockspace = Name.of(address.lockspace());
+    this.lockspace = Name.of(LeaseholdConfig.LOCKSPACE);
     this.registry = new HostRegistry(manager, host, store, () -> clusterFireTimeout);
     this.calls = host.calls(ClusterServices.CALL, 1);
     this.closed = tasks.newSignal();

@@ -10,7 +10,6 @@ import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.store.LeaseStore;
-import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.util.EnumSet;
@@ -24,8 +23,8 @@ import java.util.Set;
 /**
  * Follows the {@link ClusterSettings} for one daemon. New settings take effect when the daemon is
  * restarted, from this host's copy, and {@link #changed} tells the daemon that a restart is due.
- * The copy is replaced only when every store in which the host is a member has a host record with
- * the new fire timeout (docs/decisions/0082-hosts-publish-their-times.md). Thread-safe.
+ * The copy is replaced only when the store has a host record with the new fire timeout
+ * (docs/decisions/0082-hosts-publish-their-times.md). Thread-safe.
  */
 final class SettingsFollower {
   private final ClusterServices services;
@@ -57,7 +56,7 @@ final class SettingsFollower {
     this.calls = services.host().calls(ClusterServices.CALL, 1);
     ClusterSettings copy =
         ClusterSettings.remembered(
-            services.host().memory(ClusterSettings.MEMORY), services.config().primary().path());
+            services.host().memory(ClusterSettings.MEMORY), services.config().store().path());
     this.following = new Following(copy, copy, Optional.empty());
     this.taken = new HashSet<>(copy.values().keySet());
   }
@@ -94,25 +93,25 @@ final class SettingsFollower {
   }
 
   /** Reads the settings, and replaces this host's copy as soon as that is safe. */
-  void follow(StoreSet stores) throws LeaseFailure {
-    calls.run("the cluster's settings", () -> followNow(stores));
+  void follow(StoreMembership membership) throws LeaseFailure {
+    calls.run("the cluster's settings", () -> followNow(membership));
   }
 
-  private void followNow(StoreSet stores) throws LeaseFailure {
-    LeaseStore primary = stores.primary().store();
+  private void followNow(StoreMembership membership) throws LeaseFailure {
+    LeaseStore store = membership.store();
     ClusterSettings copy = following.copy();
     ClusterSettings wanted = following.wanted();
     try {
-      SealedSettings sealed = new SealedSettings(primary.records(), clusterKey.read());
-      Optional<Fields> record = SealedSettings.read(primary.records());
+      SealedSettings sealed = new SealedSettings(store.records(), clusterKey.read());
+      Optional<Fields> record = SealedSettings.read(store.records());
       if (record.isEmpty()) {
-        restore(stores, sealed, wanted);
+        restore(membership, sealed, wanted);
       }
       sealed.sealIfEqual(wanted, record);
       SealedSettings.Accepted accepted = sealed.acceptedOver(wanted, record);
       ClusterSettings next = accepted.settings();
       if (!next.equals(wanted)) {
-        Geometry _ = stores.primary().requireMounted(); // Another store may have taken its place.
+        membership.requireMounted(); // Another store may have taken its place.
         wanted = next;
       }
       Optional<String> refusal =
@@ -122,8 +121,8 @@ final class SettingsFollower {
           .ifPresent(services.log()::settingsRefused);
       following = new Following(wanted, copy, refusal);
       int fireTimeout = wanted.fireTimeout().orElse(0);
-      if (!next.equals(copy) && stores.all().allMatch(it -> hasPublished(it, fireTimeout))) {
-        next.remember(services.host().memory(ClusterSettings.MEMORY), primary.path());
+      if (!next.equals(copy) && hasPublished(membership, fireTimeout)) {
+        next.remember(services.host().memory(ClusterSettings.MEMORY), store.path());
         following = new Following(wanted, next, refusal);
         next.changesFrom(copy)
             .forEach(
@@ -133,7 +132,7 @@ final class SettingsFollower {
     } catch (IOException e) {
       String message =
           "the cluster's settings (%s) cannot be read, or cannot be kept on this host: %s; \"leasehold settings\" says more"
-              .formatted(primary.records().describe(ClusterSettings.RECORD), Reason.of(e));
+              .formatted(store.records().describe(ClusterSettings.RECORD), Reason.of(e));
       if (e instanceof DamagedRecordException && following.fault().isEmpty()) {
         services.log().settingsRefused(message);
       }
@@ -146,13 +145,13 @@ final class SettingsFollower {
    * without the cluster key restores nothing if its copy was sealed or its last round had a fault,
    * because other hosts may have the key.
    */
-  private void restore(StoreSet stores, SealedSettings sealed, ClusterSettings copy)
+  private void restore(StoreMembership membership, SealedSettings sealed, ClusterSettings copy)
       throws IOException, LeaseFailure {
-    Records records = stores.primary().store().records();
+    Records records = membership.store().records();
     boolean lacksKey =
         sealed.key().isEmpty() && (copy.serial() > 0 || following.fault().isPresent());
     if (!copy.equals(ClusterSettings.NONE) && !lacksKey) {
-      Geometry _ = stores.primary().requireMounted();
+      membership.requireMounted();
       sealed.restore(copy);
       services
           .log()
@@ -192,7 +191,7 @@ final class SettingsFollower {
   }
 
   /** Says why the last round has failed, or has refused a value. */
-  Optional<ClusterFault> fault() {
-    return following.fault().map(ClusterFault.RecordFailure::new);
+  Optional<String> fault() {
+    return following.fault();
   }
 }

@@ -5,7 +5,6 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.cluster.host.BoundedCalls;
-import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.engine.AutoHostId;
@@ -28,12 +27,10 @@ import dev.leasehold.lease.OwnerWait;
 import dev.leasehold.lease.Predecessor;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.ErrorCode;
-import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.ondisk.ShellWord;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
@@ -42,16 +39,14 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * This host's membership of one store. It joins the store's lockspace, and joins it again whenever
- * the delta lease was lost, for as long as that takes (docs/spec/libvirt-sanlock.md 8, rows 1, 5
- * and 6). A caller that needs a lease in the store waits for the join here.
+ * This host's membership of the lease store. It joins the store's lockspace, and joins it again
+ * whenever the delta lease was lost, for as long as that takes (docs/spec/libvirt-sanlock.md 8,
+ * rows 1, 5 and 6). A caller that needs a lease in the store waits for the join here.
  *
  * <p>The state of a membership is a {@link Phase}, which {@link #advance} changes. Thread-safe.
  */
@@ -89,13 +84,11 @@ final class StoreMembership implements AutoCloseable {
      * The next attempt will probably fail too.
      */
     REFUSED,
-    /** The store is being removed from the cluster, so the host leaves it and stays out. */
-    STORE_CLOSED,
     /** The host has joined. */
     MEMBER,
     /** The daemon is asked to end, and joins again only if a guest needs the store. */
     RETIRED,
-    /** The daemon is ending, or the store no longer belongs to the cluster. */
+    /** The daemon is ending. */
     ENDED
   }
 
@@ -108,7 +101,7 @@ final class StoreMembership implements AutoCloseable {
    */
   private record State(Phase phase, Instant since, Optional<Obstacle> obstacle, long failures) {}
 
-  /** The conditions of a join, which differ between the primary store and an additional store. */
+  /** The conditions of a join. */
   @FunctionalInterface
   interface Admission {
     /**
@@ -127,16 +120,11 @@ final class StoreMembership implements AutoCloseable {
   private final LastSeenKeeper lastSeen;
   private final HostRegistry registry;
   private final StoreOutagePort outages;
-  private final Supplier<OptionalLong> firstHostId;
   private final BoundedCalls calls;
   private final AtomicReference<State> state;
   private final Tasks.Signal changed;
   private final Tasks.Signal wanted;
   private final LeaseListener listener = new Listener();
-  private final AtomicInteger runningTasks = new AtomicInteger();
-
-  /** The result of {@link HostSystem#storageOf} for the store, once its lockspace was found. */
-  private volatile Optional<String> storage = Optional.empty();
 
   /**
    * What was last written to this host's {@link KnownStore}. Only the membership's own task uses
@@ -160,19 +148,11 @@ final class StoreMembership implements AutoCloseable {
   private record Remembered(
       LockspaceIdentity identity, List<String> hosts, Optional<String> fault) {}
 
-  /**
-   * @param firstHostId the host id to prefer if this host has never joined the store
-   */
-  StoreMembership(
-      ClusterServices services,
-      LeaseStore store,
-      HostRegistry registry,
-      Supplier<OptionalLong> firstHostId) {
-    this.firstHostId = firstHostId;
+  StoreMembership(ClusterServices services, LeaseStore store, HostRegistry registry) {
     this.services = services;
     this.lockspaces = services.manager().lockspaces();
     this.store = store;
-    this.name = Name.of(store.address().lockspace());
+    this.name = Name.of(LeaseholdConfig.LOCKSPACE);
     this.known = new KnownStore(services.host(), store);
     this.lastSeen = new LastSeenKeeper(services, store.path());
     this.registry = registry;
@@ -190,23 +170,8 @@ final class StoreMembership implements AutoCloseable {
     lockspaces.waitBy(name, lockspacePath(), registry);
     outages.start();
     services.manager().addListener(listener);
-    startTask("membership of ", () -> run(admission));
-    startTask("host records in ", this::keepRecords);
-  }
-
-  private void startTask(String what, Runnable work) {
-    runningTasks.incrementAndGet();
-    services
-        .tasks()
-        .start(
-            what + store.path(),
-            () -> {
-              try {
-                work.run();
-              } finally {
-                runningTasks.decrementAndGet();
-              }
-            });
+    services.tasks().start("membership of " + store.path(), () -> run(admission));
+    services.tasks().start("host records in " + store.path(), this::keepRecords);
   }
 
   // ---- the life of a membership ----
@@ -229,8 +194,8 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /**
-   * Lengthens a pause in a store with hundreds of members. Otherwise whoever forges the members of
-   * all stores could keep this daemon too busy to answer.
+   * Lengthens a pause in a store with hundreds of members. Otherwise whoever forges members could
+   * keep this daemon too busy to answer.
    */
   private Duration forMembers(Duration pause) {
     return pause.multipliedBy(Math.max(1, registry.memberCount() / MEMBERS_PER_PAUSE));
@@ -240,7 +205,7 @@ final class StoreMembership implements AutoCloseable {
   private void advance(Admission admission) {
     Optional<LockspaceView> joined = joined();
     switch (phase()) {
-      case JOINING, BLOCKED, REFUSED, STORE_CLOSED, MEMBER -> {
+      case JOINING, BLOCKED, REFUSED, MEMBER -> {
         if (joined.isPresent()) {
           maintain(joined.get());
         } else {
@@ -288,7 +253,7 @@ final class StoreMembership implements AutoCloseable {
     try {
       join(admission);
     } catch (LeaseFailure e) {
-      fail(e.kind() == LeaseFailure.Kind.CLOSED ? Phase.STORE_CLOSED : Phase.BLOCKED, e);
+      fail(Phase.BLOCKED, e);
     } catch (LeaseException e) {
       fail(e.code() == ErrorCode.AIO_TIMEOUT ? Phase.BLOCKED : Phase.REFUSED, unjoinable(e));
     } catch (RuntimeException e) {
@@ -305,9 +270,7 @@ final class StoreMembership implements AutoCloseable {
     if (before.obstacle().equals(Optional.of(obstacle)) || phase() != phase) {
       return;
     }
-    if (phase == Phase.STORE_CLOSED) {
-      services.log().info(why.message()); // The store was closed on purpose, so this is no alarm.
-    } else if (!isLost()) { // A loss has been reported already.
+    if (!isLost()) { // A loss has been reported already.
       services.log().cannotJoin(name, why.message());
     }
   }
@@ -334,10 +297,8 @@ final class StoreMembership implements AutoCloseable {
     }
     store.requireAnswer();
     Consumer<LockspaceView> whenJoined = admission.admit();
-    findStorage();
-    // The admission has succeeded, so these phases end. REFUSED stays until a join succeeds.
+    // The admission has succeeded, so BLOCKED ends. REFUSED stays until a join succeeds.
     enterFrom(Phase.BLOCKED, Phase.JOINING);
-    enterFrom(Phase.STORE_CLOSED, Phase.JOINING);
     try {
       whenJoined.accept(addLockspace());
       wanted.raise();
@@ -356,8 +317,7 @@ final class StoreMembership implements AutoCloseable {
       return lockspaces.addLockspace(
           new LockspaceSpec(name, config.hostId().getAsInt(), lockspacePath(), 0), options);
     }
-    OptionalLong last = known.hostId();
-    AutoHostId choice = AutoHostId.ANY.preferring(last.isPresent() ? last : firstHostId.get());
+    AutoHostId choice = AutoHostId.ANY.preferring(known.hostId());
     return lockspaces.addLockspace(name, lockspacePath(), 0, choice, options);
   }
 
@@ -409,28 +369,20 @@ final class StoreMembership implements AutoCloseable {
     }
   }
 
-  private void findStorage() throws LeaseFailure {
-    storage = calls.get(store.path(), () -> services.host().storageOf(store.path()));
-  }
-
   // ---- while the host is a member ----
 
   /**
-   * Maintains the membership. The host leaves a store that is closed or has lost its lockspace, as
-   * soon as no guest has a lease there. Then the storage can be unmounted, and the next attempt
-   * says what is wrong.
+   * Maintains the membership. The host leaves a store that has lost its lockspace, as soon as no
+   * guest has a lease there. Then the storage can be unmounted, and the next attempt says what is
+   * wrong.
    */
   private void maintain(LockspaceView view) {
-    boolean isOpen = view.identity().isEmpty() || store.address().isOpen(view.identity());
-    State _ = enter(isOpen ? Phase.MEMBER : Phase.STORE_CLOSED, Optional.empty());
-    if (view.missing() || !isOpen) {
+    State _ = enter(Phase.MEMBER, Optional.empty());
+    if (view.missing()) {
       Optional<LeaseException> _ = leave();
       return;
     }
     try {
-      if (storage.isEmpty()) {
-        findStorage(); // The previous daemon has joined the store.
-      }
       if (view.identity().isPresent()) {
         remember(view, view.identity().get());
       }
@@ -471,7 +423,7 @@ final class StoreMembership implements AutoCloseable {
             all.stream()
                 .filter(host -> !retired.contains(new Member(host.hostId(), host.generation())))
                 .map(HostView::ownerName));
-    if (store.address().identity().isEmpty() && view.lastResult().isEmpty()) {
+    if (view.lastResult().isEmpty()) {
       lastSeen.observe(view, all, hosts);
     }
     if (remembered.equals(Optional.of(new Remembered(identity, hosts, Optional.empty())))) {
@@ -536,11 +488,7 @@ final class StoreMembership implements AutoCloseable {
    *     long
    */
   void await() throws LeaseFailure {
-    LockspaceView member = awaitJoin();
-    if (store.address().identity().isPresent()) {
-      requireOpen();
-    }
-    registry.requirePublished(member);
+    registry.requirePublished(awaitJoin());
   }
 
   private LockspaceView awaitJoin() throws LeaseFailure {
@@ -596,58 +544,26 @@ final class StoreMembership implements AutoCloseable {
     return timing.deltaShortDelay(before).plus(timing.renewal()).plusSeconds(10);
   }
 
-  /**
-   * Checks that the store is there, and is not being removed. The command that removes a store
-   * closes it first, and then waits for all members. So if this member finds the store open, that
-   * command will wait until this member has left.
-   */
-  void requireOpen() throws LeaseFailure {
-    String path = ShellWord.of(store.path());
-    Optional<LockspaceIdentity> found;
-    try {
-      found = readIdentity();
-    } catch (LeaseException e) {
-      if (e.code() == ErrorCode.AIO_TIMEOUT) {
-        throw unjoinable(e);
-      }
-      throw LeaseFailure.unavailable(
-          ("the cluster's lockspace is not found in %s: %s. Mount the right storage there; if it is"
-                  + " gone for good: leasehold stores remove --gone %s")
-              .formatted(store.path(), e.detail(), path));
-    }
-    if (!store.address().isOpen(found)) {
-      throw new LeaseFailure(
-          LeaseFailure.Kind.CLOSED,
-          store.path()
-              + " is being removed from the cluster; try again when that command has ended");
-    }
-  }
-
   /** The identity of the lockspace that is at the store's path now. */
   Optional<LockspaceIdentity> identity() throws LeaseFailure {
     try {
-      return readIdentity();
+      return lockspaces.readLockspace(lockspacePath(), 0, 0, Optional.of(name)).identity();
     } catch (LeaseException e) {
       throw unjoinable(e);
     }
   }
 
-  private Optional<LockspaceIdentity> readIdentity() throws LeaseException {
-    return lockspaces.readLockspace(lockspacePath(), 0, 0, Optional.of(name)).identity();
-  }
-
-  /** Checks that the store's path still leads to the joined lockspace, and returns its sizes. */
-  Geometry requireMounted() throws LeaseFailure {
+  /** Checks that the store's path still leads to the joined lockspace. */
+  void requireMounted() throws LeaseFailure {
     Optional<LockspaceIdentity> there = identity();
-    return joined()
+    if (joined()
         .filter(view -> !view.missing())
         .filter(view -> view.identity().isEmpty() || view.identity().equals(there))
-        .flatMap(LockspaceView::geometry)
-        .orElseThrow(
-            () ->
-                LeaseFailure.unavailable(
-                    "the lockspace that this host has joined is not in %s any more; mount the right storage"
-                        .formatted(store.path())));
+        .isEmpty()) {
+      throw LeaseFailure.unavailable(
+          "the lockspace that this host has joined is not in %s any more; mount the right storage"
+              .formatted(store.path()));
+    }
   }
 
   // ---- queries, which are answered from memory ----
@@ -673,11 +589,6 @@ final class StoreMembership implements AutoCloseable {
     return calls;
   }
 
-  /** The file system or volume group of the store, once its lockspace was found. */
-  Optional<String> storage() {
-    return storage;
-  }
-
   private String lockspacePath() {
     return store.address().lockspacePath();
   }
@@ -694,6 +605,10 @@ final class StoreMembership implements AutoCloseable {
         .filter(view -> !view.dead() && view.spec().path().equals(lockspacePath()));
   }
 
+  boolean isClosed() {
+    return phase() == Phase.ENDED;
+  }
+
   boolean isJoined() {
     return joined().isPresent();
   }
@@ -705,22 +620,6 @@ final class StoreMembership implements AutoCloseable {
   /** Whether the store is joined, and its storage has answered the last renewal. */
   boolean isHealthy() {
     return viewIfHealthy().isPresent();
-  }
-
-  /**
-   * Whether guests of this host may be running through an outage of the store. A restarted daemon
-   * does not know its guests' leases before it has read the store.
-   */
-  boolean keepsGuests() {
-    return inEngine()
-        .filter(view -> view.validUntil().isPresent() && !view.dead())
-        .filter(view -> view.state() == LockspaceState.ADDING || hasHolders())
-        .isPresent();
-  }
-
-  /** Whether the store is known to be unreachable; false while it is being joined. */
-  boolean isUnavailable() {
-    return isJoined() ? !isHealthy() : isLost() || obstacle().isPresent();
   }
 
   /** Whether this host has lost its delta lease, and is still stopping the holders of leases. */
@@ -773,34 +672,6 @@ final class StoreMembership implements AutoCloseable {
   }
 
   // ---- leaving ----
-
-  /**
-   * Leaves the lockspace of a closed membership, unless a lease is held there.
-   *
-   * @return whether the host has left for good; false while a task still runs, because that task
-   *     may be about to join
-   */
-  boolean leaveIfUnused() {
-    boolean haveTasksEnded = runningTasks.get() == 0;
-    boolean isOut = leave().isEmpty() && haveTasksEnded;
-    if (isOut) {
-      registry.forget();
-    }
-    return isOut;
-  }
-
-  /** Begins to leave, and to kill the holders of leases; false if there is nothing new to do. */
-  boolean abandon() {
-    Optional<LockspaceView> view = joined().filter(_ -> hasHolders());
-    try {
-      if (view.isPresent()) {
-        lockspaces.startRemoveLockspace(view.get().spec(), false);
-      }
-      return view.isPresent();
-    } catch (LeaseException e) {
-      return false;
-    }
-  }
 
   /**
    * Leaves the lockspace if nobody uses it, because the daemon is asked to end.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster;
 
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.OutageSettings;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.BoundedCalls;
@@ -98,7 +99,7 @@ final class StoreOutagePort implements OutagePort {
   StoreOutagePort(ClusterServices services, LeaseStore store) {
     this.services = services;
     this.store = store;
-    this.lockspace = Name.of(store.address().lockspace());
+    this.lockspace = Name.of(LeaseholdConfig.LOCKSPACE);
     this.memory = services.host().memory(TOPIC);
     this.name = LeaseName.ofPath(store.path());
     this.reads = services.host().calls(ClusterServices.CALL, 1);

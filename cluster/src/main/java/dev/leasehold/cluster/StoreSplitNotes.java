@@ -32,7 +32,9 @@ public final class StoreSplitNotes implements SplitNotes {
     this.name = LeaseName.ofPath(store.path()) + "-split";
   }
 
-  /** Makes an engine detect split storage in all stores. Call this before it resumes any lease. */
+  /**
+   * Makes an engine detect split storage in the lease store. Call this before it resumes any lease.
+   */
   public static void install(LeaseManager manager, HostSystem host) {
     manager.outages().detectSplits(lockspace -> of(host, lockspace));
   }
@@ -40,7 +42,7 @@ public final class StoreSplitNotes implements SplitNotes {
   private static Optional<SplitNotes> of(HostSystem host, LockspaceSpec lockspace) {
     return Optional.of(lockspace.name().toString())
         .filter(StoreAddress::isStore)
-        .map(name -> StoreAddress.of(lockspace.path(), name))
+        .map(_ -> StoreAddress.ofLockspace(lockspace.path()))
         .map(store -> new StoreSplitNotes(host.memory(StoreOutagePort.TOPIC), store));
   }
 

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster;
 
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceOnDisk;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.ErrorCode;
@@ -23,8 +26,8 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Says what the engine knows of the hosts and the leases of one store. It does all I/O through the
- * engine. Thread-safe.
+ * Says what the engine knows of the hosts and the leases of the lease store. It does all I/O
+ * through the engine. Thread-safe.
  */
 public final class StoreWatch {
   private final LeaseManager manager;
@@ -39,12 +42,17 @@ public final class StoreWatch {
   /** When the disks of unresponsive hosts become free, by the boot-time clock. */
   private final RecentMembers<Long> freeAt = new RecentMembers<>();
 
-  StoreWatch(LeaseManager manager, Clock clock, StoreAddress store, int ioTimeout) {
+  /**
+   * Watches the store that an engine joins. A daemon uses {@link Cluster#watch} instead.
+   *
+   * @param ioTimeout the io timeout in seconds that is assumed for a host whose record has none
+   */
+  public StoreWatch(LeaseManager manager, Clock clock, StoreAddress store, int ioTimeout) {
     this.manager = manager;
     this.clock = clock;
     this.store = store;
     this.ioTimeout = ioTimeout;
-    this.lockspace = Name.of(store.lockspace());
+    this.lockspace = Name.of(LeaseholdConfig.LOCKSPACE);
   }
 
   /** Returns the host id and generation of this host; empty unless its delta lease is valid. */
@@ -61,8 +69,22 @@ public final class StoreWatch {
     }
   }
 
-  /** See {@link ClusterWatch#membership}. */
-  Optional<MembershipView> membership() {
+  /** Whether this host has lost the store, or has failed to renew its lease there. */
+  public boolean isUnavailable() {
+    return member().isEmpty()
+        || manager.lockspaces().find(lockspace).flatMap(LockspaceView::lastResult).isPresent();
+  }
+
+  /** Returns the leases that the processes of this host hold or wait for. Does not block. */
+  public List<LeaseSnapshot> ownLeases() {
+    return manager.leases().snapshot().leases();
+  }
+
+  /**
+   * Returns the liveness of all hosts; empty unless this host's delta lease is valid. Reads the
+   * delta leases of the hosts that have missed a renewal.
+   */
+  public Optional<MembershipView> membership() {
     Optional<Member> me = member();
     if (me.isEmpty()) {
       return Optional.empty();
@@ -80,7 +102,7 @@ public final class StoreWatch {
       }
       all.put(me.get(), Liveness.ALIVE);
       lastHeartbeat.put(me.get(), clock.wallTime());
-      return Optional.of(new MembershipView(me.get(), all, Map.of()));
+      return Optional.of(new MembershipView(me.get(), all));
     } catch (LeaseException e) {
       return Optional.empty(); // The lockspace was left meanwhile.
     }
@@ -140,7 +162,10 @@ public final class StoreWatch {
     return freeAt.find(host);
   }
 
-  /** Reads the leader record of a lease; empty if the lease was removed, or has left this store. */
+  /**
+   * Reads the leader record of a lease; empty if the lease was removed, or belongs to another
+   * lockspace.
+   */
   public Optional<LeaseVersion> leader(String lease) throws IOException {
     return read(() -> LeaseVersion.of(manager.leases().readResource(store.lease(lease))));
   }

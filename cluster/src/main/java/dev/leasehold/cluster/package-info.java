@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 /**
- * The cluster: its lease stores, where each lease lies, its hosts, and the settings that they
- * share. {@link dev.leasehold.cluster.Cluster} is the daemon's entry point. Commands change the
- * stores with {@link dev.leasehold.cluster.StoreChange}, and all code outside the engine judges
+ * The cluster: its lease store, its hosts, and the settings that they share. {@link
+ * dev.leasehold.cluster.Cluster} is the daemon's entry point. All code outside the engine judges
  * hosts by {@link dev.leasehold.cluster.Heartbeat}.
  *
  * <p>This package must know nothing of guests or of libvirt, and must not ask whether a store is a

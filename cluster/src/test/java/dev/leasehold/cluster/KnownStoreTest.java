@@ -38,7 +38,7 @@ class KnownStoreTest {
   @TempDir private Path root;
 
   private KnownStore of(String leaseDirectory) {
-    return KnownStore.at(host(), StoreAddress.primary(leaseDirectory));
+    return KnownStore.at(host(), new StoreAddress(leaseDirectory));
   }
 
   private HostSystem host() {
@@ -160,8 +160,8 @@ class KnownStoreTest {
         .hasMessageContaining("has used " + device);
   }
 
-  private PrimaryChange changeTo(String directory) {
-    return new PrimaryChange(host(), of(directory), Timing.DEFAULT, _ -> false);
+  private StoreSwitch changeTo(String directory) {
+    return new StoreSwitch(host(), of(directory), Timing.DEFAULT, _ -> false);
   }
 
   private Optional<String> formerOf(String directory) {

@@ -2,6 +2,7 @@
 package dev.leasehold.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
@@ -38,20 +39,19 @@ import org.junit.jupiter.api.io.TempDir;
 class RecordsFuzzTest {
   private static final int ROUNDS = 400;
   private static final UUID ID = new UUID(1, 2);
-  private static final StoreAddress STORE = StoreAddress.additional("/mnt/b", ID);
   private static final ClusterSettings SETTINGS =
       new ClusterSettings(Map.of(Key.WATCHDOG_FIRE_TIMEOUT, "60", Key.RESTART_GUESTS, "all"));
 
   @TempDir private Path leases;
   @TempDir private Path state;
   private HostSystem host;
-  private LeaseStore primary;
+  private LeaseStore store;
 
   @BeforeEach
   void makeTheLockspace() throws IOException {
     Files.createFile(leases.resolve(LeaseholdConfig.LOCKSPACE));
     host = new LinuxHost(new LinuxStorage(), new LinuxClock(), state);
-    primary = LeaseStore.at(host, StoreAddress.primary(leases.toString()));
+    store = LeaseStore.at(host, new StoreAddress(leases.toString()));
   }
 
   /** Fuzzes the only record that there is. */
@@ -68,19 +68,14 @@ class RecordsFuzzTest {
         });
   }
 
-  private static void requireUsable(StoreAddress store) {
-    assertThat(store.path()).startsWith("/").doesNotContain("\0");
-    assertThat(store.lease("0".repeat(32)).disks()).hasSize(1);
-  }
-
   @Test
   void settings() throws IOException {
-    SETTINGS.write(primary.records());
+    SETTINGS.write(store.records());
     fuzz(
         "settings",
-        primary.records(),
+        store.records(),
         _ ->
-            assertThat(ClusterSettings.read(primary.records()).fireTimeout().orElse(1))
+            assertThat(ClusterSettings.read(store.records()).fireTimeout().orElse(1))
                 .isBetween(1, 3600));
   }
 
@@ -95,12 +90,12 @@ class RecordsFuzzTest {
             SETTINGS,
             List.of(),
             false)
-        .write(primary.records());
+        .write(store.records());
     fuzz(
         "host",
-        primary.records(),
+        store.records(),
         _ -> {
-          HostRecord record = HostRecord.read(primary.records(), 1).orElseThrow(IOException::new);
+          HostRecord record = HostRecord.read(store.records(), 1).orElseThrow(IOException::new);
           assertThat(record.fireTimeout()).isBetween(0, 3600);
         });
   }
@@ -116,32 +111,28 @@ class RecordsFuzzTest {
             SETTINGS,
             List.of(),
             false)
-        .write(primary.records());
-    primary.records().replace("host-0", primary.records().read("host-1").orElseThrow());
-    assertThat(HostRecord.readAll(primary.records())).hasSize(1);
+        .write(store.records());
+    store.records().replace("host-0", store.records().read("host-1").orElseThrow());
+    assertThat(HostRecord.readAll(store.records())).hasSize(1);
   }
 
   @Test
-  void listOfStores() throws IOException {
-    new StoreList.Entry(STORE, ID, StoreList.Stage.IN_USE).write(primary.records());
+  void listOfAdditionalStores() throws IOException {
+    Fields entry = new Fields().put("path", "/mnt/b").put("stage", "IN_USE");
+    store
+        .records()
+        .replace("store-__LEASEHOLD__" + "0".repeat(32), new RecordKind("store", 1).encode(entry));
     fuzz(
         "store",
-        primary.records(),
-        _ -> StoreList.read(primary).used().forEach(RecordsFuzzTest::requireUsable));
-  }
-
-  @Test
-  void copyOfTheListOfStores() throws IOException {
-    new StoreList.Copy("/mnt/a", List.of(STORE)).keep(host);
-    fuzz(
-        "stores",
-        host.memory(ClusterSettings.MEMORY),
-        _ -> StoreList.Copy.of(host).stores().forEach(RecordsFuzzTest::requireUsable));
+        store.records(),
+        _ ->
+            assertThatThrownBy(new AdditionalStores(host, store)::requireNone)
+                .isInstanceOf(LeaseFailure.class));
   }
 
   @Test
   void knownStore() throws IOException {
-    KnownStore known = new KnownStore(host, primary);
+    KnownStore known = new KnownStore(host, store);
     assertThat(known.rememberIdentity(new LockspaceIdentity(ID, 1), List.of("kvm1"))).isEmpty();
     assertThat(known.rememberMember(1, 1, Name.of("kvm1"), "boot")).isEmpty();
     fuzz(
@@ -155,15 +146,15 @@ class RecordsFuzzTest {
 
   @Test
   void successor() throws IOException {
-    primary
+    store
         .records()
         .replace(
             "successor", new RecordKind("successor", 1).encode(new Fields().put("path", "/mnt/b")));
-    PrimaryChange change =
-        new PrimaryChange(host, new KnownStore(host, primary), Timing.DEFAULT, _ -> false);
+    StoreSwitch change =
+        new StoreSwitch(host, new KnownStore(host, store), Timing.DEFAULT, _ -> false);
     fuzz(
         "successor",
-        primary.records(),
+        store.records(),
         _ -> {
           try {
             change.requireNotLeft();

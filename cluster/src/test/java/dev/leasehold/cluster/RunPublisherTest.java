@@ -70,7 +70,7 @@ class RunPublisherTest {
   @BeforeEach
   void createStore() throws Exception {
     host = new LinuxHost(new LinuxStorage(), new LinuxClock(), directory.resolve("state"));
-    address = StoreAddress.primary(directory.toString());
+    address = new StoreAddress(directory.toString());
     Files.createFile(Path.of(address.lockspacePath()));
     records = LeaseStore.at(host, address).records();
   }
@@ -96,7 +96,7 @@ class RunPublisherTest {
 
   private LockspaceView joined() {
     return new LockspaceView(
-        LockspaceSpec.of(address.lockspace(), 2, address.lockspacePath()),
+        LockspaceSpec.of(LeaseholdConfig.LOCKSPACE, 2, address.lockspacePath()),
         LockspaceState.JOINED,
         GENERATION,
         1,

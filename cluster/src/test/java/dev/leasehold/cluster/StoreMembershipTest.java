@@ -3,18 +3,14 @@ package dev.leasehold.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assertions.catchThrowable;
 
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.LinuxHost;
-import dev.leasehold.cluster.state.Fields;
-import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.engine.EngineConfig;
@@ -55,7 +51,6 @@ import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.Set;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
@@ -117,7 +112,7 @@ class StoreMembershipTest {
     Files.createLink(leases.resolve(LeaseholdConfig.LOCKSPACE), secret);
     LeaseholdConfig config = config("disk_lease_dir = \"" + leases + "\"\ngroup = \"+65534\"\n");
     Map<String, Object> before = Files.readAttributes(secret, "unix:uid,gid,mode");
-    assertThatThrownBy(() -> LeaseStore.at(host(), config.primary()).isReady(config))
+    assertThatThrownBy(() -> LeaseStore.at(host(), config.store()).isReady(config))
         .isInstanceOf(LeaseFailure.class)
         .hasMessageContaining("cannot be given to another user or group");
     assertThat(Files.readAttributes(secret, "unix:uid,gid,mode")).isEqualTo(before);
@@ -191,13 +186,10 @@ class StoreMembershipTest {
     ClusterServices services =
         new ClusterServices(
             manager, host(), tasks, config, PromiseNetwork.NONE, (_, line) -> log.add(line));
-    LeaseStore store = LeaseStore.at(host(), config.primary());
+    LeaseStore store = LeaseStore.at(host(), config.store());
     HostFacts facts = new HostFacts("test", false, 0);
     return new StoreMembership(
-        services,
-        store,
-        new HostRegistry(services, store, () -> facts, OptionalInt::empty),
-        OptionalLong::empty);
+        services, store, new HostRegistry(services, store, () -> facts, OptionalInt::empty));
   }
 
   /** When this host will have joined at the latest, in seconds from now. */
@@ -273,32 +265,6 @@ class StoreMembershipTest {
     assertThat(log).anyMatch(line -> line.contains("internal error") && line.contains("a fault"));
   }
 
-  /** A join that is under way could else leave a lockspace behind that nobody counts or leaves. */
-  @Test
-  void aRemovedStoreIsNotLeftWhileItsJoinIsUnderWay() throws Exception {
-    LeaseholdConfig config = config("disk_lease_dir = \"" + directory.resolve("none") + "\"\n");
-    CompletableFuture<Boolean> begun = new CompletableFuture<>();
-    CompletableFuture<Boolean> mayEnd = new CompletableFuture<>();
-    StoreMembership member = membership(idle(), config);
-    try (member) {
-      member.start(
-          () -> {
-            begun.complete(true);
-            boolean _ = mayEnd.join();
-            throw LeaseFailure.unavailable("not now");
-          });
-      assertThat(begun.get(2, TimeUnit.MINUTES)).isTrue();
-    }
-    boolean hasLeft = member.leaveIfUnused();
-    mayEnd.complete(true);
-    assertThat(hasLeft).isFalse();
-    long end = System.nanoTime() + TimeUnit.MINUTES.toNanos(2);
-    while (!member.leaveIfUnused()) {
-      assertThat(System.nanoTime() - end).isNegative();
-      Thread.sleep(10);
-    }
-  }
-
   /** The engine takes up such a join as a lost lockspace, and drops that a moment later. */
   @Test
   void aJoinThatTheFormerDaemonHasBegunIsNoFailure() throws Exception {
@@ -367,7 +333,7 @@ class StoreMembershipTest {
                   case "outages" -> proxy(Outages.class, Map.of("use", () -> null));
                   default -> none;
                 });
-    KnownStore known = KnownStore.at(host(), config.primary());
+    KnownStore known = KnownStore.at(host(), config.store());
     try (StoreMembership member = membership((LeaseManager) manager, config)) {
       member.start(this::fault);
       LockspaceView joined = joining(config.lockspacePath(), 10);
@@ -419,7 +385,7 @@ class StoreMembershipTest {
   @Test
   void aVirtualMachineHasNoPredecessorInAnotherBoot() throws Exception {
     LeaseholdConfig config = config("disk_lease_dir = \"" + directory + "\"\n");
-    KnownStore known = KnownStore.at(host(), config.primary());
+    KnownStore known = KnownStore.at(host(), config.store());
     assertThat(known.rememberMember(3, 7, Name.ofOwner("kvm1"), "first")).isEmpty();
     assertThat(predecessorIn("first", config))
         .contains(Predecessor.unproven(Name.ofOwner("kvm1"), 7));
@@ -457,51 +423,12 @@ class StoreMembershipTest {
     assertThat(membership(manager, config("")).registry().fireTimeoutOf(2)).isEqualTo(90);
   }
 
-  /** The daemon was restarted during an outage of an additional store, and prolongs its lease. */
-  @Test
-  void aHostThatKeepsGuestsThroughAnOutageVetoesTheRemovalOfTheStore() throws Exception {
-    LeaseholdConfig config = config("disk_lease_dir = \"" + directory + "\"\n");
-    StoreAddress away = StoreAddress.additional(directory + "/away", UUID.randomUUID());
-    new StoreList.Copy(directory.toString(), List.of(away)).keep(host());
-    LockspaceSpec spec = LockspaceSpec.of(away.lockspace(), 3, away.lockspacePath());
-    LockspaceView prolonged = joining(spec, 10, OptionalLong.of(1000));
-    Lockspaces lockspaces =
-        proxy(
-            Lockspaces.class,
-            Map.of("all", () -> List.of(prolonged), "find", Optional::empty, "waitBy", () -> null));
-    Tasks real = new VirtualTasks(new LinuxClock(), (_, _) -> {});
-    Tasks neverStarted =
-        proxy(Tasks.class, Map.of("newSignal", real::newSignal, "start", () -> null));
-    ClusterServices services =
-        new ClusterServices(
-            engineIn("boot", lockspaces),
-            host(),
-            neverStarted,
-            config,
-            PromiseNetwork.NONE,
-            (_, line) -> log.add(line));
-    HostFacts facts = new HostFacts("test", false, 0);
-    Files.createFile(Path.of(config.lockspacePath()));
-    Records primary = LeaseStore.at(host(), config.primary()).records();
-    primary.replace(StoreList.questionAbout(away), new RecordKind("gone", 1).encode(new Fields()));
-
-    try (StoreSet stores =
-        new StoreSet(
-            services, it -> new HostRegistry(services, it, () -> facts, OptionalInt::empty))) {
-      stores.start();
-      // This primary store has no list, which is noticed after the veto.
-      Throwable _ = catchThrowable(stores::readList);
-    }
-
-    assertThat(primary.read(StoreList.questionAbout(away))).isEmpty();
-  }
-
   /** After a reboot a host must watch for the usual time before it can use that death. */
   @Test
   void aRebootedHostKeepsPublishingADeathThatItHadFound() throws Exception {
     LeaseholdConfig config = config("disk_lease_dir = \"" + directory + "\"\n");
     Files.createFile(Path.of(config.lockspacePath()));
-    Records records = LeaseStore.at(host(), config.primary()).records();
+    Records records = LeaseStore.at(host(), config.store()).records();
     List<ExpiredRenewal> dead = List.of(new ExpiredRenewal(1, 1, 900));
     HostFacts facts = new HostFacts("test", false, 0);
     new HostRecord(
@@ -558,7 +485,7 @@ class StoreMembershipTest {
     HostRegistry registry =
         new HostRegistry(
             new ClusterServices(manager, real, tasks, config, PromiseNetwork.NONE, (_, _) -> {}),
-            LeaseStore.at(failing, config.primary()),
+            LeaseStore.at(failing, config.store()),
             () -> new HostFacts("test", false, 0),
             OptionalInt::empty);
 

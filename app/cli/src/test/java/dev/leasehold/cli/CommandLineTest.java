@@ -90,7 +90,7 @@ class CommandLineTest {
         "guests --forgett|64|did you mean --forget?",
         "guests -x|64|has no option -x",
         "maintenance storage 999d|64|expected seconds from 0 to",
-        "stores add|64|give add or remove, and a directory",
+        "stores add|64|give convert or forget",
         "status --lease-dir D/none|66|none does not exist",
         "dump D/a.img|65|it is empty, was cut off, or is not a lease file",
         "dump D/none|66|none: cannot be opened",
@@ -201,5 +201,16 @@ class CommandLineTest {
         }
       }
     }
+  }
+
+  @Test
+  void noRunGetsALeaseWhileAnAdditionalStoreIsListed() throws Exception {
+    Path records = Files.createDirectories(directory.resolve(".leasehold"));
+    Files.writeString(records.resolve("store-__LEASEHOLD__" + "0".repeat(32)), "damaged");
+
+    assertThat(
+            run(List.of("run", "--lease-dir", directory.toString(), "--lease", "a", "--", "true")))
+        .isEqualTo(78);
+    assertThat(err()).contains("additional stores");
   }
 }

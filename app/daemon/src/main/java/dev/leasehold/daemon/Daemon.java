@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon;
 
+import dev.leasehold.cluster.AdditionalStores;
 import dev.leasehold.cluster.StoreSplitNotes;
 import dev.leasehold.cluster.config.LastStart;
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.host.LinuxHost;
+import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.FailureMessages;
 import dev.leasehold.daemon.config.DaemonAccount;
 import dev.leasehold.daemon.config.DaemonOption;
@@ -246,8 +249,15 @@ final class Daemon {
           manager.addListener(new LogListener(log));
           manager.addListener(problems);
           events.follow(manager);
-          StoreSplitNotes.install(
-              manager, new LinuxHost(ports.storage(), ports.clock(), environment.stateDirectory()));
+          LinuxHost host =
+              new LinuxHost(ports.storage(), ports.clock(), environment.stateDirectory());
+          StoreSplitNotes.install(manager, host);
+          // A daemon that serves only sanlock's socket has no Cluster, which would do this.
+          options
+              .text(DaemonOption.LEASE_DIRECTORY)
+              .filter(_ -> environment.ownsState())
+              .map(path -> LeaseStore.at(host, new StoreAddress(path)))
+              .ifPresent(store -> new AdditionalStores(host, store).guard(manager));
           return manager;
         });
   }

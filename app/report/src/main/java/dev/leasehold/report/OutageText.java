@@ -8,7 +8,7 @@ import java.util.List;
 
 /** Says in words what an outage of a store's storage would do to the guests of a host. */
 public final class OutageText {
-  /** The command that gives the stores of a cluster Leasehold's format. */
+  /** The command that gives the lease store Leasehold's format. */
   public static final String CONVERT = "leasehold stores convert --to leasehold";
 
   private OutageText() {}

@@ -110,11 +110,8 @@ public enum ProblemKind {
   /** Failover does not work on this host. */
   FAILOVER_FAILS(Severity.WARNING),
 
-  /**
-   * An additional store cannot be joined. It is a warning if this host has never joined the store,
-   * or if the store is being removed.
-   */
-  STORE_UNAVAILABLE(Severity.CRITICAL),
+  /** The cluster has additional stores of version 0.4.0, so no new lease is granted. */
+  ADDITIONAL_STORES(Severity.CRITICAL),
 
   /**
    * The storage of a store does not answer, and the guests are kept running by the other hosts'
@@ -135,7 +132,7 @@ public enum ProblemKind {
    */
   OUTAGE_NOT_SURVIVED(Severity.WARNING),
 
-  /** The primary store is on storage that other hosts do not see. */
+  /** The lease store is on storage that other hosts do not see. */
   STORE_NOT_SHARED(Severity.CRITICAL),
 
   /** Other hosts see the disks of guests of this host, but not the store with their leases. */

@@ -165,9 +165,6 @@ public final class ProblemText {
           "host %s can start no guest, so none fails over to it: %s"
               .formatted(problem.get(Field.HOST), cause);
       case FAILOVER_FAILS -> "failover does not work: " + cause;
-      case STORE_UNAVAILABLE ->
-          "no guest with a lease in %s can be started: %s"
-              .formatted(store, StoreText.reworded(cause));
       case STORAGE_OUTAGE ->
           "the storage of %s has not answered since %s; guests are kept until %s at most, because %s; bring the storage back"
               .formatted(store, since(problem), time(problem, Field.UNTIL), cause);
@@ -225,7 +222,7 @@ public final class ProblemText {
           ("the daemon's report cannot be read at %s: %s; check its log (journalctl -u leasehold),"
                   + " or restart it: systemctl restart leasehold")
               .formatted(problem.get(Field.FILE), cause);
-      case RECORD_FAILS, FOREIGN_FILES, JOURNAL_LOST, OTHER -> cause;
+      case ADDITIONAL_STORES, RECORD_FAILS, FOREIGN_FILES, JOURNAL_LOST, OTHER -> cause;
     };
   }
 

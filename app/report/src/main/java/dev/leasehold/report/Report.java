@@ -21,9 +21,9 @@ import java.util.stream.Stream;
  * What a daemon knows of its host and of the cluster at one moment (docs/reference/report.md). The
  * state of its lockspaces and leases is not repeated here, because the sanlock protocol tells it.
  *
- * @param hosts the hosts that have published a record in the primary store
- * @param stores the lease stores that the daemon keeps joined, the primary store first
- * @param outages one entry for each store in which this host has a delta lease
+ * @param hosts the hosts that have published a record in the lease store
+ * @param stores the lease store, if the daemon keeps it joined; a list, as in the JSON form
+ * @param outages one entry if this host has a delta lease in the store
  * @param deletedGuests the names of the guests that an administrator has forgotten or undefined
  * @param problems the problems, the worst first
  */
@@ -40,8 +40,8 @@ public record Report(
   /**
    * The host whose daemon has made the report.
    *
-   * @param obstacle what keeps the host from starting guests that need the primary store
-   * @param joinedBy when the primary store will be joined at the latest, while it is being joined
+   * @param obstacle what keeps the host from starting guests
+   * @param joinedBy when the lease store will be joined at the latest, while it is being joined
    * @param watchdogOff the setting that switches the watchdog off, as the user has written it
    */
   public record ThisHost(
@@ -53,7 +53,7 @@ public record Report(
   /**
    * A host of the cluster, as it describes itself.
    *
-   * @param hostId its host id in the primary store
+   * @param hostId its host id in the lease store
    * @param version its version of Leasehold
    * @param fireTimeout the longest time, in seconds, that its watchdog takes to reset it
    * @param room the memory that it has for further guests, in MiB
@@ -68,7 +68,7 @@ public record Report(
       long room) {}
 
   /**
-   * Whether and how the guests of this host would survive an outage of the storage of one store
+   * Whether and how the guests of this host would survive an outage of the storage of the store
    * (docs/guide/outages.md).
    *
    * @param store the path of the store
@@ -193,8 +193,8 @@ public record Report(
     return problems.stream().filter(problem -> problem.kind() == kind).toList();
   }
 
-  /** Whether the primary store has the lockspace of this path. */
-  public boolean isPrimary(String lockspacePath) {
+  /** Whether the lease store has the lockspace of this path. */
+  public boolean hasStoreAt(String lockspacePath) {
     return !stores.isEmpty() && stores.getFirst().lockspacePath().equals(lockspacePath);
   }
 
@@ -246,12 +246,12 @@ public record Report(
       hosts.add(host);
     }
 
-    /** Adds a lease store. The first store that is added is the primary store. */
+    /** Adds the lease store. */
     public void addStore(StoreAddress store) {
       stores.add(store);
     }
 
-    /** Adds the outlook for an outage of one store. */
+    /** Adds the outlook for an outage of the store. */
     public void addOutage(Outage outage) {
       outages.add(outage);
     }

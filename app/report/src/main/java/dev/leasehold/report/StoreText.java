@@ -15,8 +15,7 @@ public final class StoreText {
           "(?:(?:the )?lockspace (?:file )?)?(?<![^\\s(])(/\\S*)/" + LeaseholdConfig.LOCKSPACE);
 
   private static final Pattern NAME =
-      Pattern.compile(
-          "(?:the )?lockspace (?:" + LeaseholdConfig.LOCKSPACE + "|__LEASEHOLD__[0-9a-f]{32})");
+      Pattern.compile("(?:the )?lockspace " + LeaseholdConfig.LOCKSPACE);
 
   private StoreText() {}
 
@@ -26,7 +25,7 @@ public final class StoreText {
   public static String path(String lockspace, String lockspacePath) {
     return StoreAddress.isStore(lockspace)
             && lockspacePath.endsWith("/" + LeaseholdConfig.LOCKSPACE)
-        ? StoreAddress.of(lockspacePath, lockspace).path()
+        ? StoreAddress.ofLockspace(lockspacePath).path()
         : lockspacePath;
   }
 

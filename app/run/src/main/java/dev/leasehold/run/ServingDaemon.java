@@ -103,7 +103,7 @@ record ServingDaemon(Path socket, DaemonReport report, DaemonSpace space) {
 
   /** Whether the journal of a running daemon has the lockspace of this directory. */
   private static boolean hasJoined(Path socket, LeaseDirectory directory) {
-    String real = StoreAddress.primary(LocalRuns.realPath(directory)).lockspacePath();
+    String real = new StoreAddress(LocalRuns.realPath(directory)).lockspacePath();
     return NotedHolders.read(socket, HostPorts.processes()).filter(NotedHolders::running).stream()
         .flatMap(journal -> journal.lockspacePaths().stream())
         .anyMatch(path -> path.equals(directory.lockspacePath()) || path.equals(real));

@@ -20,7 +20,7 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 
 /**
- * The settings that must be the same on all hosts. They are kept once, as a record in the primary
+ * The settings that must be the same on all hosts. They are kept once, as a record in the lease
  * store, and override a host's own files (docs/reference/configuration.md). Each host keeps a copy,
  * from which its daemon starts: a daemon must be able to start while the storage hangs. Only what
  * {@code SealedSettings} has accepted may get into that copy.
@@ -62,7 +62,7 @@ public record ClusterSettings(
   public static final RecordKind KIND = new RecordKind("settings", 1);
 
   private static final String SERIAL = "serial";
-  private static final String PRIMARY = "primary_store";
+  private static final String STORE_FIELD = "primary_store";
   private static final String BEFORE_FAST = "fire_timeout_before_fast_failover";
 
   /** The form of {@code restart_first}, which must fit into a record of a lease device. */
@@ -83,12 +83,12 @@ public record ClusterSettings(
   }
 
   /**
-   * Reads the settings from the records of the primary store, without a check of their seal.
+   * Reads the settings from the records of the lease store, without a check of their seal.
    *
    * @throws DamagedRecordException also if a value is not one that its key takes
    */
-  public static ClusterSettings read(Records primary) throws IOException {
-    Optional<Fields> record = primary.read(RECORD, KIND);
+  public static ClusterSettings read(Records store) throws IOException {
+    Optional<Fields> record = store.read(RECORD, KIND);
     return record.isEmpty() ? NONE : of(record.get());
   }
 
@@ -121,9 +121,9 @@ public record ClusterSettings(
     }
   }
 
-  /** Replaces the settings in the records of the primary store, without a seal. */
-  public void write(Records primary) throws IOException {
-    primary.replace(RECORD, KIND.encode(fields()));
+  /** Replaces the settings in the records of the lease store, without a seal. */
+  public void write(Records store) throws IOException {
+    store.replace(RECORD, KIND.encode(fields()));
   }
 
   /** Returns the fields of the record. */
@@ -136,12 +136,12 @@ public record ClusterSettings(
 
   /**
    * Reads this host's copy of the settings; {@link #NONE} if the copy is missing, is damaged, or
-   * belongs to a cluster with another primary store.
+   * belongs to a cluster with another lease store.
    */
-  public static ClusterSettings remembered(Records memory, String primary) {
+  public static ClusterSettings remembered(Records memory, String store) {
     try {
       Optional<Fields> copy =
-          memory.read(RECORD, KIND).filter(it -> it.all(PRIMARY).contains(primary));
+          memory.read(RECORD, KIND).filter(it -> it.all(STORE_FIELD).contains(store));
       return copy.isEmpty() ? NONE : of(copy.get());
     } catch (IOException e) {
       return NONE; // The daemon rewrites the copy, or reports why it cannot.
@@ -149,9 +149,9 @@ public record ClusterSettings(
   }
 
   /** Saves these settings as this host's copy, from which its next daemon starts. */
-  public void remember(Records memory, String primary) throws IOException {
-    if (!equals(remembered(memory, primary))) {
-      memory.replace(RECORD, KIND.encode(fields().put(PRIMARY, primary)));
+  public void remember(Records memory, String store) throws IOException {
+    if (!equals(remembered(memory, store))) {
+      memory.replace(RECORD, KIND.encode(fields().put(STORE_FIELD, store)));
     }
   }
 

@@ -237,12 +237,6 @@ public final class ConfigFiles {
       } else if (key.isPresent() && found.containsKey(key.get())) {
         remarks.add(
             place + ": " + name + " is ignored: " + place(key.get()).orElse("") + " overrides it");
-      } else if (original
-          && name.equals(Key.DISK_LEASE_DIR.text())
-          && setting.value() instanceof ConfValue.Items) {
-        throw new ConfException(
-            place,
-            name + " = a list: libvirt's plugin knows one store; a list belongs in leasehold.conf");
       } else if (key.isPresent()) {
         found.put(key.get(), new Found(place, setting.value()));
       } else if (!original && Key.REMOVED.containsKey(name)) {

@@ -11,7 +11,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
-import java.util.Set;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -68,6 +67,7 @@ final class ConfigValues {
   }
 
   LeaseholdConfig config() throws ConfException {
+    shortenListOfStores();
     for (Map.Entry<Key, ConfigFiles.Found> one : found.entrySet()) {
       ConfValue value = one.getValue().value();
       KeyType type = one.getKey().type();
@@ -77,20 +77,20 @@ final class ConfigValues {
     }
     for (Map.Entry<Key, Form> one : FORMS.entrySet()) {
       Form form = one.getValue();
-      for (String text : texts(one.getKey())) {
-        if (!text.isEmpty()
-            && (text.getBytes(StandardCharsets.UTF_8).length > form.longest()
-                || !Pattern.compile(form.pattern(), Pattern.DOTALL).matcher(text).matches())) {
-          throw fault(one.getKey(), "\"" + text + "\": expected " + form.expected());
-        }
+      String text = text(one.getKey()).orElse("");
+      if (!text.isEmpty()
+          && (text.getBytes(StandardCharsets.UTF_8).length > form.longest()
+              || !Pattern.compile(form.pattern(), Pattern.DOTALL).matcher(text).matches())) {
+        throw fault(one.getKey(), "\"" + text + "\": expected " + form.expected());
       }
     }
-    List<String> stores = stores();
     boolean auto = flag(Key.AUTO_DISK_LEASES, true);
     int fire = number(Key.WATCHDOG_FIRE_TIMEOUT).orElse(60);
     return new LeaseholdConfig(
         auto,
-        stores.getFirst(),
+        text(Key.DISK_LEASE_DIR)
+            .map(path -> path.replaceAll("(?<=.)/+$", ""))
+            .orElse(LeaseholdConfig.DEFAULT_DIRECTORY),
         set(Key.HOST_ID),
         flag(Key.REQUIRE_LEASE_FOR_DISKS, !auto),
         set(Key.IO_TIMEOUT).orElse(DEFAULT_IO_TIMEOUT),
@@ -113,7 +113,6 @@ final class ConfigValues {
         served(Key.METRICS_LISTEN, ""),
         tokens(Key.METRICS_NAMES),
         restarts(),
-        stores.subList(1, stores.size()),
         split(text(Key.LOCAL_DIRECTORIES).orElse("")),
         outages(),
         maintenance());
@@ -164,24 +163,19 @@ final class ConfigValues {
     return seconds;
   }
 
-  private List<String> stores() throws ConfException {
-    List<String> stores =
-        texts(Key.DISK_LEASE_DIR).stream().map(path -> path.replaceAll("(?<=.)/+$", "")).toList();
-    if (Set.copyOf(stores).size() < stores.size()) {
-      throw fault(Key.DISK_LEASE_DIR, "a list that names a store twice; name each once");
+  /**
+   * Takes the first path of a list in {@code disk_lease_dir}, but only in the copy that a daemon of
+   * version 0.4.0 has left ({@link LastStart}). The new daemon must be able to start from that
+   * copy, or the running guests would lose their leases.
+   */
+  private void shortenListOfStores() {
+    ConfigFiles.Found setting = found.get(Key.DISK_LEASE_DIR);
+    if (setting != null
+        && setting.value() instanceof ConfValue.Items(List<ConfValue> paths)
+        && !paths.isEmpty()
+        && setting.place().startsWith(LastStart.directory() + "/")) {
+      found.put(Key.DISK_LEASE_DIR, new ConfigFiles.Found(setting.place(), paths.getFirst()));
     }
-    return stores.isEmpty() ? List.of(LeaseholdConfig.DEFAULT_DIRECTORY) : stores;
-  }
-
-  /** The key's single text, or the texts of its list. */
-  private List<String> texts(Key key) {
-    return Stream.concat(
-            value(key, ConfValue.Text.class),
-            value(key, ConfValue.Items.class)
-                .flatMap(list -> list.values().stream())
-                .map(ConfValue.Text.class::cast))
-        .map(ConfValue.Text::value)
-        .toList();
   }
 
   /** The address at which a socket or the metrics are served; empty if the key is set to "". */

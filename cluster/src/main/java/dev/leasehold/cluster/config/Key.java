@@ -14,7 +14,7 @@ import java.util.Set;
  */
 public enum Key {
   AUTO_DISK_LEASES(true, KeyType.BOOL),
-  DISK_LEASE_DIR(true, KeyType.PATHS),
+  DISK_LEASE_DIR(true, KeyType.PATH),
   HOST_ID(true, KeyType.whole(0, 2000).or("auto")),
   REQUIRE_LEASE_FOR_DISKS(true, KeyType.BOOL),
   IO_TIMEOUT(true, KeyType.whole(0, 255)),

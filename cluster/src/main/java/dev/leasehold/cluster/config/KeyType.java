@@ -21,13 +21,6 @@ record KeyType(String accepted, Predicate<ConfValue> accepts) {
           paths ->
               Stream.of(paths.split("\\s+", -1))
                   .allMatch(path -> path.isEmpty() || path.startsWith("/")));
-  static final KeyType PATHS =
-      PATH.or(
-          "a list of them",
-          value ->
-              value instanceof ConfValue.Items(List<ConfValue> paths)
-                  && !paths.isEmpty()
-                  && paths.stream().allMatch(PATH.accepts()));
 
   /** A whole number from {@code min} to {@code max}. */
   static KeyType whole(long min, long max) {

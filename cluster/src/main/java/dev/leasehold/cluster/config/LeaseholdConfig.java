@@ -21,7 +21,7 @@ import java.util.stream.Collectors;
  * filled in. docs/reference/configuration.md explains each setting.
  *
  * @param autoDiskLeases whether every disk gets a lease automatically
- * @param diskLeaseDir absolute path of the lease directory, the first if several are named
+ * @param diskLeaseDir absolute path of the lease directory
  * @param hostId 1 to 2000; empty to choose one automatically
  * @param requireLeaseForDisks whether to refuse guests that write to disks exclusively and have no
  *     lease
@@ -46,7 +46,6 @@ import java.util.stream.Collectors;
  * @param metricsListen {@code HOST:PORT} or {@code unix:PATH}; empty if the metrics are not served
  * @param metricsNames further host names under which the status page may be requested
  * @param restarts which guests of a failed host are restarted
- * @param additionalStores what {@code disk_lease_dir} names after the primary store
  * @param localDirectories absolute paths of the directories whose disks belong to this host alone
  * @param outages how guests outlive an outage of the storage
  * @param maintenance how guests leave a host for its maintenance
@@ -76,7 +75,6 @@ public record LeaseholdConfig(
     Optional<String> metricsListen,
     List<String> metricsNames,
     RestartPolicy restarts,
-    List<String> additionalStores,
     List<String> localDirectories,
     OutageSettings outages,
     MaintenanceSettings maintenance) {
@@ -98,12 +96,9 @@ public record LeaseholdConfig(
     return new Timing(ioTimeout, watchdogFireTimeout);
   }
 
-  /**
-   * The primary lease store. The cluster, and not this host, says which additional stores there
-   * are.
-   */
-  public StoreAddress primary() {
-    return StoreAddress.primary(diskLeaseDir);
+  /** The address of the lease store. */
+  public StoreAddress store() {
+    return new StoreAddress(diskLeaseDir);
   }
 
   /** Returns the rule that decides which disks are leased for this host alone. */
@@ -113,12 +108,12 @@ public record LeaseholdConfig(
 
   /** Path of the lockspace. */
   public String lockspacePath() {
-    return primary().lockspacePath();
+    return store().lockspacePath();
   }
 
   /** Path of a lease by its name. */
   public String leasePath(String leaseName) {
-    return primary().leasePath(leaseName);
+    return store().leasePath(leaseName);
   }
 
   /**

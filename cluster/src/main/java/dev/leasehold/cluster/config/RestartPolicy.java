@@ -39,10 +39,10 @@ public record RestartPolicy(Scope guests, List<String> first, int reserve, boole
    * daemon follows changes of that value, except changes from or to "none", which need a restart.
    *
    * @param memory the records on this host's own disk that have its copy of the cluster's settings
-   * @param primary the path of the primary store
+   * @param store the path of the lease store
    */
-  public RestartPolicy following(Records memory, String primary) {
-    return isOn() ? following(ClusterSettings.remembered(memory, primary)) : this;
+  public RestartPolicy following(Records memory, String store) {
+    return isOn() ? following(ClusterSettings.remembered(memory, store)) : this;
   }
 
   private RestartPolicy following(ClusterSettings settings) {

@@ -4,77 +4,40 @@ package dev.leasehold.cluster.config;
 import dev.leasehold.engine.resource.DiskLocation;
 import dev.leasehold.engine.resource.ResourceId;
 import dev.leasehold.engine.resource.ResourceLocation;
-import dev.leasehold.ondisk.LockspaceIdentity;
-import java.util.HexFormat;
-import java.util.Optional;
-import java.util.UUID;
 import java.util.regex.Pattern;
 
 /**
- * Where a lease store is, and which lockspace it has (docs/guide/stores.md).
+ * Where a lease store is.
  *
  * @param path the absolute path of a directory or a device
- * @param lockspace the name of its lockspace. The primary store has the name that libvirt's sanlock
- *     plugin uses. An additional store is named after its identity, so that nothing else can be
- *     taken for it
  */
-public record StoreAddress(String path, String lockspace) {
-  private static final String ADDITIONAL = "__LEASEHOLD__";
-  private static final Pattern ADDITIONAL_NAME = Pattern.compile(ADDITIONAL + "[0-9a-f]{32}");
+public record StoreAddress(String path) {
+  private static final Pattern ADDITIONAL = Pattern.compile("__LEASEHOLD__[0-9a-f]{32}");
 
-  /** The primary store of a cluster, which may be its only one. */
-  public static StoreAddress primary(String path) {
-    return new StoreAddress(path, LeaseholdConfig.LOCKSPACE);
-  }
-
-  /** An additional store whose lockspace has this identity. */
-  public static StoreAddress additional(String path, UUID identity) {
-    return new StoreAddress(path, ADDITIONAL + identity.toString().replace("-", ""));
-  }
-
-  /** The store of the lockspace that has this path and this name. */
-  public static StoreAddress of(String lockspacePath, String lockspace) {
-    return new StoreAddress(lockspacePath.replaceFirst("/[^/]*$", ""), lockspace);
-  }
-
-  /** Whether a lockspace of this name belongs to an additional store. */
-  public static boolean isAdditional(String lockspace) {
-    return ADDITIONAL_NAME.matcher(lockspace).matches();
+  /** The store of the lockspace that has this path. */
+  public static StoreAddress ofLockspace(String lockspacePath) {
+    return new StoreAddress(lockspacePath.replaceFirst("/[^/]*$", ""));
   }
 
   /** Whether a lockspace of this name belongs to a lease store, and not to a client of sanlock. */
   public static boolean isStore(String lockspace) {
-    return lockspace.equals(LeaseholdConfig.LOCKSPACE) || isAdditional(lockspace);
+    return lockspace.equals(LeaseholdConfig.LOCKSPACE);
   }
 
-  /** The identity that the lockspace is named after; empty if it is named after none. */
-  public Optional<UUID> identity() {
-    if (!isAdditional(lockspace)) {
-      return Optional.empty();
-    }
-    String digits = lockspace.substring(ADDITIONAL.length());
-    return Optional.of(
-        new UUID(
-            HexFormat.fromHexDigitsToLong(digits, 0, 16),
-            HexFormat.fromHexDigitsToLong(digits, 16, 32)));
+  /** Whether a lockspace of this name belongs to an additional store of version 0.4.0. */
+  public static boolean isAdditional(String lockspace) {
+    return ADDITIONAL.matcher(lockspace).matches();
   }
 
   /**
-   * Whether leases may be granted in the store. It is closed by giving its lockspace another
-   * identity than the one that it is named after.
-   *
-   * @param found the identity that the lockspace has on the storage
+   * Whether the leases in a lockspace of this name protect disks. A guest that was started under
+   * version 0.4.0 keeps its leases in an additional store.
    */
-  public boolean isOpen(Optional<LockspaceIdentity> found) {
-    return identity().isEmpty() || identity().equals(found.map(LockspaceIdentity::id));
+  public static boolean hasDiskLeases(String lockspace) {
+    return isStore(lockspace) || isAdditional(lockspace);
   }
 
-  /** Whether a lease in this store that names this lockspace is a forwarding record. */
-  public boolean forwardsTo(String other) {
-    return isAdditional(other) && !other.equals(lockspace);
-  }
-
-  /** The path of the lockspace. Its file has the same name in all stores. */
+  /** The path of the lockspace. */
   public String lockspacePath() {
     return leasePath(LeaseholdConfig.LOCKSPACE);
   }
@@ -86,6 +49,7 @@ public record StoreAddress(String path, String lockspace) {
 
   /** The location of the lease that has this name, in the form that the engine needs. */
   public ResourceLocation lease(String name) {
-    return ResourceLocation.of(ResourceId.of(lockspace, name), DiskLocation.of(leasePath(name)));
+    return ResourceLocation.of(
+        ResourceId.of(LeaseholdConfig.LOCKSPACE, name), DiskLocation.of(leasePath(name)));
   }
 }

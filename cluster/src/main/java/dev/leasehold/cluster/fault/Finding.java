@@ -63,9 +63,4 @@ public record Finding(Level level, Topic topic, String message, String remedy) {
         ? new Finding(Level.WARNING, topic, message + " (accepted)", remedy)
         : this;
   }
-
-  /** Returns this finding with a subject in front of its message. */
-  public Finding about(String subject) {
-    return new Finding(level, topic, subject + ": " + message, remedy);
-  }
 }

@@ -21,10 +21,6 @@ public final class LeaseFailure extends Exception {
     UNAVAILABLE,
     /** The storage does not answer. */
     HANGS,
-    /** The lease belongs to another lockspace, so it may have moved to another store. */
-    ELSEWHERE,
-    /** The store is being removed from the cluster. */
-    CLOSED,
     /** A directory that a person has named does not exist. */
     MISSING
   }

@@ -71,22 +71,11 @@ public interface HostSystem {
    */
   boolean exists(String path) throws IOException;
 
-  /** Removes a directory if it is empty, and else does nothing. */
-  void removeIfEmpty(String directory);
-
   /** The size of a file or device in bytes. */
   long sizeOf(String path) throws IOException;
 
   /** Whether two paths below {@code /dev} lead to one block device. Waits for no storage. */
   boolean isSameDevice(String one, String other);
-
-  /**
-   * The file system that a path leads to, or the volume group of a logical volume. The text is only
-   * good for comparisons on this host.
-   *
-   * @return empty if there is no such file, or it is a device in no volume group
-   */
-  Optional<String> storageOf(String path);
 
   /** The type of the file system of a path, such as {@code nfs4}. */
   Optional<String> fileSystemType(String path);

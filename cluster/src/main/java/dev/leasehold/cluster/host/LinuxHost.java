@@ -110,16 +110,6 @@ public record LinuxHost(Storage storage, Clock clock, Path state, Path root) imp
   }
 
   @Override
-  public void removeIfEmpty(String directory) {
-    Path path = Path.of(directory);
-    try (OpenDirectory parent = OpenDirectory.onStorage(path.resolveSibling(".")).asOwner()) {
-      parent.removeIfEmpty(String.valueOf(path.getFileName()));
-    } catch (IOException e) {
-      // A directory that stays does no harm.
-    }
-  }
-
-  @Override
   public long sizeOf(String path) throws IOException {
     try (FileChannel channel = FileChannel.open(Path.of(path))) {
       return channel.size();
@@ -143,11 +133,6 @@ public record LinuxHost(Storage storage, Clock clock, Path state, Path root) imp
     } catch (IOException | InvalidPathException e) {
       return false;
     }
-  }
-
-  @Override
-  public Optional<String> storageOf(String path) {
-    return new DiskFacts().storage(path);
   }
 
   @Override

@@ -12,15 +12,15 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The {@link ClusterSettings} in the primary store, as one host believes and writes them. A host
- * that has the cluster key obeys only a record that is sealed with it, and that is newer than its
- * own copy. The seal is a further field, so hosts without the key can read the record.
+ * The {@link ClusterSettings} in the lease store, as one host believes and writes them. A host that
+ * has the cluster key obeys only a record that is sealed with it, and that is newer than its own
+ * copy. The seal is a further field, so hosts without the key can read the record.
  *
  * <p>The methods block on storage.
  *
  * @param key empty if this host has no cluster key
  */
-public record SealedSettings(Records primary, Optional<ClusterKey> key) {
+public record SealedSettings(Records records, Optional<ClusterKey> key) {
   private static final String KEY_ID = "key";
   private static final String SEAL = "seal";
 
@@ -39,25 +39,25 @@ public record SealedSettings(Records primary, Optional<ClusterKey> key) {
   public record Accepted(ClusterSettings settings, Optional<String> refusal) {}
 
   /** Opens the settings with the key in a file, which need not exist. */
-  public static SealedSettings of(Records primary, Path keyFile) throws ClusterKeyException {
-    return new SealedSettings(primary, ClusterKey.find(keyFile));
+  public static SealedSettings of(Records records, Path keyFile) throws ClusterKeyException {
+    return new SealedSettings(records, ClusterKey.find(keyFile));
   }
 
   /** Returns the ids of the keys with which the record claims to be sealed. They may be forged. */
-  public static List<String> claimedKeyIds(Records primary) throws IOException {
-    return read(primary).map(it -> it.all(KEY_ID)).orElse(List.of()).stream()
+  public static List<String> claimedKeyIds(Records records) throws IOException {
+    return read(records).map(it -> it.all(KEY_ID)).orElse(List.of()).stream()
         .filter(it -> it.matches("[0-9a-f]{16}"))
         .toList();
   }
 
   /** Reads the record, which may be forged. */
-  public static Optional<Fields> read(Records primary) throws IOException {
-    return primary.read(ClusterSettings.RECORD, ClusterSettings.KIND);
+  public static Optional<Fields> read(Records records) throws IOException {
+    return records.read(ClusterSettings.RECORD, ClusterSettings.KIND);
   }
 
   /** Decides which settings a host has from now on, if it has had {@code copy} so far. */
   public Accepted acceptedOver(ClusterSettings copy) throws IOException {
-    return acceptedOver(copy, read(primary));
+    return acceptedOver(copy, read(records));
   }
 
   /** Like {@link #acceptedOver(ClusterSettings)}, for a record that was just {@link #read}. */
@@ -82,7 +82,7 @@ public record SealedSettings(Records primary, Optional<ClusterKey> key) {
         Optional.of(
             "this host ignores the cluster's settings in %s%s, because they are %s. Check \"leasehold key\", and find out who has written them. To replace them, set any value on a host whose settings are right: leasehold settings KEY VALUE"
                 .formatted(
-                    primary.describe(ClusterSettings.RECORD),
+                    records.describe(ClusterSettings.RECORD),
                     changes.isEmpty() ? "" : " (" + changes + ")",
                     isSealed
                         ? "older than those that it has seen"
@@ -141,7 +141,7 @@ public record SealedSettings(Records primary, Optional<ClusterKey> key) {
       fields.putAll(KEY_ID, key.get().ids());
       fields.put(SEAL, HexFormat.of().formatHex(key.get().messageTags().of(sealedPart(fields))));
     }
-    primary.replace(ClusterSettings.RECORD, ClusterSettings.KIND.encode(fields));
+    records.replace(ClusterSettings.RECORD, ClusterSettings.KIND.encode(fields));
   }
 
   private static boolean isAuthentic(Fields record, ClusterKey key) {

@@ -37,12 +37,6 @@ record DeviceKey(DiskFacts facts) {
     };
   }
 
-  /** The volume group of a logical volume, by the uuid that the device mapper has for it. */
-  static Optional<String> volumeGroup(String uuid) {
-    Matcher lvm = LVM.matcher(uuid);
-    return lvm.lookingAt() ? Optional.of("volume group " + lvm.group(1)) : Optional.empty();
-  }
-
   private String block(Device device) throws UnsafeIdentityException {
     Optional<String> mapped = facts.ofBlock(device, "dm/uuid");
     if (mapped.isPresent()) {

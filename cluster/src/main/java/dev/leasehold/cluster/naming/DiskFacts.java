@@ -7,7 +7,6 @@ import dev.leasehold.linux.Target;
 import dev.leasehold.linux.Target.Device;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.InvalidPathException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
@@ -60,25 +59,6 @@ public record DiskFacts(Path root) {
   /** The identifier that all hosts have for a mounted file system, if its type has one. */
   public Optional<String> fileSystemKey(String type, Device device) {
     return new DeviceKey(this).fileSystem(type, device);
-  }
-
-  /**
-   * The storage that a path leads to: its file system, or the volume group of a logical volume. For
-   * comparing on this host only. Blocks while that storage hangs.
-   *
-   * @return empty if there is no such file, or it is a device in no volume group
-   */
-  public Optional<String> storage(String path) {
-    try {
-      return switch (Target.of(Path.of(path))) {
-        case Target.Regular file -> Optional.of("file system " + file.fileSystem());
-        case Target.Other other -> Optional.of("file system " + other.fileSystem());
-        case Target.Block(Device device) ->
-            ofBlock(device, "dm/uuid").flatMap(DeviceKey::volumeGroup);
-      };
-    } catch (IOException | InvalidPathException e) {
-      return Optional.empty();
-    }
   }
 
   /** A file below {@code /sys/dev/block/MAJOR:MINOR}, without white space at its ends. */

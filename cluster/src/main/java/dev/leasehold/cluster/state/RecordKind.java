@@ -65,11 +65,6 @@ public record RecordKind(String name, int version) {
     return fields;
   }
 
-  /** Whether bytes begin as a record of any kind does. */
-  public static boolean isRecord(byte[] bytes) {
-    return new String(bytes, StandardCharsets.UTF_8).matches("(?s)leasehold [a-z-]+ [0-9]+\n.*");
-  }
-
   private String title() {
     return "leasehold " + name + " " + version;
   }

@@ -13,7 +13,7 @@ public interface Claim extends AutoCloseable {
   /** The holder name with which a cleanup takes a lease that it is about to remove. */
   String HOLDER = "leasehold cleanup";
 
-  /** Gives claims by which leases in the primary store can be taken. */
+  /** Gives claims by which leases in the lease store can be taken. */
   @FunctionalInterface
   interface Source {
     /** The source for a user of a store that only reads. */
@@ -22,7 +22,7 @@ public interface Claim extends AutoCloseable {
           throw new IllegalStateException("the store was opened only for reading");
         };
 
-    /** A new claim that holds nothing. May have to join the primary store. */
+    /** A new claim that holds nothing. May have to join the lease store. */
     Claim open() throws LeaseException, LeaseFailure;
   }
 

@@ -50,7 +50,7 @@ record DeviceCheck(DeviceStore device) {
               .formatted(device.path(), layout.get().slots()));
       device.full().ifPresent(found::add);
       if (config.restarts().isOn()
-          && device.address().equals(config.primary())
+          && device.address().equals(config.store())
           && device.size() < needed + RecordCatalog.RECORD_STRIPE * RecordCopies.STRIPE) {
         found.warning(
             Topic.DIRECTORY,
@@ -88,7 +88,7 @@ record DeviceCheck(DeviceStore device) {
   }
 
   private Optional<Finding> faultOf(String name) throws StorageException {
-    String lockspace = device.address().lockspace();
+    String lockspace = LeaseholdConfig.LOCKSPACE;
     try (BlockStore slot = device.open(name, LeaseStore.TIMEOUT)) {
       try {
         LeaseOwners.readLeader(

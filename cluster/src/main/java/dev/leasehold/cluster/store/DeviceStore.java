@@ -32,12 +32,10 @@ import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.Reason;
 import dev.leasehold.storage.StorageException;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.UUID;
 import java.util.function.LongConsumer;
@@ -61,8 +59,8 @@ final class DeviceStore extends LeaseStore {
   }
 
   /**
-   * A device supports no {@link Use}: its index can be changed only by a daemon with a watchdog, it
-   * has no forwarding records, and the plugin needs files.
+   * A device supports no {@link Use}: its index can be changed only by a daemon with a watchdog,
+   * and the plugin needs files.
    */
   @Override
   public boolean supports(Use use) {
@@ -190,15 +188,6 @@ final class DeviceStore extends LeaseStore {
 
   /** Reads the whole device, and formats it if it is all zero. A lease device stays as it is. */
   @Override
-  public void prepare(UUID identity, LeaseholdConfig config, LongConsumer progress)
-      throws LeaseFailure {
-    initialize(
-        new FirstLockspace(identity, config.ioTimeout(), false, OptionalInt.empty()),
-        config,
-        progress);
-  }
-
-  @Override
   public void initialize(FirstLockspace first, LeaseholdConfig config, LongConsumer progress)
       throws LeaseFailure {
     requirePresent();
@@ -232,7 +221,7 @@ final class DeviceStore extends LeaseStore {
         device -> {
           DeviceLayout layout =
               DeviceLayout.of(
-                  Name.of(address.lockspace()),
+                  Name.of(LeaseholdConfig.LOCKSPACE),
                   device.ioUnit(),
                   size() - DeviceRecords.BYTES - RecordCatalog.shareOf(size()));
           if (layout.slots() == 0) {
@@ -251,16 +240,6 @@ final class DeviceStore extends LeaseStore {
           }
           return layout;
         });
-  }
-
-  /**
-   * Derives a repeatable identity, because an interrupted formatting can be finished only under the
-   * name that it began with.
-   */
-  @Override
-  public UUID newIdentity(String occasion) {
-    String seed = occasion + " " + fingerprint().orElse(path());
-    return UUID.nameUUIDFromBytes(seed.getBytes(StandardCharsets.UTF_8));
   }
 
   @Override
@@ -283,18 +262,7 @@ final class DeviceStore extends LeaseStore {
     boolean _ = isReady(config);
   }
 
-  /** Does nothing, because only an administrator wipes a device. */
-  @Override
-  public void erase() {}
-
   // ---- leases ----
-
-  @Override
-  public void create(String lease, String lockspace, Geometry geometry, LeaseholdConfig config)
-      throws LeaseFailure {
-    throw LeaseFailure.unavailable(
-        path() + " is a device, and the primary store of a cluster with several is a directory");
-  }
 
   /** A device has no modification times, so a lease's age is taken from its last holder's note. */
   @Override

@@ -10,24 +10,16 @@ import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.HostSystem.FileType;
 import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.naming.LeaseName;
-import dev.leasehold.cluster.state.DamagedRecordException;
-import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.store.StoreEntry.Content;
-import dev.leasehold.lease.LeaseDisk;
-import dev.leasehold.lease.LeaseOwners;
 import dev.leasehold.lease.LeaseRemoval;
 import dev.leasehold.linux.ConfiguredMounts;
 import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.linux.OpenDirectory.DirectoryEntry;
-import dev.leasehold.ondisk.AreaImage;
-import dev.leasehold.ondisk.AreaImages;
-import dev.leasehold.ondisk.Geometry;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.NewFile;
-import dev.leasehold.storage.Publication;
 import dev.leasehold.storage.Reason;
 import dev.leasehold.storage.StorageException;
 import dev.leasehold.storage.TemporaryName;
@@ -108,7 +100,7 @@ final class DirectoryStore extends LeaseStore {
   @Override
   public boolean isAlsoAt(String otherPath) {
     try (BlockStore file = storage.openReadOnly(address.lockspacePath(), TIMEOUT)) {
-      return storage.leadsTo(StoreAddress.primary(otherPath).lockspacePath(), file, TIMEOUT);
+      return storage.leadsTo(new StoreAddress(otherPath).lockspacePath(), file, TIMEOUT);
     } catch (StorageException e) {
       return false;
     }
@@ -150,9 +142,7 @@ final class DirectoryStore extends LeaseStore {
         Optional.of("make " + path()));
   }
 
-  @Override
-  public void prepare(UUID identity, LeaseholdConfig config, LongConsumer progress)
-      throws LeaseFailure {
+  private void createDirectory() throws LeaseFailure {
     try {
       if (absence().isPresent()) {
         OpenDirectory.createWithParents(Path.of(path())).close();
@@ -160,11 +150,6 @@ final class DirectoryStore extends LeaseStore {
     } catch (IOException e) {
       throw LeaseFailure.unavailable(path() + " cannot be created: " + withRemedy(Reason.of(e)));
     }
-  }
-
-  @Override
-  public UUID newIdentity(String occasion) {
-    return host.randomId();
   }
 
   /** Corrects owner, group and mode as libvirt's sanlock plugin does. */
@@ -189,7 +174,7 @@ final class DirectoryStore extends LeaseStore {
   @Override
   public void initialize(FirstLockspace first, LeaseholdConfig config, LongConsumer progress)
       throws LeaseFailure {
-    prepare(first.identity(), config, progress);
+    createDirectory();
     createLockspace(first, config);
   }
 
@@ -220,10 +205,6 @@ final class DirectoryStore extends LeaseStore {
     }
   }
 
-  private static NewFile fileOf(AreaImage image, LeaseholdConfig config) {
-    return NewFile.of(image, config.fileMode(), config.uid(), config.gid());
-  }
-
   /** Appends a remedy to an error. The JDK tells these errors apart only by their text. */
   private static String withRemedy(String reason) {
     return switch (reason) {
@@ -236,68 +217,7 @@ final class DirectoryStore extends LeaseStore {
     };
   }
 
-  @Override
-  public void erase() throws StorageException, IOException {
-    for (String lease : leases()) {
-      try (BlockStore file = open(lease, TIMEOUT)) {
-        // Check the content, because a disk image may have a name like that of a lease.
-        if (isOwnLease(file, lease)) {
-          boolean _ = storage.unlink(address.leasePath(lease), file, TIMEOUT);
-        }
-      }
-    }
-    Records records = records();
-    for (String record : records.names("")) {
-      // Check the content: a writer of the store can rename any directory to the name of ours.
-      if (isOwnRecord(records, record)) {
-        records.remove(record);
-      }
-    }
-    try (BlockStore file = storage.openReadOnly(address.lockspacePath(), TIMEOUT)) {
-      boolean _ = storage.unlink(address.lockspacePath(), file, TIMEOUT);
-    }
-    host.removeIfEmpty(address.leasePath(RECORDS));
-  }
-
-  private static boolean isOwnRecord(Records records, String name) throws IOException {
-    try {
-      return records.read(name).filter(RecordKind::isRecord).isPresent();
-    } catch (DamagedRecordException e) {
-      return false;
-    }
-  }
-
-  private boolean isOwnLease(BlockStore file, String lease) {
-    try {
-      LeaseOwners.readLeader(
-          new LeaseDisk(file, 0), Name.of(address.lockspace()), Name.of(lease), TIMEOUT);
-      return true;
-    } catch (LeaseException e) {
-      return false;
-    }
-  }
-
   // ---- leases ----
-
-  @Override
-  public void create(String lease, String lockspace, Geometry geometry, LeaseholdConfig config)
-      throws LeaseFailure {
-    AreaImage image =
-        AreaImages.resource(Name.of(lockspace), Name.of(lease), geometry, geometry.maxHosts());
-    String file = address.leasePath(lease);
-    Duration timeout = Duration.ofSeconds(2L * config.ioTimeout());
-    switch (storage.publish(file, fileOf(image, config), timeout)) {
-      case Publication.Created created -> created.store().close();
-      case Publication.NameTaken _ -> {}
-      case Publication.Failed failed ->
-          throw LeaseFailure.unavailable(
-              "no file can be created in " + path(), failed.error().toLeaseException());
-      case Publication.Unknown _ ->
-          throw new LeaseFailure(
-              LeaseFailure.Kind.HANGS,
-              file + ": the storage did not answer in time; check the storage, then try again");
-    }
-  }
 
   @Override
   public Optional<StoreEntry> inspect(String name) throws IOException {
@@ -332,7 +252,7 @@ final class DirectoryStore extends LeaseStore {
   }
 
   private Content contentOf(LeasePeek peek) {
-    if (address.forwardsTo(peek.lockspace())) {
+    if (StoreAddress.isAdditional(peek.lockspace())) {
       return Content.FORWARDING;
     }
     // In a directory without a lockspace, an empty file may be the new image of a disk.
@@ -359,7 +279,7 @@ final class DirectoryStore extends LeaseStore {
 
   @Override
   public LeaseRemover remover(Duration timeout) {
-    LeaseRemoval removal = new LeaseRemoval(storage, Name.of(address.lockspace()), timeout);
+    LeaseRemoval removal = new LeaseRemoval(storage, Name.of(LeaseholdConfig.LOCKSPACE), timeout);
     return new LeaseRemover() {
       @Override
       public int width() {

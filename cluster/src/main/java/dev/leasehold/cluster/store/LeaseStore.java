@@ -59,8 +59,6 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
 
   /** The uses that not every kind of store supports. */
   public enum Use {
-    /** Serving as the primary store of a cluster that has additional stores. */
-    FORWARDING,
     /** Serving libvirt's sanlock plugin. */
     SANLOCK_PLUGIN,
     /** Letting a command that has no daemon and no watchdog create and remove leases. */
@@ -68,7 +66,7 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
   }
 
   /**
-   * What {@link #prepare} would do.
+   * What {@link #initialize} would do.
    *
    * @param findings whether the storage is fit for leases
    * @param work what has to be done, in words; empty if nothing
@@ -209,32 +207,15 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
   public abstract Plan plan(LeaseholdConfig config) throws LeaseFailure;
 
   /**
-   * Does what {@link #plan} has announced. Only an administrator's command calls this, never the
-   * daemon, because a path may be mistyped.
-   *
-   * @param identity for a lockspace that is created on the way
-   * @param progress is told how many percent are done
-   */
-  public abstract void prepare(UUID identity, LeaseholdConfig config, LongConsumer progress)
-      throws LeaseFailure;
-
-  /**
-   * Does what {@link #prepare} does, and creates the lockspace, unless another host is faster. If
-   * another host formats a device at the same time, that host may still replace the lockspace's
-   * identity within one and a half io timeouts.
+   * Does what {@link #plan} has announced, and creates the lockspace, unless another host is
+   * faster. Only an administrator's command calls this, never the daemon, because a path may be
+   * mistyped. If another host formats a device at the same time, that host may still replace the
+   * lockspace's identity within one and a half io timeouts.
    *
    * @param progress is told how many percent are done
    */
   public abstract void initialize(
       FirstLockspace first, LeaseholdConfig config, LongConsumer progress) throws LeaseFailure;
-
-  /**
-   * The identity for a new lockspace in this store.
-   *
-   * @param occasion a text that is the same when an interrupted creation is repeated, and differs
-   *     otherwise
-   */
-  public abstract UUID newIdentity(String occasion);
 
   /**
    * Whether the lockspace exists. If it does, it gets the configured owner.
@@ -258,7 +239,7 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
   /** Reads the lockspace; empty if there is none. Each transfer takes at most ten seconds. */
   public final Optional<LockspaceSnapshot> lockspace() throws LeaseException {
     try (BlockStore file = storage.openReadOnly(address.lockspacePath(), TIMEOUT)) {
-      return Optional.of(LockspaceSnapshot.read(path(), file, TIMEOUT));
+      return Optional.of(LockspaceSnapshot.read(file, TIMEOUT));
     } catch (StorageException e) {
       ErrorCode code = e.toLeaseException().code();
       // The image of a device is just a file until it is formatted.
@@ -270,52 +251,29 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
   }
 
   /**
-   * Gives the lockspace another identity, which opens or closes the store. Returns only when the
-   * write cannot land any more, also if it fails.
-   *
-   * @param found the lockspace as it was read last
-   * @param validity is asked just before the write
-   */
-  public final void identify(LockspaceSnapshot found, UUID id, ValidityCheck validity)
-      throws LeaseException {
-    LockspaceIdentity identity =
-        new LockspaceIdentity(id, found.identity().map(LockspaceIdentity::createdAt).orElse(0L));
-    rewrite(found, List.of(), identity, validity);
-  }
-
-  /**
    * Frees all host ids of a lockspace that no host uses any more, and then gives it another
    * identity.
    */
   public final void reset(LockspaceSnapshot found, LockspaceIdentity identity)
       throws LeaseException {
-    rewrite(found, found.members(), identity, ValidityCheck.NONE);
-  }
-
-  private void rewrite(
-      LockspaceSnapshot found,
-      List<LeaderRecord> freed,
-      LockspaceIdentity identity,
-      ValidityCheck validity)
-      throws LeaseException {
     Geometry geometry = found.geometry();
     try (BlockStore file = storage.open(address.lockspacePath(), TIMEOUT)) {
       try {
         LeaseArea area = new LeaseArea(file, 0, geometry);
-        for (LeaderRecord host : freed) {
+        for (LeaderRecord host : found.members()) {
           area.writeSector(
               geometry.deltaOffset(host.ownerId()),
               sector -> host.deltaReleased().encodeSector(sector, 0, geometry.sectorSize()),
               TIMEOUT,
               TIMEOUT,
-              validity);
+              ValidityCheck.NONE);
         }
         area.writeSector(
             geometry.identityOffset(),
             sector -> identity.encode(sector, 0, geometry.sectorSize()),
             TIMEOUT,
             TIMEOUT,
-            validity);
+            ValidityCheck.NONE);
       } finally {
         file.awaitWritesSettled();
       }
@@ -324,9 +282,6 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
     }
   }
 
-  /** Removes the lockspace and its leases, where that can be done without wiping a device. */
-  public abstract void erase() throws StorageException, IOException;
-
   // ---- leases ----
 
   /** All names in the store, also those that are not the leases of disks. */
@@ -334,7 +289,7 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
     return storage.list(path(), TIMEOUT.multipliedBy(6));
   }
 
-  /** The names of all leases, including named leases and forwarding records, sorted. */
+  /** The names of all leases, including named leases, sorted. */
   public final List<String> leases() throws StorageException {
     return names().stream().filter(LeaseName::is).sorted().toList();
   }
@@ -349,26 +304,11 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
   }
 
   /**
-   * Creates a lease that was never taken, unless its name is in use. A store does this only if it
-   * {@link #supports} forwarding; the leases of disks are created by their first acquisition.
-   *
-   * @param lockspace the lockspace that the lease names: this store's, or another's for a
-   *     forwarding record
-   * @param geometry the geometry of this store's lockspace
-   * @throws LeaseFailure also if the lease may still appear later
-   */
-  public abstract void create(
-      String lease, String lockspace, Geometry geometry, LeaseholdConfig config)
-      throws LeaseFailure;
-
-  /**
    * Removes a name whose lease no host can hold, if it still leads to the area that is open.
-   * Returns only when the removal cannot happen later any more, or the validity has ended.
+   * Returns only when the removal cannot happen later any more.
    */
-  public final void unlink(String lease, BlockStore open, ValidityCheck validity)
-      throws LeaseException {
+  public final void unlink(String lease, BlockStore open) throws LeaseException {
     while (true) {
-      validity.ensureValid();
       try {
         boolean _ = storage.unlink(address.leasePath(lease), open, TIMEOUT);
         return;

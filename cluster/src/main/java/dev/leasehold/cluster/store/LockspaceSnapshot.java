@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.store;
 
-import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.lease.DeltaRecords;
 import dev.leasehold.lease.LeaseArea;
 import dev.leasehold.ondisk.Geometry;
@@ -19,20 +18,17 @@ import java.util.UUID;
 /**
  * The lockspace of a store at one moment, as read by a program that need not have joined it.
  *
- * @param address the path of the store, with the name that its lockspace has
  * @param first the delta lease of host id 1, which has not been checked
  * @param used the delta leases that have ever had an owner
  */
 public record LockspaceSnapshot(
-    StoreAddress address,
     Geometry geometry,
     Optional<LockspaceIdentity> identity,
     LeaderRecord first,
     List<LeaderRecord> used) {
 
-  /** Reads the lockspace of the store at a path from its open file. */
-  static LockspaceSnapshot read(String path, BlockStore file, Duration timeout)
-      throws LeaseException {
+  /** Reads the lockspace from its open file. */
+  static LockspaceSnapshot read(BlockStore file, Duration timeout) throws LeaseException {
     Geometry geometry = DeltaRecords.probe(file, 0, 0, timeout);
     try (Block area = new LeaseArea(file, 0, geometry).read(0, geometry.alignSize(), timeout)) {
       List<LeaderRecord> used = new ArrayList<>();
@@ -44,22 +40,13 @@ public record LockspaceSnapshot(
       }
       LeaderRecord first = LeaderRecord.decode(area.bytes(), 0);
       return new LockspaceSnapshot(
-          new StoreAddress(path, first.spaceName().toString()),
-          geometry,
-          LockspaceIdentity.decode(area.bytes(), geometry.identityOffset()),
-          first,
-          used);
+          geometry, LockspaceIdentity.decode(area.bytes(), geometry.identityOffset()), first, used);
     }
   }
 
   /** Whether the lockspace has this identity. */
   public boolean has(UUID id) {
     return identity.map(LockspaceIdentity::id).equals(Optional.of(id));
-  }
-
-  /** Whether leases may be granted in the store; see {@link StoreAddress#isOpen}. */
-  public boolean isOpen() {
-    return address.isOpen(identity);
   }
 
   /** Returns the delta leases of the hosts that have not left. */

@@ -60,7 +60,7 @@ public record NewLockspace(HostSystem host, StoreAddress store) {
         new LockspaceIdentity(id, host.clock().wallTime().getEpochSecond());
     AreaImage image =
         AreaImages.lockspace(
-            Name.of(store.lockspace()), geometry, ioTimeout, identity, hasLeaseholdFormat);
+            Name.of(LeaseholdConfig.LOCKSPACE), geometry, ioTimeout, identity, hasLeaseholdFormat);
     String path = store.lockspacePath();
     switch (host.storage().publish(path, file.apply(image), TIMEOUT)) {
       case Publication.Created created -> created.store().close();

@@ -4,7 +4,7 @@
  * leases, and small records. This is the only package that knows which of the two a store is. A
  * third kind of store is a subclass of {@code LeaseStore}, and a line in its method {@code at}.
  *
- * <p>A store knows nothing of other stores, or of hosts, and grants no lease.
+ * <p>A store knows nothing of hosts, and grants no lease.
  */
 @NullMarked
 package dev.leasehold.cluster.store;

@@ -131,7 +131,7 @@ final class LeaseDir implements AutoCloseable {
 
   LeaseStore store() {
     return LeaseStore.at(
-        new LinuxHost(storage, new LinuxClock(), directory), StoreAddress.primary(path()));
+        new LinuxHost(storage, new LinuxClock(), directory), new StoreAddress(path()));
   }
 
   StoreEntry entry(String name) throws IOException {

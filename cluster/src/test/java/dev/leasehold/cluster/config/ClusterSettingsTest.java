@@ -80,15 +80,6 @@ class ClusterSettingsTest {
   }
 
   @Test
-  void theClustersHighAvailabilityCountsOnAHostWithSeveralStores() throws Exception {
-    remember(Key.RESTART_GUESTS, "all");
-    ConfigFiles files = files("disk_lease_dir = ['/mnt/a', '/mnt/b']");
-
-    assertThat(files.config().restarts().isOn()).isTrue();
-    assertThat(files.remarks()).isEmpty();
-  }
-
-  @Test
   void aHostsOwnNoneOverridesTheClustersHighAvailability() throws Exception {
     remember(Key.RESTART_GUESTS, "all");
     String store = "disk_lease_dir = '/mnt/a'\n";

@@ -61,7 +61,6 @@ class ConfigFilesTest {
                 List.of(),
                 new RestartPolicy(RestartPolicy.Scope.NONE, List.of(), 1024, false),
                 List.of(),
-                List.of(),
                 OutageSettings.DEFAULT,
                 MaintenanceSettings.DEFAULT));
   }
@@ -124,7 +123,6 @@ class ConfigFilesTest {
                 Optional.of("[::1]:9600"),
                 List.of("kvm1", "kvm1.example"),
                 new RestartPolicy(RestartPolicy.Scope.AUTOSTART, List.of("dns", "db*"), 0, false),
-                List.of(),
                 List.of("/images", "/a,b"),
                 OutageSettings.DEFAULT,
                 new MaintenanceSettings(
@@ -188,11 +186,9 @@ class ConfigFilesTest {
         "host_id = -1 | host_id = -1: expected a number from 0 to 2000, or \"auto\"",
         "host_id = \"3\" | host_id = \"3\": expected a number from 0 to 2000, or \"auto\"",
         "io_timeout = 256 | io_timeout = 256: expected a number from 0 to 255",
-        "disk_lease_dir = 3 | disk_lease_dir = 3: expected an absolute path, or a list of them",
-        "disk_lease_dir = \"l\" | disk_lease_dir = \"l\": expected an absolute path, or a list of"
-            + " them",
-        "disk_lease_dir = [\"l\"] | disk_lease_dir = a list: expected an absolute path, or a list"
-            + " of them",
+        "disk_lease_dir = 3 | disk_lease_dir = 3: expected an absolute path",
+        "disk_lease_dir = \"l\" | disk_lease_dir = \"l\": expected an absolute path",
+        "disk_lease_dir = [\"/l\"] | disk_lease_dir = a list: expected an absolute path",
         "user = \"nobody2\" | user = \"nobody2\": this host has no such user; expected a name,"
             + " \"+NUMBER\" or a number in quotes",
         "group = \"+x\" | group = \"+x\": this host has no such group; expected a name, \"+NUMBER\""
@@ -289,5 +285,15 @@ class ConfigFilesTest {
     Files.writeString(hidden, "io_timeout = 3\n");
     assertThatThrownBy(() -> ConfigFiles.read(ours, etc.resolve("q.conf")))
         .hasMessageContaining("io_timeout belongs in leasehold.conf");
+  }
+
+  @Test
+  void anUpgradedDaemonCanStartFromACopyWithAListOfStores() throws ConfException {
+    ConfFile copy =
+        ConfFile.parse(
+            LastStart.copyOf(ConfigFiles.LEASEHOLD).toString(),
+            "disk_lease_dir = ['/a', '/b']".getBytes(StandardCharsets.UTF_8));
+    assertThat(ConfigFiles.of(copy, ConfFile.empty("q.conf")).config().diskLeaseDir())
+        .isEqualTo("/a");
   }
 }

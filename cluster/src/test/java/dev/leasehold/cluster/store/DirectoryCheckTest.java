@@ -28,7 +28,7 @@ class DirectoryCheckTest {
   @Test
   void tellsWhereARestartOfTheNfsServiceCanCostLeases(@TempDir Path leases) throws Exception {
     HostSystem host = new LinuxHost(new LinuxStorage(), new LinuxClock(), leases);
-    DirectoryStore store = new DirectoryStore(host, StoreAddress.primary(leases.toString()));
+    DirectoryStore store = new DirectoryStore(host, new StoreAddress(leases.toString()));
     Path lockspace = leases.resolve("__LIBVIRT__DISKS__");
     assertThat(store.withoutSharingBit("nfs4")).as("none there yet").isEmpty();
     Files.createFile(lockspace);
@@ -56,7 +56,7 @@ class DirectoryCheckTest {
   void recordsDoNotSeemRemovedWhileTheLockspaceIsMissing(@TempDir Path top) throws Exception {
     HostSystem host = new LinuxHost(new LinuxStorage(), new LinuxClock(), top);
     Path leases = Files.createDirectory(top.resolve("leases"));
-    DirectoryStore store = new DirectoryStore(host, StoreAddress.primary(leases.toString()));
+    DirectoryStore store = new DirectoryStore(host, new StoreAddress(leases.toString()));
     Records guests = store.guestRecords(Claim.Source.NONE);
     assertThat(guests.names("")).as("a store that is not set up yet").isEmpty();
     Files.createFile(leases.resolve("__LIBVIRT__DISKS__"));

@@ -69,6 +69,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.Random;
 import java.util.Set;
 import java.util.UUID;
@@ -678,7 +679,12 @@ class LeaseDeviceTest {
       byte[] text = ("io_timeout = " + timing.ioTimeout()).getBytes(StandardCharsets.UTF_8);
       LeaseholdConfig config =
           ConfigFiles.of(ConfFile.parse("ours", text), ConfFile.empty("theirs")).config();
-      store(by).prepare(UUID.randomUUID(), config, _ -> {});
+      store(by)
+          .initialize(
+              new LeaseStore.FirstLockspace(
+                  UUID.randomUUID(), config.ioTimeout(), false, OptionalInt.empty()),
+              config,
+              _ -> {});
     } catch (ConfException e) {
       throw new AssertionError(e);
     }
@@ -686,7 +692,7 @@ class LeaseDeviceTest {
 
   private DeviceStore store(Storage by) {
     return new DeviceStore(
-        new LinuxHost(by, new LinuxClock(), directory), StoreAddress.primary(device()));
+        new LinuxHost(by, new LinuxClock(), directory), new StoreAddress(device()));
   }
 
   /** While nobody else makes or removes one. */

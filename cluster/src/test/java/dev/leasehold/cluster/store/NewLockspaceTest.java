@@ -28,7 +28,7 @@ class NewLockspaceTest {
 
   private void make() throws Exception {
     HostSystem host = new LinuxHost(new LinuxStorage(), new LinuxClock(), directory);
-    new NewLockspace(host, StoreAddress.primary(directory.toString()))
+    new NewLockspace(host, new StoreAddress(directory.toString()))
         .make(UUID.randomUUID(), 10, NewFile::of);
   }
 

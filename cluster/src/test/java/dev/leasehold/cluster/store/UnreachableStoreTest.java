@@ -21,9 +21,7 @@ class UnreachableStoreTest {
 
   private void writeRecord() throws IOException {
     HostSystem host = new LinuxHost(new LinuxStorage(), new LinuxClock(), directory);
-    LeaseStore.at(host, StoreAddress.primary(directory.toString()))
-        .records()
-        .replace("a", new byte[1]);
+    LeaseStore.at(host, new StoreAddress(directory.toString())).records().replace("a", new byte[1]);
   }
 
   /**

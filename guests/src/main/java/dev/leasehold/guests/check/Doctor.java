@@ -9,7 +9,6 @@ import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.cluster.fault.Finding.Topic;
 import dev.leasehold.cluster.fault.Findings;
 import java.util.List;
-import java.util.function.Predicate;
 
 /** Runs all checks of {@code leasehold check}, in the order in which problems are best fixed. */
 public final class Doctor {
@@ -19,11 +18,8 @@ public final class Doctor {
    * Runs all checks and returns their findings.
    *
    * @param directory the lease directory, absolute
-   * @param answers whether the storage of an additional store answers; the check of a store that
-   *     hangs would hang, too
    */
-  public static List<Finding> examine(
-      HostEnvironment host, ConfigFiles files, String directory, Predicate<StoreAddress> answers) {
+  public static List<Finding> examine(HostEnvironment host, ConfigFiles files, String directory) {
     LeaseholdConfig config = files.config();
     Findings found = new Findings();
     found.ok(Topic.CONFIGURATION, "the configuration can be read");
@@ -37,7 +33,7 @@ public final class Doctor {
           "set auto_disk_leases = 1, unless every guest has <lease> elements");
     }
     new ClusterCheck(host.system(), config, host.hostName(), host.hostId())
-        .examine(StoreAddress.primary(directory), answers)
+        .examine(new StoreAddress(directory))
         .forEach(found::add);
     LocalDirectoriesCheck.of(host, config, directory).forEach(found::add);
     ReplicationCheck.ofAllGuests().forEach(found::add);

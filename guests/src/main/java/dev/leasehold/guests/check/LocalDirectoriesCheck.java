@@ -81,7 +81,7 @@ public final class LocalDirectoriesCheck {
     // If even the store looks local, this host is alone, or it cannot tell what it shares.
     if (disks.isOnLocalFileSystem(leaseDirectory)
         && disks.exposure(leaseDirectory).isEmpty()
-        && LeaseStore.at(host.system(), StoreAddress.primary(leaseDirectory))
+        && LeaseStore.at(host.system(), new StoreAddress(leaseDirectory))
             .storageType()
             .filter(LeaseStore::mayBeShared)
             .isEmpty()) {

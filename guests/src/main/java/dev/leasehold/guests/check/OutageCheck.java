@@ -28,13 +28,12 @@ public final class OutageCheck {
   private OutageCheck() {}
 
   /**
-   * Checks the storage of the stores, and of the disks of this host's guests.
+   * Checks the storage of the lease store, and of the disks of this host's guests.
    *
-   * @param stores the paths of the stores that have Leasehold's format
+   * @param store the path of the store, which has Leasehold's format
    */
-  public static List<Finding> of(
-      HostEnvironment host, LeaseholdConfig config, List<String> stores) {
-    List<String> paths = Stream.concat(stores.stream(), GuestDisks.ofThisHost().stream()).toList();
+  public static List<Finding> of(HostEnvironment host, LeaseholdConfig config, String store) {
+    List<String> paths = Stream.concat(Stream.of(store), GuestDisks.ofThisHost().stream()).toList();
     return of(host.root(), config.outages().failsOverFast(), paths, SystemProgram.REAL);
   }
 

@@ -2,7 +2,6 @@
 package dev.leasehold.guests.control;
 
 import dev.leasehold.cluster.MembershipView;
-import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.guests.placement.FailoverFacts;
 import dev.leasehold.guests.record.GuestRecord;
@@ -13,7 +12,6 @@ import dev.leasehold.lease.Member;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -36,9 +34,6 @@ final class ClusterReader {
 
   /** The first offer that this daemon has read of each machine. */
   private final Map<String, FirstOffer> firstOffers = new ConcurrentHashMap<>();
-
-  /** This host's generation in each store, when that store was read last. */
-  private final Map<String, Member> joinedAs = new HashMap<>();
 
   private volatile Optional<ClusterSnapshot> last = Optional.empty();
   private long offersReadAt;
@@ -124,46 +119,22 @@ final class ClusterReader {
     }
   }
 
-  private static Map<String, MembershipView> byLockspace(MembershipView hosts) {
-    Map<String, MembershipView> stores = new HashMap<>(hosts.additional());
-    stores.put(LeaseholdConfig.LOCKSPACE, hosts);
-    return stores;
+  private long joinedAt(MembershipView hosts, long now) {
+    return last.filter(it -> it.hosts().me().equals(hosts.me()))
+        .map(ClusterSnapshot::joinedAt)
+        .orElse(now);
   }
 
-  private Map<String, Long> joinedAt(MembershipView hosts, long now) {
-    Map<String, Long> joinedAt =
-        new HashMap<>(last.map(ClusterSnapshot::joinedAt).orElse(Map.of()));
-    byLockspace(hosts)
+  private Map<Member, Long> freeAt(MembershipView hosts) {
+    Map<Member, Long> freeAt = new HashMap<>();
+    hosts
+        .all()
         .forEach(
-            (lockspace, store) -> {
-              if (!store.me().equals(joinedAs.put(lockspace, store.me()))) {
-                joinedAt.put(lockspace, now);
+            (member, liveness) -> {
+              if (liveness.isOverdue()) {
+                ports.cluster().freeAt(member).ifPresent(at -> freeAt.put(member, at));
               }
             });
-    return joinedAt;
-  }
-
-  private Map<ClusterSnapshot.StoreMember, Long> freeAt(MembershipView hosts) {
-    Map<ClusterSnapshot.StoreMember, Long> freeAt = new HashMap<>();
-    byLockspace(hosts)
-        .forEach(
-            (lockspace, store) ->
-                store
-                    .all()
-                    .forEach(
-                        (member, liveness) -> {
-                          if (liveness.isOverdue()) {
-                            ports
-                                .cluster()
-                                .in(lockspace)
-                                .flatMap(it -> it.freeAt(member))
-                                .ifPresent(
-                                    at ->
-                                        freeAt.put(
-                                            new ClusterSnapshot.StoreMember(lockspace, member),
-                                            at));
-                          }
-                        }));
     return freeAt;
   }
 
@@ -187,17 +158,9 @@ final class ClusterReader {
         it -> new RecordSettings(it.keys(), it.hasHa(guest, false), it.hasHa(guest, true)));
   }
 
-  /** Returns when the host of a guest was last seen alive in all stores of that guest. */
+  /** Returns when the host of a guest was last seen alive. */
   Optional<Instant> lastHeartbeat(GuestRecord guest) {
-    return RecordedLeases.owners(guest)
-        .flatMap(
-            owner ->
-                ports
-                    .cluster()
-                    .in(owner.lockspace())
-                    .flatMap(it -> it.lastHeartbeat(owner.member()))
-                    .stream())
-        .min(Comparator.naturalOrder());
+    return RecordedLeases.owner(guest).flatMap(ports.cluster()::lastHeartbeat);
   }
 
   /**

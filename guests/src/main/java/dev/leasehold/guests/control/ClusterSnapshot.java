@@ -20,7 +20,7 @@ import java.util.UUID;
  * the same snapshot. Immutable.
  *
  * @param readAt when the reading of the records began, by the boot-time clock
- * @param joinedAt when this host joined each store, by its lockspace
+ * @param joinedAt when this host joined the store, by the boot-time clock
  * @param freeAt when the leases of each unresponsive host expire, by the boot-time clock
  * @param ha the cluster's default for HA
  * @param keys the ids of this host's cluster keys; without a key the snapshot has no records
@@ -28,15 +28,12 @@ import java.util.UUID;
 public record ClusterSnapshot(
     long readAt,
     MembershipView hosts,
-    Map<String, Long> joinedAt,
-    Map<StoreMember, Long> freeAt,
+    long joinedAt,
+    Map<Member, Long> freeAt,
     FailoverFacts facts,
     Forecast forecast,
     RestartPolicy ha,
     List<String> keys) {
-
-  /** One generation of a host in one store. */
-  public record StoreMember(String lockspace, Member member) {}
 
   /** The failover forecast of a snapshot. It is costly, so it is made only if somebody asks. */
   public static final class Forecast {

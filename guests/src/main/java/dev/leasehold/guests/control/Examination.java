@@ -27,7 +27,7 @@ public record Examination(
     Policies policies,
     LeaseEvidence leases,
     boolean isTakenInHand,
-    Optional<Fault> fault) {
+    Optional<String> fault) {
 
   /** After this time, a guest that still waits is examined again. */
   static final Duration FRESH = Duration.ofSeconds(3);
@@ -59,13 +59,6 @@ public record Examination(
       return record.run().end() != End.DRAINED && ofGuest.isHaOff();
     }
   }
-
-  /**
-   * A read that has failed.
-   *
-   * @param isStoreUnavailable whether the cause is only that this host cannot use a store now
-   */
-  public record Fault(String message, boolean isStoreUnavailable) {}
 
   /** Whether this examination is too old to decide a start. */
   boolean isStale(GuestView.Host host) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.control;
 
-import dev.leasehold.cluster.ClusterWatch;
 import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.guests.record.Definition;
@@ -27,8 +26,6 @@ record Examiner(Ports ports, GuestLedger ledger) {
     try {
       return stopped.isPresent() ? ofOutage(stopped.get(), hosts, at) : ofRecord(hosts, at);
     } catch (IOException | RuntimeException e) {
-      Examination.Fault fault =
-          new Examination.Fault(Reason.of(e), e instanceof ClusterWatch.StoreUnreachableException);
       return new Examination(
           at,
           stopped.or(ledger::record),
@@ -36,7 +33,7 @@ record Examiner(Ports ports, GuestLedger ledger) {
           Examination.Policies.DEFAULT,
           LeaseEvidence.NONE,
           false,
-          Optional.of(fault));
+          Optional.of(Reason.of(e)));
     }
   }
 

@@ -75,11 +75,6 @@ record FirmwareRules(
     return new Start(fromRecord);
   }
 
-  /** Whether all of this host's files are known to have the newest state. */
-  boolean areAllNewest() {
-    return copies.stream().allMatch(this::isNewest);
-  }
-
   /** Returns the process that has run on the guest's disks after the recorded run, if one has. */
   private Optional<LastWriter> unrecordedRun() {
     return lastWriter.filter(writer -> version.map(it -> isLater(writer, it)).orElse(true));

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.control;
 
-import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.guests.control.ComparisonSchedule.Inputs;
 import dev.leasehold.guests.leases.Guest;
 import dev.leasehold.guests.libvirt.LibvirtException;
@@ -204,7 +203,7 @@ final class GuestController {
             .filter(
                 it ->
                     it.machine().equals(ports.settings().machine())
-                        && !ports.cluster().primary().member().equals(Optional.of(it.member())))
+                        && !ports.cluster().member().equals(Optional.of(it.member())))
             .isPresent();
   }
 
@@ -347,9 +346,9 @@ final class GuestController {
   private GuestNote.Cause causeOf(GuestProcess exited, List<StoreLoss> losses) {
     int pid = exited.guest().pid();
     // If the guest has ended after a loss was over, its end has another cause.
-    List<StoreLoss> stoppedBy =
-        losses.stream().filter(it -> !it.isOver() && it.pids().contains(pid)).toList();
-    if (stoppedBy.isEmpty() && !killed.equals(Optional.of(pid))) {
+    boolean isStoppedByLoss =
+        losses.stream().anyMatch(it -> !it.isOver() && it.pids().contains(pid));
+    if (!isStoppedByLoss && !killed.equals(Optional.of(pid))) {
       return ports.processes().isHostShuttingDown()
           ? GuestNote.Cause.HOST_SHUTDOWN
           : GuestNote.Cause.OPEN;
@@ -357,9 +356,7 @@ final class GuestController {
     if (exited.isSuspended()) {
       return GuestNote.Cause.ON_PURPOSE; // The other hosts may not have learned of the suspension.
     }
-    return stoppedBy.stream().anyMatch(it -> StoreAddress.isAdditional(it.lockspace()))
-        ? GuestNote.Cause.STORE_LOST
-        : GuestNote.Cause.LEASES_LOST;
+    return GuestNote.Cause.LEASES_LOST;
   }
 
   /** Notes that libvirt's autostart is going to ask for the guest. */
@@ -496,8 +493,7 @@ final class GuestController {
                 it ->
                     record()
                         .filter(run -> run.run().end() != End.ON_PURPOSE)
-                        .map(run -> RecordedLeases.overdueOwners(run, it.hosts())))
-            .filter(overdue -> !overdue.isEmpty())
+                        .flatMap(run -> RecordedLeases.overdueOwner(run, it.hosts())))
             .isPresent();
   }
 
@@ -727,10 +723,12 @@ final class GuestController {
   private void askForFencing(GuestView view, Decision chosen) {
     if (confirm(view, chosen).isPresent()) {
       ClusterSnapshot snapshot = view.cluster().orElseThrow();
-      for (ClusterSnapshot.StoreMember owner :
-          RecordedLeases.overdueOwners(view.record().orElseThrow(), snapshot.hosts())) {
-        ports.site().wantFencing(owner, snapshot.freeAt().getOrDefault(owner, ports.nanos()));
-      }
+      RecordedLeases.overdueOwner(view.record().orElseThrow(), snapshot.hosts())
+          .ifPresent(
+              owner ->
+                  ports
+                      .site()
+                      .wantFencing(owner, snapshot.freeAt().getOrDefault(owner, ports.nanos())));
     }
   }
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.control;
 
-import dev.leasehold.cluster.StoreWatch;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.guests.record.GuestArchive;
@@ -21,7 +20,7 @@ import java.util.function.UnaryOperator;
 
 /**
  * The one way in which this host reads and changes what is kept about a guest: its record in the
- * primary store, and its note on this host. It remembers its last read and write. Thread-safe.
+ * lease store, and its note on this host. It remembers its last read and write. Thread-safe.
  */
 final class GuestLedger {
   private final UUID uuid;
@@ -129,14 +128,8 @@ final class GuestLedger {
 
   /** Replaces the record and the archive. The caller must be in {@link #exclusively}. */
   void write(GuestRecord next, GuestArchive archive) throws IOException {
-    if (next.starter().isPresent()) {
-      changeOrFail(it -> it.asStarter(true));
-    }
     ports.store().keep(next, archive);
     remember(Optional.of(next));
-    if (next.starter().isEmpty()) {
-      change(it -> it.asStarter(false));
-    }
   }
 
   /** Replaces a record and keeps its archive; returns false if the stored record is another one. */
@@ -175,14 +168,11 @@ final class GuestLedger {
   Optional<LastWriter> lastWriter(List<RecordedLease> leases) throws IOException {
     List<LastWriter> writers = new ArrayList<>();
     for (RecordedLease lease : leases) {
-      Optional<StoreWatch> store = ports.cluster().in(lease.lockspace());
-      if (store.isPresent()) {
-        store
-            .get()
-            .lastWriter(lease.name())
-            .filter(it -> it.guest().equals(uuid))
-            .ifPresent(writers::add);
-      }
+      ports
+          .cluster()
+          .lastWriter(lease.name())
+          .filter(it -> it.guest().equals(uuid))
+          .ifPresent(writers::add);
     }
     return writers.stream().max(Comparator.comparing(LastWriter::since));
   }
@@ -211,9 +201,8 @@ final class GuestLedger {
         GuestNote next = change.apply(note);
         isNews = !next.equals(note);
         note = next;
-        // A note that could not be written is tried again at the next change. If it says that this
-        // host is restarting the guest, it is tried again at each call.
-        if (isNews || (next.isStarter() && !storedNote.isStarter())) {
+        // A note that could not be written is tried again at the next change.
+        if (isNews) {
           ports.notes().write(uuid, storedNote, next);
           storedNote = next;
         }

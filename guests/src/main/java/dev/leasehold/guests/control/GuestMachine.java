@@ -12,8 +12,6 @@ import static dev.leasehold.guests.control.GuestReason.LOST_WITHOUT_HA;
 import static dev.leasehold.guests.control.GuestReason.NOT_FENCED;
 import static dev.leasehold.guests.control.GuestReason.NO_RECORD;
 import static dev.leasehold.guests.control.GuestReason.PLAIN;
-import static dev.leasehold.guests.control.GuestReason.STORE_LOST;
-import static dev.leasehold.guests.control.GuestReason.STORE_LOST_WITHOUT_HA;
 import static dev.leasehold.guests.control.GuestReason.SUSPENDED;
 import static dev.leasehold.guests.control.GuestReason.UNDEFINED;
 import static dev.leasehold.guests.control.GuestState.ACTIVE;
@@ -28,6 +26,7 @@ import static dev.leasehold.guests.control.GuestState.WAITING_FOR_FENCING;
 
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.MembershipView;
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.guests.libvirt.Halt;
 import dev.leasehold.guests.record.Definition;
 import dev.leasehold.guests.record.GuestRecord;
@@ -35,10 +34,8 @@ import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestRecord.Traits;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Comparator;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Stream;
 
 /**
  * The state machine of a guest: one pure function from a view to the state, the reason and the
@@ -134,8 +131,8 @@ final class GuestMachine {
 
   /**
    * Whether a process must be killed, because the other hosts are going to restart its guest. This
-   * host has lost a store in which the guest's record still names a lease. The process has given up
-   * all its leases since, so the loss of that store has not stopped it.
+   * host has lost the store, in which the guest's record still names a lease. The process has given
+   * up all its leases since, so the loss of that store has not stopped it.
    */
   private boolean isLeftOver(GuestView.LocalProcess process) {
     Optional<GuestRecord> restartable =
@@ -147,13 +144,8 @@ final class GuestMachine {
         && !process.isSuspended()
         && view.host().losses().stream()
             .filter(loss -> !loss.isOver() && !loss.pids().contains(process.id().pid()))
-            .anyMatch(
-                loss ->
-                    RecordedLeases.owners(restartable.get())
-                        .anyMatch(
-                            it ->
-                                it.lockspace().equals(loss.lockspace())
-                                    && loss.member().equals(Optional.of(it.member()))));
+            .filter(loss -> StoreAddress.isStore(loss.lockspace()) && loss.member().isPresent())
+            .anyMatch(loss -> loss.member().equals(RecordedLeases.owner(restartable.get())));
   }
 
   private boolean lacksAutostart(GuestView.LocalProcess process) {
@@ -229,9 +221,7 @@ final class GuestMachine {
           ? decision.withAction(Action.FENCE)
           : decision;
     }
-    return record.run().end() == End.STORE_LOST
-        ? storeLost(record, liveness)
-        : endedWithoutHa(record);
+    return endedWithoutHa(record);
   }
 
   /** Returns the last decision without its action. */
@@ -274,9 +264,7 @@ final class GuestMachine {
     }
     boolean isCauseOpen = ending.cause() == GuestNote.Cause.OPEN;
     boolean isOverdue =
-        isCauseOpen
-            && liveness.isGone()
-            && !RestartRules.hasJoinedWithin(CAUSE_OF_END, view, record);
+        isCauseOpen && liveness.isGone() && !RestartRules.hasJoinedWithin(CAUSE_OF_END, view);
     return Decision.of(UNKNOWN, END_UNRECORDED)
         .withAction(isOverdue ? Action.CANCEL_FAILOVER : Action.NONE);
   }
@@ -331,19 +319,6 @@ final class GuestMachine {
         : Decision.of(UNKNOWN, HOST_UNRESPONSIVE);
   }
 
-  /**
-   * The guest's host has lost an additional store and has stopped the guest, but does not count as
-   * dead in that store yet.
-   */
-  private Decision storeLost(GuestRecord record, Liveness liveness) {
-    if (!record.guest().wanted()) {
-      return Decision.of(FAILED, STORE_LOST_WITHOUT_HA);
-    }
-    return Decision.of(FAILING_OVER, STORE_LOST)
-        .failingOverAt(freeAt(record).filter(_ -> liveness.isOverdue()))
-        .withAction(RestartRules.isWorthFencing(view, record) ? Action.FENCE : Action.NONE);
-  }
-
   /** The guest has crashed, or has ended with its host, and was not to be restarted then. */
   private Decision endedWithoutHa(GuestRecord record) {
     if (record.run().end().isMaintenance()) {
@@ -377,12 +352,9 @@ final class GuestMachine {
             .formatted(guest.bound(), record.run().host());
   }
 
-  /** Returns when the last lease of a guest on an unresponsive host expires. */
+  /** Returns when the leases of a guest on an unresponsive host expire. */
   private Optional<Instant> freeAt(GuestRecord record) {
-    return RecordedLeases.owners(record)
-        .flatMap(owner -> Stream.ofNullable(cluster().freeAt().get(owner)))
-        .max(Comparator.naturalOrder())
-        .map(view.host()::timeOf);
+    return RecordedLeases.owner(record).map(cluster().freeAt()::get).map(view.host()::timeOf);
   }
 
   private boolean hasHa(GuestRecord record) {

@@ -10,14 +10,11 @@ import java.util.Optional;
 
 /**
  * What one host keeps about a guest on its own disks, because it cannot or must not go into the
- * guest's record. The first three components outlast a boot, and the others only a restart of the
+ * guest's record. The first two components outlast a boot, and the others only a restart of the
  * daemon. Immutable.
  *
  * @param ending how the guest's last process here has ended. libvirt forgets that, and while the
  *     storage is unreachable the guest looks lost to all other hosts
- * @param isStarter whether the guest's record may say that this host is restarting it. Other hosts
- *     then attribute the next versions of its leases to a failed attempt, so a start by hand must
- *     replace the record
  * @param outage present if this host has stopped the guest because an outage lasted too long
  * @param restart the record from which libvirt was asked to restart the guest, until the guest has
  *     its leases. libvirt continues a start that nobody waits for, and such a start must not count
@@ -27,7 +24,6 @@ import java.util.Optional;
  */
 public record GuestNote(
     Optional<Ending> ending,
-    boolean isStarter,
     Optional<Outage> outage,
     Optional<GuestRecord> restart,
     Optional<Autostart> autostart,
@@ -36,12 +32,7 @@ public record GuestNote(
   /** The note of a guest about which there is nothing to keep. */
   public static final GuestNote NONE =
       new GuestNote(
-          Optional.empty(),
-          false,
-          Optional.empty(),
-          Optional.empty(),
-          Optional.empty(),
-          Optional.empty());
+          Optional.empty(), Optional.empty(), Optional.empty(), Optional.empty(), Optional.empty());
 
   /** Why a process has ended. */
   public enum Cause {
@@ -52,9 +43,9 @@ public record GuestNote(
     UNKNOWN(End.ON_PURPOSE),
     CRASHED(End.CRASHED),
     HOST_SHUTDOWN(End.HOST_SHUTDOWN),
-    /** This host has stopped the guest, because it lost an additional store. */
+    /** Version 0.4.0 has stopped the guest, because it lost an additional store. */
     STORE_LOST(End.STORE_LOST),
-    /** This host has stopped the guest, because it lost the primary store. */
+    /** This host has stopped the guest, because it lost the lease store. */
     LEASES_LOST(End.NONE);
 
     private final End end;
@@ -117,29 +108,24 @@ public record GuestNote(
 
   /** Returns this note with another {@link #ending}. */
   public GuestNote withEnding(Optional<Ending> next) {
-    return new GuestNote(next, isStarter, outage, restart, autostart, copy);
-  }
-
-  /** Returns this note with another value of {@link #isStarter}. */
-  public GuestNote asStarter(boolean next) {
-    return new GuestNote(ending, next, outage, restart, autostart, copy);
+    return new GuestNote(next, outage, restart, autostart, copy);
   }
 
   /** Returns this note with another {@link #outage}. */
   public GuestNote withOutage(Optional<Outage> next) {
-    return new GuestNote(ending, isStarter, next, restart, autostart, copy);
+    return new GuestNote(ending, next, restart, autostart, copy);
   }
 
   GuestNote withRestart(Optional<GuestRecord> next) {
-    return new GuestNote(ending, isStarter, outage, next, autostart, copy);
+    return new GuestNote(ending, outage, next, autostart, copy);
   }
 
   GuestNote withAutostart(Optional<Autostart> next) {
-    return new GuestNote(ending, isStarter, outage, restart, next, copy);
+    return new GuestNote(ending, outage, restart, next, copy);
   }
 
   GuestNote withCopy(Optional<Integer> next) {
-    return new GuestNote(ending, isStarter, outage, restart, autostart, next);
+    return new GuestNote(ending, outage, restart, autostart, next);
   }
 
   /** Returns this note for a guest that runs again, so that this host owes it no start. */

@@ -102,7 +102,7 @@ public record GuestNotes(Records lasting, Records untilBoot) {
                   .ifPresent(disks -> fields.put("disks", disks.size()).putAll("disk", disks));
             });
     note.outage().ifPresent(it -> fields.put("outage", text(it.run())).put("images", it.images()));
-    return note.isStarter() ? fields.put("starter", true) : fields;
+    return fields;
   }
 
   private static Fields untilBoot(GuestNote note) {
@@ -121,7 +121,7 @@ public record GuestNotes(Records lasting, Records untilBoot) {
 
   private static GuestNote withFields(GuestNote before, Fields fields)
       throws DamagedRecordException {
-    GuestNote note = before.asStarter(before.isStarter() || fields.find("starter").isPresent());
+    GuestNote note = before;
     if (fields.find("cause").isPresent()) {
       note =
           note.withEnding(

@@ -27,8 +27,6 @@ public enum GuestReason {
 
   HOST_UNRESPONSIVE("its host is unresponsive"),
   HOST_UNRESPONSIVE_WITH_OBSTACLE("its host is unresponsive; %s"),
-  STORE_LOST("its host has lost a store in which it has a lease"),
-  STORE_LOST_WITHOUT_HA("its host has lost a store in which it has a lease; start it by hand"),
   /** The details say why the guest had no HA then, and what to do. */
   CRASHED_WITHOUT_HA("its QEMU has crashed%s; %s"),
   /** The details are those of {@link #CRASHED_WITHOUT_HA}. */
@@ -68,9 +66,6 @@ public enum GuestReason {
           + " guests %s --forget"),
   BOUND("it has %s, which stays with host %s; bring that host back"),
   NOT_FENCED("host %s has no watchdog. Once its power is off, run: leasehold fenced %s"),
-  STORE_LOST_NOT_FENCED(
-      "host %s has lost a store and has no watchdog, so writes of the guest may still arrive; give"
-          + " that host its storage back, or power it off and run: leasehold fenced %s"),
   REPLACED_NOT_FENCED(
       "host %s has no watchdog, so the guest may still run there; if that host is off, or has"
           + " booted since, start the guest by hand"),

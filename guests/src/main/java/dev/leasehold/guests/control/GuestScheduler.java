@@ -3,6 +3,7 @@ package dev.leasehold.guests.control;
 
 import dev.leasehold.cluster.MembershipView;
 import dev.leasehold.cluster.config.RestartPolicy;
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.engine.resource.ResourceId;
@@ -137,7 +138,7 @@ public final class GuestScheduler {
         ports.settings(),
         ports.nanos(),
         ports.clock().wallTime(),
-        ports.cluster().primary().member(),
+        ports.cluster().member(),
         ports.site().fireTimeout(),
         ports.site().obstacle(),
         ports.starts().canCallLibvirt(),
@@ -326,7 +327,7 @@ public final class GuestScheduler {
    */
   public Optional<String> objectionToCreating(ResourceId missing) {
     Optional<MembershipView> hosts = cluster.last().map(ClusterSnapshot::hosts);
-    Optional<Member> me = ports.cluster().primary().member();
+    Optional<Member> me = ports.cluster().member();
     return controllers.values().stream()
         .flatMap(it -> it.record().stream())
         .filter(it -> RecordedLeases.mayHold(it, missing.resource().toString(), hosts))
@@ -344,16 +345,15 @@ public final class GuestScheduler {
     reportInNextRound(() -> controllers.values().forEach(GuestController::rememberImages));
   }
 
-  /** Notes that this host stops the guests of a store, because its outage has lasted too long. */
-  public void outageStopsGuests(String lockspace) {
+  /** Notes that this host stops its guests, because an outage of the store has lasted too long. */
+  public void outageStopsGuests() {
     List<LeaseSnapshot> leases = ports.cluster().ownLeases();
     Optional<Member> member =
         leases.stream()
-            .filter(it -> it.where().id().lockspace().toString().equals(lockspace))
+            .filter(it -> StoreAddress.isStore(it.where().id().lockspace().toString()))
             .map(LeaseSnapshot::member)
             .findFirst();
     Map<Integer, List<RecordedLease>> held = RecordedLeases.byPid(leases);
-    held.values().removeIf(own -> own.stream().noneMatch(it -> it.lockspace().equals(lockspace)));
     member.ifPresent(
         me ->
             reportInNextRound(

@@ -43,7 +43,7 @@ public record GuestView(
    * @param canCallLibvirt whether libvirt would answer a start now
    * @param isRetired whether the daemon is about to exit
    * @param hasLibvirtAnswered whether libvirt has finished its own autostart
-   * @param losses the stores that this host has lost
+   * @param losses the lockspaces that this host has lost
    */
   public record Host(
       Ports.Settings settings,

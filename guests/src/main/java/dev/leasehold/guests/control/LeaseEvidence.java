@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.control;
 
-import dev.leasehold.cluster.ClusterWatch;
 import dev.leasehold.cluster.LeaseVersion;
 import dev.leasehold.cluster.LeaseVersion.WithBallot;
 import dev.leasehold.cluster.MembershipView;
@@ -19,8 +18,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * What the leases in all stores say about a guest's record. docs/tla/SeveralStores.tla has the
- * model of these rules.
+ * What the leases say about a guest's record.
  *
  * <p>A lease is <i>untouched</i> if no guest has used it since the recorded run, and the run has
  * not released it on purpose. That is so if the run still has it, or if the host that tried to
@@ -30,12 +28,8 @@ import java.util.Optional;
  * Finally it is so if the holder notes show that the later versions went to shared holders, such as
  * a backup, or to a start of this very guest whose CPUs have never run.
  *
- * <p>A lease that is free in the recorded version needs an explanation. A host that loses one store
- * stops the guest, and releases its leases in the other stores as it does after a shutdown. It
- * explains that in the record, as {@link GuestRecord.End#STORE_LOST}. It cannot do so if the lost
- * store is the primary one, so a lease that was left behind there explains the free leases in
- * additional stores. A lease that was left behind elsewhere explains nothing: a guest without a
- * lease in the primary store may have outlived its record, and may have stopped using a disk since.
+ * <p>A lease that is free in the recorded version needs an explanation. Unless the record has one,
+ * such as a crash or a failed restart, the guest was stopped on purpose.
  *
  * @param untouched the untouched leases, in their present versions
  * @param inUse whether a host that is not known to be dead holds one of the guest's leases
@@ -70,18 +64,14 @@ public record LeaseEvidence(
   record Reading(WithBallot state, LaterUse use) {}
 
   /** Reads the leases of a record. Blocks on storage. */
-  static LeaseEvidence read(GuestRecord record, MembershipView hosts, ClusterWatch stores)
+  static LeaseEvidence read(GuestRecord record, MembershipView hosts, StoreWatch store)
       throws IOException {
     Map<RecordedLease, Reading> states = new LinkedHashMap<>();
     for (RecordedLease lease : record.leases()) {
-      Optional<StoreWatch> store = stores.require(lease.lockspace(), lease.disk());
-      if (store.isPresent()) {
-        Optional<WithBallot> state = read(record, lease, store.get());
-        if (state.isPresent()) {
-          states.put(
-              lease,
-              new Reading(state.get(), laterUse(record, lease, state.get().newest(), store.get())));
-        }
+      Optional<WithBallot> state = read(record, lease, store);
+      if (state.isPresent()) {
+        states.put(
+            lease, new Reading(state.get(), laterUse(record, lease, state.get().newest(), store)));
       }
     }
     return of(record, hosts, states);
@@ -157,12 +147,9 @@ public record LeaseEvidence(
                     it.getValue()
                         .state()
                         .newest()
-                        .equals(
-                            new LeaseVersion(
-                                record.ownerOf(it.getKey()), it.getKey().lver(), false)))
+                        .equals(new LeaseVersion(record.run().member(), it.getKey().lver(), false)))
             .map(Map.Entry::getKey)
             .toList();
-    boolean hasLostPrimary = stillHeld.stream().anyMatch(it -> it.additional().isEmpty());
     List<RecordedLease> untouched = new ArrayList<>();
     boolean inUse = false;
     boolean hasRun = false;
@@ -173,46 +160,41 @@ public record LeaseEvidence(
       WithBallot state = found.getValue().state();
       LaterUse use = found.getValue().use();
       LeaseVersion newest = state.newest();
-      Optional<MembershipView> store = hosts.in(lease.lockspace());
-      boolean mayBeHeld =
-          !newest.free() && store.filter(it -> it.liveness(newest.owner()).isGone()).isEmpty();
+      boolean mayBeHeld = !newest.free() && !hosts.liveness(newest.owner()).isGone();
       long lastHost = state.leader().owner().hostId();
       wasUsedElsewhere |=
           use != LaterUse.HARMLESS
-              && lastHost != record.ownerOf(lease).hostId()
-              && store.filter(it -> it.me().hostId() == lastHost).isEmpty();
-      boolean mayBeFree = isExplained || (hasLostPrimary && lease.additional().isPresent());
+              && lastHost != record.run().member().hostId()
+              && hosts.me().hostId() != lastHost;
       // A lease file that was removed and created again starts at version 1. So the same version
       // stands for the recorded run only if the lease also has the recorded owner.
       boolean isRecordedVersion =
           newest.lver() == lease.lver()
-              && (record.tried() || newest.owner().equals(record.ownerOf(lease)));
+              && (record.tried() || newest.owner().equals(record.run().member()));
       boolean isNext = newest.lver() == lease.lver() + 1;
-      boolean isStarters = isNext && record.starterOf(lease).equals(Optional.of(newest.owner()));
+      boolean isStarters = isNext && record.starter().equals(Optional.of(newest.owner()));
       // The write of a ballot can land after its host has recorded that the restart failed.
       boolean isAbandoned = isNext && state.leader().lver() == lease.lver() && !mayBeHeld;
       boolean isUntouched =
           use != LaterUse.OTHER_WRITER
               && (stillHeld.contains(lease)
-                  || (mayBeFree && isRecordedVersion)
+                  || (isExplained && isRecordedVersion)
                   || isAbandoned
                   || isStarters
                   || use == LaterUse.HARMLESS);
       hasRun |= use == LaterUse.GUEST_HAS_RUN;
-      // One free lease proves no stop: a failed start or a lost store can have released it.
-      hasReleasedAll &= isRecordedVersion && !mayBeFree;
+      // One free lease proves no stop: a failed start can have released it.
+      hasReleasedAll &= isRecordedVersion && !isExplained;
       if (isUntouched) {
-        untouched.add(lease.with(newest.lver(), Optional.empty()));
+        untouched.add(lease.with(newest.lver()));
       }
       // Another host's ballot can complete the acquisition of a start that has failed here. Then
       // nobody has the lease, and only this host can acquire it.
       boolean isLeftToThisHost =
           (isUntouched ? record.tried() : use == LaterUse.UNKNOWN && newest.lver() > lease.lver())
-              && store.filter(it -> it.me().equals(newest.owner())).isPresent();
+              && hosts.me().equals(newest.owner());
       inUse |= mayBeHeld && state.ballot().isEmpty() && !isLeftToThisHost;
-      inUse |=
-          state.sharers().stream()
-              .anyMatch(host -> store.filter(it -> it.liveness(host).isGone()).isEmpty());
+      inUse |= state.sharers().stream().anyMatch(host -> !hosts.liveness(host).isGone());
     }
     return new LeaseEvidence(
         untouched,
@@ -227,12 +209,5 @@ public record LeaseEvidence(
   /** Whether all leases of a record are untouched. */
   boolean coversAll(GuestRecord record) {
     return untouched.size() == record.leases().size();
-  }
-
-  /** Returns the untouched leases for the record that this host writes when it starts the guest. */
-  List<RecordedLease> forStartBy(MembershipView hosts) {
-    return untouched.stream()
-        .map(lease -> lease.with(lease.lver(), hosts.in(lease.lockspace()).map(MembershipView::me)))
-        .toList();
   }
 }

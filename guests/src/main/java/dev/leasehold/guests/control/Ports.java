@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.control;
 
-import dev.leasehold.cluster.ClusterWatch;
+import dev.leasehold.cluster.StoreWatch;
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.guests.record.FailoverObstacle;
@@ -29,7 +29,7 @@ public record Ports(
     Clock clock,
     Tasks tasks,
     Executor actions,
-    ClusterWatch cluster,
+    StoreWatch cluster,
     Optional<GuestRecords> records,
     GuestNotes notes,
     LocalProcesses processes,
@@ -42,10 +42,10 @@ public record Ports(
    *
    * @param machine the id of this host; see {@link GuestRecord.Run#machine}
    * @param name the name of this host
-   * @param store the path of the primary store, for messages
+   * @param store the path of the lease store, for messages
    * @param rebootWait how long the guests of a host that was shut down wait for that host
    * @param autostartDelay libvirt's {@code auto_start_delay}
-   * @param formerSelves the host ids that this machine has had in the primary store, each with its
+   * @param formerSelves the host ids that this machine has had in the lease store, each with its
    *     last generation
    */
   public record Settings(
@@ -94,7 +94,7 @@ public record Ports(
     /** Says why this host can start no guest at all, such as a libvirt that hangs. */
     Optional<FailoverObstacle> obstacle();
 
-    /** Returns the stores that this host has lost lately. */
+    /** Returns the lockspaces that this host has lost lately. */
     List<StoreLoss> losses();
 
     /** Acquires the lease that lets only one host restart a guest; empty if another host has it. */
@@ -105,7 +105,7 @@ public record Ports(
      *
      * @param until when its leases expire, by the boot-time clock
      */
-    void wantFencing(ClusterSnapshot.StoreMember host, long until);
+    void wantFencing(Member host, long until);
 
     /** Formats a time for messages. */
     String shown(Instant time);

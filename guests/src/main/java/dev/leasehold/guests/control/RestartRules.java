@@ -25,7 +25,6 @@ import static dev.leasehold.guests.control.GuestReason.REPLACED_NOT_FENCED;
 import static dev.leasehold.guests.control.GuestReason.STARTING;
 import static dev.leasehold.guests.control.GuestReason.START_FAILED;
 import static dev.leasehold.guests.control.GuestReason.STORE_AWAY;
-import static dev.leasehold.guests.control.GuestReason.STORE_LOST_NOT_FENCED;
 import static dev.leasehold.guests.control.GuestReason.TOO_OFTEN;
 import static dev.leasehold.guests.control.GuestReason.UNREADABLE;
 import static dev.leasehold.guests.control.GuestState.FAILED;
@@ -36,7 +35,6 @@ import static dev.leasehold.guests.control.GuestState.WAITING_FOR_HOST;
 
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.MembershipView;
-import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.guests.placement.FailoverFacts;
 import dev.leasehold.guests.placement.Veto;
 import dev.leasehold.guests.record.GuestRecord;
@@ -48,9 +46,7 @@ import dev.leasehold.ondisk.ShellWord;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.stream.Stream;
 
 /**
  * The part of {@link GuestMachine} that decides whether and when this host restarts a guest. Like
@@ -112,7 +108,7 @@ final class RestartRules {
     }
     Examination found = examined.get();
     if (found.fault().isPresent()) {
-      return again(found, blocked(UNREADABLE, found.fault().get().message()));
+      return again(found, blocked(UNREADABLE, found.fault().get()));
     }
     if (found.leases().isSettled()) {
       return Decision.of(STOPPED, DISKS_RELEASED); // The guest is not examined again.
@@ -162,10 +158,7 @@ final class RestartRules {
     }
     Examination found = examined.get();
     if (found.fault().isPresent()) {
-      Examination.Fault fault = found.fault().get();
-      return again(
-          found,
-          fault.isStoreUnavailable() ? notDue(STORE_AWAY) : blocked(UNREADABLE, fault.message()));
+      return again(found, blocked(UNREADABLE, found.fault().get()));
     }
     if (!found.leases().coversAll(record)
         || !record.isConsistent()
@@ -289,16 +282,9 @@ final class RestartRules {
         : Optional.empty();
   }
 
-  /**
-   * Holds back a guest while one of its leases is held. Its host may be dead in one store and only
-   * unresponsive in another, where fencing still shortens the wait.
-   */
+  /** Holds back a guest while one of its leases is held. */
   private Optional<Decision> forHeldLease(Examination found) {
-    if (!found.leases().inUse()) {
-      return Optional.empty();
-    }
-    boolean fences = !record.run().end().isUnintended() && isWorthFencing(view, record);
-    return Optional.of(waiting(LEASES_IN_USE).withAction(fences ? Action.FENCE : Action.NONE));
+    return found.leases().inUse() ? Optional.of(waiting(LEASES_IN_USE)) : Optional.empty();
   }
 
   /**
@@ -350,11 +336,8 @@ final class RestartRules {
     if (view.isFromThisMachine(record)) {
       return false;
     }
-    if (hasJoinedWithin(HOME_FIRST, view, record)) {
+    if (hasJoinedWithin(HOME_FIRST, view)) {
       return true;
-    }
-    if (end == End.STORE_LOST && liveness == Liveness.DEAD) {
-      return false; // The guest's host is alive, but has not rejoined the store that it lost.
     }
     boolean mayBeBack =
         liveness.isLive()
@@ -364,14 +347,9 @@ final class RestartRules {
     return mayBeBack && !host.isOver(downtime.since(), HOME_FIRST);
   }
 
-  /** Whether this host has only just joined the primary store, or a store of a guest. */
-  static boolean hasJoinedWithin(Duration time, GuestView view, GuestRecord record) {
-    Map<String, Long> joinedAt = view.cluster().orElseThrow().joinedAt();
-    return Stream.concat(
-            Stream.of(LeaseholdConfig.LOCKSPACE),
-            record.leases().stream().map(RecordedLease::lockspace))
-        .flatMap(lockspace -> Stream.ofNullable(joinedAt.get(lockspace)))
-        .anyMatch(at -> !view.host().isOver(at, time));
+  /** Whether this host has only just joined the lease store. */
+  static boolean hasJoinedWithin(Duration time, GuestView view) {
+    return !view.host().isOver(view.cluster().orElseThrow().joinedAt(), time);
   }
 
   /** Says why the guest may not be started here, and what to do. */
@@ -433,9 +411,6 @@ final class RestartRules {
 
   private Decision notFenced() {
     String other = record.run().host();
-    if (record.run().end() == End.STORE_LOST) {
-      return blocked(STORE_LOST_NOT_FENCED, other, hostOperand(record));
-    }
     if (liveness() == Liveness.REPLACED) {
       return blocked(REPLACED_NOT_FENCED, other);
     }

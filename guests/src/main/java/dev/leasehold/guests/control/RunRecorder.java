@@ -111,7 +111,7 @@ final class RunRecorder {
     checkedStart = Optional.of(new CheckedStart(pid, links));
   }
 
-  boolean wasStartCheckedHere(int pid) {
+  private boolean wasStartCheckedHere(int pid) {
     return checkedStart.filter(it -> it.pid() == pid).isPresent();
   }
 
@@ -211,7 +211,7 @@ final class RunRecorder {
         () -> {
           Optional<GuestRecord> stored = ledger.read();
           Optional<GuestProcess> process = ports.processes().find(guest);
-          Optional<Member> me = ports.cluster().primary().member();
+          Optional<Member> me = ports.cluster().member();
           if (process.isEmpty() || me.isEmpty() || isCopy(guest, process.get(), stored)) {
             return stored;
           }
@@ -345,7 +345,6 @@ final class RunRecorder {
           .fault()
           .ifPresentOrElse(why -> fail(guest, "it has " + why), () -> fault = Optional.empty());
       written = Optional.of(recordOf.apply(packed));
-      ledger.change(it -> it.asStarter(false));
       return written;
     }
 

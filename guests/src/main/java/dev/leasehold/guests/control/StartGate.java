@@ -168,9 +168,6 @@ public final class StartGate {
    * Reads the guest's record. Disk leases need no key, so without one the guest starts unchecked.
    */
   private Optional<GuestRecord> lastRecord(Guest guest, GuestProcess process) throws IOException {
-    if (isWithoutPrimary()) {
-      return ledger.record();
-    }
     String cause;
     try {
       Optional<GuestRecord> last = ledger.read();
@@ -192,15 +189,6 @@ public final class StartGate {
   }
 
   /**
-   * Whether the guest is handled without access to the primary store. That is so if that store is
-   * unavailable, and the guest was last known to have all its leases in additional stores.
-   */
-  private boolean isWithoutPrimary() {
-    return ports.cluster().isPrimaryUnavailable()
-        && ledger.record().filter(it -> RecordedLeases.areAllAdditional(it.leases())).isPresent();
-  }
-
-  /**
    * Refuses an unattended start through a planted link or a forged header, and returns the links of
    * any other start.
    */
@@ -217,7 +205,7 @@ public final class StartGate {
       throws LeaseFailure {
     Optional<String> unknown;
     try {
-      boolean isReadable = hasRecord && !ports.cluster().isPrimaryUnavailable();
+      boolean isReadable = hasRecord && !ports.cluster().isUnavailable();
       unknown = process.unknownBackingFile(isReadable ? ledger.archive() : GuestArchive.EMPTY);
     } catch (IOException e) {
       unknown =
@@ -241,14 +229,6 @@ public final class StartGate {
       return Optional.empty();
     }
     return ports.definitions().find(guest.uuid(), guest.name()).flatMap(last::olderHardware);
-  }
-
-  /**
-   * Whether the guest's free leases may move to other stores. A failover must get exactly the next
-   * version of each lease, and a moved lease does not have that version. Does not block.
-   */
-  public boolean mayMoveLeases() {
-    return ledger.note().restart().isEmpty();
   }
 
   // ---- with its leases, before QEMU is executed ----
@@ -287,13 +267,6 @@ public final class StartGate {
       ports.warn(
           "guest %s starts with this host's UEFI variables and TPM state, as an administrator has chosen"
               .formatted(guest.name()));
-      return;
-    }
-    // Without the primary store the recorded state cannot be read. The guest then starts only if
-    // all files here are known to be the newest, and not ones that libvirt has just created.
-    if (isWithoutPrimary()
-        && rules(guest, ledger.record(), true, writer, process.firmware(Optional.empty()), choice)
-            .areAllNewest()) {
       return;
     }
     long begun = ports.nanos();
@@ -388,14 +361,12 @@ public final class StartGate {
             "guest %s was forgotten while it was being restarted".formatted(guest.name()));
       }
     }
-    if (!ports.cluster().isPrimaryUnavailable() || !mayRunUnrecorded(guest, disk)) {
-      record(guest, disk);
-      // A delta lease may have expired meanwhile, and another host may have read the old record.
-      if (ports.cluster().primary().member().isEmpty() && !mayRunUnrecorded(guest, disk)) {
-        throw LeaseFailure.unavailable(
-            "disk %s cannot be recorded for the other hosts, because this host has lost the primary store %s; try again when it has joined there"
-                .formatted(disk, ports.settings().store()));
-      }
+    record(guest, disk);
+    // A delta lease may have expired meanwhile, and another host may have read the old record.
+    if (ports.cluster().member().isEmpty()) {
+      throw LeaseFailure.unavailable(
+          "disk %s cannot be recorded for the other hosts, because this host has lost the lease store %s; try again when it has joined there"
+              .formatted(disk, ports.settings().store()));
     }
     ledger.change(GuestNote::running);
     ports.definitions().forgetFirmwareChoice(guest.uuid());
@@ -403,34 +374,11 @@ public final class StartGate {
 
   private boolean isForgotten() {
     try {
-      return !ports.cluster().isPrimaryUnavailable()
+      return !ports.cluster().isUnavailable()
           && ledger.read().filter(GuestRecord::isForgotten).isPresent();
     } catch (IOException e) {
       return false; // The record is read again when it is written, and that reports the failure.
     }
-  }
-
-  /**
-   * Whether a guest may get a disk while the primary store is unavailable, so that its record
-   * cannot be updated. A new process may, because its leases have new versions, and so the old
-   * record causes no failover. A process that has a record gets no further disk, because another
-   * host would restart it without that disk.
-   */
-  private boolean mayRunUnrecorded(Guest guest, String disk) {
-    List<RecordedLease> held = ports.leasesOf(guest.pid());
-    if (!RecordedLeases.areAllAdditional(held) || ledger.note().isStarter()) {
-      return false;
-    }
-    return runs.written(guest.pid())
-        .map(record -> record.leases().containsAll(held) && record.guest().disks().contains(disk))
-        .orElseGet(
-            () ->
-                runs.wasStartCheckedHere(guest.pid())
-                    || ports
-                        .processes()
-                        .find(guest)
-                        .filter(it -> it.isStarting() || it.migrates())
-                        .isPresent());
   }
 
   private void record(Guest guest, String disk) throws LeaseFailure {

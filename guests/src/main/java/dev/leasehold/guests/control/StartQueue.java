@@ -6,6 +6,7 @@ import dev.leasehold.guests.placement.FailoverFacts;
 import dev.leasehold.guests.placement.FailoverPlan;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.End;
+import dev.leasehold.lease.Member;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -42,7 +43,7 @@ final class StartQueue {
 
   private final Ports ports;
   private final Collection<GuestController> all;
-  private final Map<ClusterSnapshot.StoreMember, Long> fencingAskedAt = new HashMap<>();
+  private final Map<Member, Long> fencingAskedAt = new HashMap<>();
 
   private Optional<Plan> plan = Optional.empty();
   private Optional<Memory> memory = Optional.empty();
@@ -119,11 +120,10 @@ final class StartQueue {
         record
             .filter(it -> RecordedLeases.seemsLost(it, cluster.orElseThrow().hosts()))
             .isPresent();
-    List<ClusterSnapshot.StoreMember> overdue =
+    Optional<Member> overdue =
         record
             .filter(_ -> !cluster.orElseThrow().freeAt().isEmpty())
-            .map(it -> RecordedLeases.overdueOwners(it, cluster.orElseThrow().hosts()))
-            .orElse(List.of());
+            .flatMap(it -> RecordedLeases.overdueOwner(it, cluster.orElseThrow().hosts()));
     if (!seemsLost && overdue.isEmpty() && !guest.isStartPending()) {
       return GuestView.Turn.NONE;
     }
@@ -151,7 +151,7 @@ final class StartQueue {
                         || it.sharesHostWithGroup(
                             record.orElseThrow(), guestsHere(cluster.orElseThrow()), waits))
             .isPresent(),
-        !fencingAskedAt.keySet().containsAll(overdue));
+        overdue.filter(host -> !fencingAskedAt.containsKey(host)).isPresent());
   }
 
   /**
@@ -165,8 +165,8 @@ final class StartQueue {
       passed.add(guest.uuid());
     }
     if (hasBegun && decision.action() == Action.FENCE) {
-      RecordedLeases.overdueOwners(view.record().orElseThrow(), view.hosts().orElseThrow())
-          .forEach(it -> fencingAskedAt.put(it, view.host().nanos()));
+      RecordedLeases.overdueOwner(view.record().orElseThrow(), view.hosts().orElseThrow())
+          .ifPresent(it -> fencingAskedAt.put(it, view.host().nanos()));
     }
     // Later guests must not take the memory that this guest may get if a start under way fails.
     isRoomAwaited |=

@@ -74,7 +74,7 @@ final class Starter {
     String former = lost.run().machine();
     Leftovers left = former.equals(machine) ? lost.leftovers() : lost.leftovers().leaving(former);
     GuestRecord begun =
-        lost.with(left).attempted(leases.forStartBy(hosts), restarts, Optional.of(hosts.me()));
+        lost.with(left).attempted(leases.untouched(), restarts, Optional.of(hosts.me()));
     if (!ledger.replace(lost, begun)) {
       return Optional.empty();
     }
@@ -142,7 +142,7 @@ final class Starter {
                 it ->
                     hosts.liveness(it.member()) == Liveness.ALIVE
                         || it.at().isAfter(ports.booted()))
-            .flatMap(it -> ports.cluster().primary().uptime(it.member()).stream())
+            .flatMap(it -> ports.cluster().uptime(it.member()).stream())
             .allMatch(uptime -> uptime.compareTo(sinceStart) < 0);
   }
 
@@ -314,7 +314,7 @@ final class Starter {
       GuestNote.Outage outage, LeaseEvidence leases, MembershipView hosts) throws IOException {
     GuestRecord run = outage.run();
     String name = run.guest().name();
-    GuestRecord begun = run.attempted(leases.forStartBy(hosts), List.of(), Optional.of(hosts.me()));
+    GuestRecord begun = run.attempted(leases.untouched(), List.of(), Optional.of(hosts.me()));
     noteOutage(begun, outage);
     try {
       ports.starts().startAfterOutage(name, outage.images());

@@ -2,7 +2,6 @@
 package dev.leasehold.guests.control;
 
 import dev.leasehold.cluster.MembershipView;
-import dev.leasehold.cluster.StoreWatch;
 import dev.leasehold.guests.domain.Hardware;
 import dev.leasehold.guests.record.Definition;
 import dev.leasehold.guests.record.FirmwareKind;
@@ -176,13 +175,13 @@ final class StopRecorder {
   /**
    * Notes the end of a process that no daemon has seen end. It is the guest's own end if the delta
    * lease under which the guest ran is still valid, and if the guest has lost no lease in another
-   * store. That is why the delta lease is checked after the process.
+   * lockspace. That is why the delta lease is checked after the process.
    */
   private void noteUnseenEnd(GuestRecord record) {
     Run run = record.run();
     if (isOwnRun(record)
         && run.end() == End.NONE
-        && ports.cluster().primary().member().equals(Optional.of(run.member()))
+        && ports.cluster().member().equals(Optional.of(run.member()))
         && ports.site().losses().stream().noneMatch(loss -> loss.pids().contains(run.pid()))) {
       GuestNote.Cause cause =
           ports.processes().isHostShuttingDown()
@@ -282,14 +281,12 @@ final class StopRecorder {
       return false;
     }
     GuestRecord.RecordedLease lease = record.leases().getFirst();
-    Optional<StoreWatch> store = ports.cluster().in(lease.lockspace());
     try {
-      return store.isPresent()
-          && store
-              .get()
-              .leader(lease.name())
-              .filter(it -> !it.owner().equals(record.ownerOf(lease)))
-              .isPresent();
+      return ports
+          .cluster()
+          .leader(lease.name())
+          .filter(it -> !it.owner().equals(record.run().member()))
+          .isPresent();
     } catch (IOException e) {
       return true; // In a moment the end is recorded without the lease.
     }
@@ -312,7 +309,7 @@ final class StopRecorder {
               .isPresent();
       return afterPivot(record, runs, ports).ended(isHandedOver ? End.DRAINED : end);
     }
-    // While the primary store was unavailable, the guest may have stopped using a recorded disk.
+    // While the lease store was unavailable, the guest may have stopped using a recorded disk.
     boolean isStale = ending.disks().filter(it -> !it.equals(record.guest().disks())).isPresent();
     return (isStale ? record.withdrawn() : record).ended(end);
   }
@@ -365,7 +362,7 @@ final class StopRecorder {
   /**
    * Returns the version of the guest's newest firmware state, if this host has its files. That is
    * the recorded version, unless the last process of this host has run after it without recording
-   * its own, as when the primary store was away.
+   * its own, as when the lease store was away.
    */
   private Optional<FirmwareVersion> ownVersion(
       GuestRecord record, Optional<GuestNote.Ending> ending) throws IOException {
@@ -388,7 +385,7 @@ final class StopRecorder {
                       new FirmwareVersion(
                           host.machine(),
                           host.name(),
-                          ports.cluster().primary().member().orElse(recorded.member()),
+                          ports.cluster().member().orElse(recorded.member()),
                           RunId.of(it),
                           it.since(),
                           it.since(),

@@ -6,11 +6,12 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * This host has lost its delta lease in a store, and has stopped the processes with leases there.
+ * This host has lost its delta lease in a lockspace, and has stopped the processes with leases
+ * there.
  *
- * @param member this host's id and generation in that store at the time, if they are known
+ * @param member this host's id and generation in that lockspace at the time, if they are known
  * @param pids the processes that were told to stop
- * @param isOver whether this host has joined the store again
+ * @param isOver whether this host has joined the lockspace again
  */
 public record StoreLoss(
     String lockspace, Optional<Member> member, Set<Integer> pids, boolean isOver) {}

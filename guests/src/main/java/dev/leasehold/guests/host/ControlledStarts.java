@@ -45,9 +45,4 @@ public record ControlledStarts(GuestScheduler scheduler, LocalGuests guests)
   public void gaveUpLeases() {
     scheduler.leasesHaveChanged();
   }
-
-  @Override
-  public boolean mayMoveLeases(Guest guest) {
-    return scheduler.gateOf(guest).mayMoveLeases();
-  }
 }

@@ -44,7 +44,7 @@ public final class DiskIdentities {
   /**
    * Reads the mount table of this host.
    *
-   * @param leases the primary store
+   * @param leases the lease store
    */
   public DiskIdentities(Path leases) {
     this(new DiskFacts(), leases);

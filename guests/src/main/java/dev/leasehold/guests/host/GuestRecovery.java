@@ -38,7 +38,7 @@ import java.util.stream.Stream;
  * @param store the restored records, of which this host refuses the outdated ones; empty without a
  *     key or a lockspace
  * @param unchecked the same records, read without this host's memory of newer ones
- * @param leases the path of the primary store
+ * @param leases the path of the lease store
  */
 public record GuestRecovery(
     LeaseholdConfig config,

@@ -57,7 +57,7 @@ public final class HostOffers {
    * @throws ClusterKeyException for as long as this host has no usable key
    */
   public void update(Verdicts verdicts) throws IOException {
-    Optional<Member> me = ports.cluster().primary().member();
+    Optional<Member> me = ports.cluster().member();
     if (me.isEmpty()) {
       return;
     }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.host;
 
-import dev.leasehold.cluster.ClusterWatch;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.guests.domain.HostNeeds;
 import dev.leasehold.guests.host.GuestChecker.Examination;
@@ -30,7 +29,6 @@ public final class LocalCheck implements GuestChecker.Site {
   private static final Duration EXAMINATION = Duration.ofSeconds(10);
 
   private final GuestStore store;
-  private final ClusterWatch stores;
   private final String machine;
   private final Path leases;
   private final LongSupplier nanos;
@@ -42,11 +40,9 @@ public final class LocalCheck implements GuestChecker.Site {
   public LocalCheck(
       LeaseholdConfig config,
       GuestStore store,
-      ClusterWatch stores,
       String machine,
       Capabilities libvirt,
       LongSupplier nanos) {
-    this.stores = stores;
     this.store = store;
     this.machine = machine;
     this.leases = Path.of(config.diskLeaseDir());
@@ -93,27 +89,9 @@ public final class LocalCheck implements GuestChecker.Site {
     Optional<FailoverObstacle> ofVolumes =
         LogicalVolumes.HOST.obstacle(DiskIdentities.recordedData(record, plan.domain()));
     return host ->
-        Verdict.on(
-                record,
-                missingStore(record).or(() -> check.forecast(host, libvirt)).or(() -> ofVolumes))
+        Verdict.on(record, check.forecast(host, libvirt).or(() -> ofVolumes))
             .ejecting(ejects)
             .withDeadLink(check.deadLink(host));
-  }
-
-  /**
-   * Returns an obstacle if this host cannot use the store of one of the guest's leases. A real
-   * failover would meet that obstacle when it reads the leases.
-   */
-  private Optional<FailoverObstacle> missingStore(GuestRecord guest) {
-    for (GuestRecord.RecordedLease lease : guest.leases()) {
-      if (stores.in(lease.lockspace()).isEmpty()) {
-        return Optional.of(
-            new FailoverObstacle(
-                "the lease store of its disk " + lease.disk() + " cannot be used",
-                "run \"leasehold status\" there"));
-      }
-    }
-    return Optional.empty();
   }
 
   private static Set<String> mountsOf(GuestRecord guest) {

@@ -13,7 +13,7 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * Decides what one host does with one guest after the primary store was restored. Does no I/O.
+ * Decides what one host does with one guest after the lease store was restored. Does no I/O.
  *
  * @param record the guest's record in the restored store
  * @param isCurrent whether this host has never seen a newer record

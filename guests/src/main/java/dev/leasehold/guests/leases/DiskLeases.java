@@ -107,13 +107,6 @@ public final class DiskLeases implements AutoCloseable {
 
     /** A guest has given up leases that it no longer needs. This method must not block. */
     default void gaveUpLeases() {}
-
-    /**
-     * Whether the free leases of a guest may move to other stores, where their versions are new.
-     */
-    default boolean mayMoveLeases(Guest guest) {
-      return true;
-    }
   }
 
   /**
@@ -208,7 +201,7 @@ public final class DiskLeases implements AutoCloseable {
    * the setup. They get their leases in the background.
    */
   public void adoptUnknownGuests() {
-    if (!cluster.isAnyJoined()) {
+    if (!cluster.isJoined()) {
       return;
     }
     for (String name : unknownGuests()) {

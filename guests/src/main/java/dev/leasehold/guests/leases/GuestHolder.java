@@ -779,10 +779,7 @@ final class GuestHolder {
         && held.holdersOf(need.where()).stream().anyMatch(this::isSameGuestElsewhere);
   }
 
-  /**
-   * Whether the holder is this guest on another host. Compares UUIDs and not host ids, because a
-   * host may have a different id in each store.
-   */
+  /** Whether the holder is this guest on another host. */
   private boolean isSameGuestElsewhere(LeaseHolder holder) {
     return !holder.local() && holder.guestUuid().equals(Optional.of(guest.uuid()));
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.leases;
 
-import dev.leasehold.cluster.Cluster;
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.engine.resource.AcquireOptions;
 import dev.leasehold.engine.resource.AcquireOptions.Choice;
@@ -23,9 +23,9 @@ import java.util.Set;
 
 /**
  * Translates between what one process wants leases for (each {@link Wanted} is a disk, a backing
- * file or a lease element) and its leases: which leases each needs, in which store they lie, and
- * which of them the process holds. It acquires the leases of several together, all or none. Not
- * thread-safe; blocks on storage.
+ * file or a lease element) and its leases: which leases each needs, and which of them the process
+ * holds. It acquires the leases of several together, all or none. Not thread-safe; blocks on
+ * storage.
  */
 final class GuestLeases {
   /** After a wait of this length, another guest may have come and gone since the checks. */
@@ -36,8 +36,8 @@ final class GuestLeases {
   private final LocalImages local;
 
   /**
-   * The leases of each wanted image or lease element, with their stores. The first lease of each
-   * list is the lease that is named after the path or key itself.
+   * The leases of each wanted image or lease element. The first lease of each list is the lease
+   * that is named after the path or key itself.
    */
   private final Map<Wanted, List<Need>> plans = new LinkedHashMap<>();
 
@@ -109,7 +109,7 @@ final class GuestLeases {
     this.held = held;
   }
 
-  // ---- which leases an image or lease element needs, and where they lie ----
+  // ---- which leases an image or lease element needs ----
 
   /**
    * The leases that these images and lease elements need. Those that need no lease are left out.
@@ -117,7 +117,7 @@ final class GuestLeases {
   Map<Wanted, List<Need>> plan(Collection<Wanted> things, Terms terms) throws LeaseFailure {
     Map<Wanted, List<Need>> found = new LinkedHashMap<>();
     for (Wanted wanted : things) {
-      // A lease that is not held may move to another store at any time.
+      // A lease that is not held is planned anew, because that waits for the join.
       List<Need> known = plans.getOrDefault(wanted, List.of());
       List<Need> needs = areHeld(known) ? known : planFresh(wanted, terms);
       if (!needs.isEmpty()) {
@@ -157,30 +157,21 @@ final class GuestLeases {
       requireJoined(element, terms);
       return needs;
     }
-    // Check before a free lease moves to another store, where its records would be missing.
-    Cluster.Consent toMove =
-        () -> {
-          terms.check().require(wanted, needs.getFirst());
-          return services.witness().mayMoveLeases(held.guest());
-        };
     List<Need> located = new ArrayList<>();
     for (Need need : needs) {
       Optional<ResourceLocation> has = held.named(need.id().resource());
-      String disk = need.disk().orElse(need.name());
-      if (has.isPresent()) {
-        located.add(need.at(has.get()));
-      } else if (terms.waits()) {
-        located.add(need.in(services.cluster().locate(need.name(), disk, toMove)));
-      } else {
-        located.add(need.in(services.cluster().find(need.name(), disk, Cluster.Consent.NEVER)));
+      if (has.isEmpty() && terms.waits()) {
+        services.cluster().requireOutsideStore(need.disk().orElse(need.name()));
+        services.cluster().awaitJoin();
       }
+      located.add(has.map(need::at).orElse(need));
     }
     return located;
   }
 
   private void requireJoined(Wanted.Element element, Terms terms) throws LeaseFailure {
-    if (terms.waits() && element.lockspace().equals(services.cluster().primary().lockspace())) {
-      services.cluster().awaitPrimary();
+    if (terms.waits() && StoreAddress.isStore(element.lockspace())) {
+      services.cluster().awaitJoin();
     } else if (services.manager().lockspaces().find(Name.of(element.lockspace())).isEmpty()) {
       throw LeaseFailure.unavailable(
           ("%s: the lockspace is not joined on this host; join it first (sanlock client"
@@ -231,11 +222,8 @@ final class GuestLeases {
     try {
       takePlanned(planned, terms);
     } catch (LeaseFailure e) {
-      // Another host may have moved the lease in this moment, or to a store that is new here.
-      boolean hasMoved =
-          e.kind() == LeaseFailure.Kind.ELSEWHERE && services.cluster().mayBeStoredElsewhere();
       // If the lockspace was left meanwhile, planning waits for the next join or says why it fails.
-      if (!hasMoved && planned.values().stream().flatMap(List::stream).noneMatch(this::isLeft)) {
+      if (planned.values().stream().flatMap(List::stream).noneMatch(this::isLeft)) {
         throw e;
       }
       takePlanned(plan(things, terms), terms);

@@ -60,12 +60,12 @@ public final class LeaseFileWatch {
     this.creation = creation;
   }
 
-  /** Checks the stores that are due. Blocks on storage. */
+  /** Checks the lockspaces that are due. Blocks on storage. */
   public List<Loss> poll() {
     List<Loss> losses = new ArrayList<>();
     for (LockspaceView store : manager.lockspaces().all()) {
       Name name = store.spec().name();
-      if (StoreAddress.isStore(name.toString())
+      if (StoreAddress.hasDiskLeases(name.toString())
           && !store.missing()
           && store.lastResult().isEmpty()
           && !Objects.equals(checkedAfter.put(name, store.lastSuccess()), store.lastSuccess())) {

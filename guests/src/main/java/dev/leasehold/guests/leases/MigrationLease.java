@@ -16,19 +16,19 @@ import java.util.UUID;
 
 /**
  * The migration lease of a guest, as one of its processes sees it. It is an ordinary lease without
- * a disk, in the primary store. The guest's incoming QEMU holds it from before it is executed until
+ * a disk, in the lease store. The guest's incoming QEMU holds it from before it is executed until
  * it has the guest's disks for itself (docs/decisions/0081-leases-belong-to-the-process.md). It
  * tells the source where the guest goes, and it tells everybody else to keep off the disks.
  *
- * <p>Where the primary store cannot be reached, a migration does without it: the source then
- * releases its leases at the switch-over. The methods block on storage.
+ * <p>Where the lease store cannot be reached, a migration does without it: the source then releases
+ * its leases at the switch-over. The methods block on storage.
  */
 record MigrationLease(GuestServices services, Guest guest, HeldLeases held) {
 
   /** The migration lease of a guest. Its name looks like a disk's, so that a cleanup removes it. */
   private Need of(UUID uuid) {
     return new Need(
-        services.cluster().primary().lease(LeaseName.ofPath("migration of " + uuid)),
+        services.config().store().lease(LeaseName.ofPath("migration of " + uuid)),
         HoldMode.EXCLUSIVE,
         Optional.of(services.config().creation()),
         Optional.empty());
@@ -50,7 +50,7 @@ record MigrationLease(GuestServices services, Guest guest, HeldLeases held) {
    * @throws LeaseFailure if that destination keeps the lease
    */
   void take(AcquireOptions options, Duration earlier) throws LeaseFailure {
-    if (services.cluster().isPrimaryHealthy()) {
+    if (services.cluster().isHealthy()) {
       Optional<Refusal> refusal =
           held.acquire(List.of(of(guest.uuid()).request(HoldMode.EXCLUSIVE)), options, earlier);
       if (refusal.isPresent() && refusal.get().code().isInUse()) {
@@ -73,7 +73,7 @@ record MigrationLease(GuestServices services, Guest guest, HeldLeases held) {
   }
 
   private Optional<LeaseHolder> holder(UUID uuid) {
-    return services.cluster().isPrimaryHealthy()
+    return services.cluster().isHealthy()
         ? held.holdersOf(of(uuid).where()).stream().findFirst()
         : Optional.empty();
   }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.leases;
 
-import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.engine.resource.CreatePolicy;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.ResourceId;
@@ -37,11 +36,6 @@ record Need(
   /** Of two needs for one lease, the one that satisfies both. */
   Need stronger(Need other) {
     return mode == HoldMode.EXCLUSIVE ? this : other;
-  }
-
-  /** The lease of the same name in a store. */
-  Need in(StoreAddress store) {
-    return at(store.lease(name()));
   }
 
   Need at(ResourceLocation other) {

@@ -100,7 +100,7 @@ final class Planner {
   }
 
   /**
-   * The leases of an image or lease element in the primary store, beginning with the lease that is
+   * The leases of an image or lease element in the lease store, beginning with the lease that is
    * named after its path; none if it needs none. May access the disk, and fails if the disk's
    * storage does not answer in time.
    */
@@ -147,7 +147,7 @@ final class Planner {
 
   private Need need(String lease, String disk, HoldMode mode) {
     return new Need(
-        config.primary().lease(lease), mode, Optional.of(config.creation()), Optional.of(disk));
+        config.store().lease(lease), mode, Optional.of(config.creation()), Optional.of(disk));
   }
 
   private List<String> names(String path) throws LeaseFailure {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.leases;
 
+import dev.leasehold.cluster.AdditionalStores;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.engine.resource.LeaseHolder;
 import dev.leasehold.engine.resource.LeaseRequest;
@@ -32,11 +33,11 @@ final class Refusals {
       String hint = isSameGuest ? "" : hint(refusal, planner);
       return busy(refusal.message() + relation(refusal, things) + hint);
     }
-    return new LeaseFailure(
-        refusal.code() == ErrorCode.LEADER_LOCKSPACE
-            ? LeaseFailure.Kind.ELSEWHERE
-            : LeaseFailure.Kind.UNAVAILABLE,
-        LeaseFailure.withRemedy(refusal.message(), refusal.code()));
+    if (refusal.code() == ErrorCode.LEADER_LOCKSPACE
+        && AdditionalStores.isNamedIn(refusal.message())) {
+      return LeaseFailure.unavailable(refusal.message() + "; " + AdditionalStores.FORWARDED);
+    }
+    return LeaseFailure.unavailable(LeaseFailure.withRemedy(refusal.message(), refusal.code()));
   }
 
   /** Explains how the disks of the two guests are related, which the user may not know. */

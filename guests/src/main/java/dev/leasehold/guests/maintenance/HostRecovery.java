@@ -22,7 +22,6 @@ import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.LockspaceIdentity;
 import dev.leasehold.storage.Reason;
-import dev.leasehold.storage.StorageException;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -268,7 +267,7 @@ public final class HostRecovery {
    * @param warning takes lines for the administrator
    */
   public List<String> carryOut(Steps steps, Consumer<String> warning)
-      throws IOException, LeaseException, StorageException {
+      throws IOException, LeaseException, LeaseFailure {
     Optional<Recovery> begun = steps.damage().begun();
     boolean isFinished = steps.damage().isFinished();
     ClusterSettings settings =
@@ -294,7 +293,7 @@ public final class HostRecovery {
     return recovery.without(steps.done(), store).awaited();
   }
 
-  private Recovery begin(List<String> hosts) throws IOException, LeaseException, StorageException {
+  private Recovery begin(List<String> hosts) throws IOException, LeaseException, LeaseFailure {
     if (Recovery.of(store, store.lockspace().flatMap(LockspaceSnapshot::identity))
         .filter(this::concernsThisHost)
         .isPresent()) {

@@ -20,7 +20,7 @@ import java.util.TreeMap;
  *
  * @param machine the id of the run's host, which has its own copy of the state
  * @param host the name of that host
- * @param member its host id and generation in the primary store, during the run
+ * @param member its host id and generation in the lease store, during the run
  * @param since when the run was first recorded
  * @param until up to this time, the files on that host are known to have been the guest's own
  * @param written when each file that is in the archive had been written last on that host

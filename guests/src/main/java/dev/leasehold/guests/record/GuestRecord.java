@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.guests.record;
 
-import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.naming.GuestLease;
 import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.guests.domain.Domain;
@@ -260,8 +259,8 @@ public record GuestRecord(
     /** The guest was shut down, destroyed or saved, or it has migrated. No host restarts it. */
     ON_PURPOSE,
     /**
-     * The host has stopped the guest because it lost an additional store, and has released the
-     * guest's leases in the other stores. The guest is lost once the host is dead in that store.
+     * The host has stopped the guest because it lost the lease store. Only that host's own note of
+     * an outage has this end. Version 0.4.0 also recorded it after the loss of an additional store.
      */
     STORE_LOST,
     /** QEMU has crashed, or a signal that libvirt did not send has ended it. */
@@ -282,54 +281,18 @@ public record GuestRecord(
     }
   }
 
-  /**
-   * The lease of a disk, in the version that the guest had. Versions are comparable only within one
-   * store, because a lease that moves to another store starts to count anew.
-   *
-   * @param additional its additional store; empty if the lease lies in the primary store
-   */
-  public record RecordedLease(String name, String disk, long lver, Optional<InStore> additional) {
-    /** The lockspace of the store in which the lease lies. */
-    public String lockspace() {
-      return additional.map(InStore::lockspace).orElse(LeaseholdConfig.LOCKSPACE);
-    }
-
-    /**
-     * This lease in another version, with the host that is about to acquire the next version, if
-     * any.
-     */
-    public RecordedLease with(long version, Optional<Member> starter) {
-      return new RecordedLease(
-          name,
-          disk,
-          version,
-          additional.map(it -> new InStore(it.lockspace(), it.owner(), starter)));
+  /** The lease of a disk, in the version that the guest had. */
+  public record RecordedLease(String name, String disk, long lver) {
+    /** This lease in another version. */
+    public RecordedLease with(long version) {
+      return new RecordedLease(name, disk, version);
     }
   }
-
-  /**
-   * The additional store of a lease. A host has another host id and generation in each store, and
-   * {@link Run#member} and {@link GuestRecord#starter} are those of the primary store.
-   *
-   * @param owner the guest's host, as a member of this store
-   * @param starter the record's starter, as a member of this store
-   */
-  public record InStore(String lockspace, Member owner, Optional<Member> starter) {}
 
   /** Returns the first record of a guest that has no firmware state. */
   public static GuestRecord of(Traits guest, Run run, List<RecordedLease> leases) {
     return new GuestRecord(
         guest, run, leases, List.of(), false, Optional.empty(), Optional.empty());
-  }
-
-  /** The guest's host, as a member of the store in which a lease lies. */
-  public Member ownerOf(RecordedLease lease) {
-    return lease.additional().map(InStore::owner).orElse(run.member());
-  }
-
-  /** The {@link #starter}, as a member of the store in which a lease lies. */
-  public Optional<Member> starterOf(RecordedLease lease) {
-    return lease.additional().map(InStore::starter).orElse(starter);
   }
 
   /** The UUID of the guest. */

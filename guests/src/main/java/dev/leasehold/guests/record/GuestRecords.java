@@ -11,7 +11,7 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * The port through which controllers reach the records in the primary store. {@link GuestStore} is
+ * The port through which controllers reach the records in the lease store. {@link GuestStore} is
  * its real side.
  *
  * <p>The storage has no compare-and-swap: of two hosts that write one record, the later write wins.

@@ -45,7 +45,7 @@ import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 
 /**
- * The records for failover in the primary store (docs/guide/high-availability.md, "What is kept").
+ * The records for failover in the lease store (docs/guide/high-availability.md, "What is kept").
  * libvirt starts the definitions in them as root, so each record is encrypted and authenticated
  * with the cluster key ({@link SealedFiles}). The file of a guest has its record as the head and
  * its {@link GuestArchive} as the body.
@@ -163,8 +163,7 @@ public final class GuestStore implements GuestRecords {
    * @param directory see {@link LeaseStore#guestRecords}
    * @param keyFile is read for each operation, so that a new key needs no restart
    * @param state the state directory of this host
-   * @param cluster gives the identity of the lockspace that this host has joined in the primary
-   *     store
+   * @param cluster gives the identity of the lockspace that this host has joined in the lease store
    */
   public GuestStore(Records directory, Path keyFile, Path state, Supplier<Optional<UUID>> cluster) {
     this.directory = directory;
@@ -187,16 +186,15 @@ public final class GuestStore implements GuestRecords {
   }
 
   /** Creates the store for a command that only reads. */
-  public static GuestStore of(HostSystem host, Path state, String primaryStore) {
-    return of(host, state, primaryStore, Claim.Source.NONE);
+  public static GuestStore of(HostSystem host, Path state, String storePath) {
+    return of(host, state, storePath, Claim.Source.NONE);
   }
 
   /** Creates the store for a command, with the cluster identity that this host remembers. */
-  public static GuestStore of(
-      HostSystem host, Path state, String primaryStore, Claim.Source claims) {
-    LeaseStore primary = LeaseStore.at(host, StoreAddress.primary(primaryStore));
-    KnownStore known = new KnownStore(host, primary);
-    return new GuestStore(primary.guestRecords(claims), ClusterKey.FILE, state, known::clusterId);
+  public static GuestStore of(HostSystem host, Path state, String storePath, Claim.Source claims) {
+    LeaseStore store = LeaseStore.at(host, new StoreAddress(storePath));
+    KnownStore known = new KnownStore(host, store);
+    return new GuestStore(store.guestRecords(claims), ClusterKey.FILE, state, known::clusterId);
   }
 
   /**
@@ -421,16 +419,10 @@ public final class GuestStore implements GuestRecords {
   }
 
   private static Fields fields(RecordedLease lease) {
-    Fields fields =
-        new Fields().put("name", lease.name()).put("disk", lease.disk()).put("lver", lease.lver());
-    lease
-        .additional()
-        .ifPresent(
-            store -> {
-              fields.put("store", store.lockspace()).put("owner", text(store.owner()));
-              store.starter().ifPresent(starter -> fields.put("starter", text(starter)));
-            });
-    return fields;
+    return new Fields()
+        .put("name", lease.name())
+        .put("disk", lease.disk())
+        .put("lver", lease.lver());
   }
 
   private Optional<GuestRecord> readRecord(SealedFiles files, String name) throws IOException {
@@ -486,13 +478,20 @@ public final class GuestStore implements GuestRecords {
 
   private static GuestRecord parse(Fields head) throws DamagedRecordException {
     List<RecordedLease> held = new ArrayList<>();
+    Optional<UnfitReason> unfit = UnfitReason.parse(head.text("unfit"));
     for (Fields lease : head.items("lease")) {
-      held.add(
-          new RecordedLease(
-              lease.get("name", GuestStore::leaseName),
-              lease.text("disk"),
-              lease.get("lver", Long::parseLong),
-              additionalStore(lease)));
+      if (lease.find("store").isPresent()) {
+        // The version of this lease says nothing about a lease of the same name in the lease store.
+        unfit =
+            Optional.of(
+                UnfitReason.ofDisk("it had a lease in an additional store of version 0.4.0"));
+      } else {
+        held.add(
+            new RecordedLease(
+                lease.get("name", GuestStore::leaseName),
+                lease.text("disk"),
+                lease.get("lver", Long::parseLong)));
+      }
     }
     List<PathLinks> paths = new ArrayList<>();
     for (Fields path : head.items("path")) {
@@ -512,7 +511,7 @@ public final class GuestStore implements GuestRecords {
             DiskIdentity.allIn(head),
             paths,
             head.text("bound"),
-            UnfitReason.parse(head.text("unfit")),
+            unfit,
             head.get("digest", Long::parseLong)),
         new Run(
             head.text("machine"),
@@ -536,22 +535,6 @@ public final class GuestStore implements GuestRecords {
   private static Optional<FirmwareVersion> firmwareIn(Fields head) throws DamagedRecordException {
     List<Fields> items = head.items("firmware");
     return items.isEmpty() ? Optional.empty() : Optional.of(FirmwareVersion.of(items.getFirst()));
-  }
-
-  private static Optional<GuestRecord.InStore> additionalStore(Fields lease)
-      throws DamagedRecordException {
-    Optional<String> store = lease.find("store");
-    if (store.isEmpty()) {
-      return Optional.empty();
-    }
-    if (!StoreAddress.isAdditional(store.get())) {
-      throw new DamagedRecordException("a lease names an impossible store");
-    }
-    return Optional.of(
-        new GuestRecord.InStore(
-            store.get(),
-            lease.get("owner", GuestStore::member),
-            lease.find("starter", GuestStore::member)));
   }
 
   private static String leaseName(String text) {

@@ -28,7 +28,7 @@ import java.util.UUID;
  * removes the staged copy after its own write, which makes a later rename fail, and then checks
  * that no earlier rename has replaced what it wrote. Thread-safe.
  *
- * @param cluster the identity of the lockspace of the primary store
+ * @param cluster the identity of the lockspace of the lease store
  */
 record SealedFiles(Records directory, ClusterKey key, UUID cluster) {
   private static final byte[] FORMAT = "leasehold sealed 1\n".getBytes(StandardCharsets.UTF_8);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * What all hosts know of the guests, and how that is kept in the primary store: the {@link
+ * What all hosts know of the guests, and how that is kept in the lease store: the {@link
  * dev.leasehold.guests.record.GuestRecord} of each guest, the {@link
  * dev.leasehold.guests.record.Policy policies} of administrators, and the offers of the hosts.
  *

@@ -34,6 +34,7 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -125,7 +126,7 @@ class DoctorTest {
     String text = "virtlockd_socket = \"/run/v\"\nio_timeout = " + IO_TIMEOUT + "\n" + conf;
     ConfFile file = ConfFile.parse("l", text.getBytes(StandardCharsets.UTF_8));
     ConfigFiles files = ConfigFiles.of(file, ConfFile.empty("q"));
-    return Doctor.examine(host(), files, leases.toString(), _ -> true);
+    return Doctor.examine(host(), files, leases.toString());
   }
 
   private HostEnvironment host() {
@@ -403,9 +404,9 @@ class DoctorTest {
   @Test
   void aDeviceHasNoFileToRemove() throws Exception {
     leases = Files.write(root.resolve("device.img"), new byte[8 << 20]);
-    LeaseStore.at(host().system(), StoreAddress.primary(leases.toString()))
-        .prepare(
-            UUID.randomUUID(),
+    LeaseStore.at(host().system(), new StoreAddress(leases.toString()))
+        .initialize(
+            new LeaseStore.FirstLockspace(UUID.randomUUID(), 10, false, OptionalInt.empty()),
             ConfigFiles.of(ConfFile.empty("ours"), ConfFile.empty("theirs")).config(),
             _ -> {});
     byte[] device = Files.readAllBytes(leases);

@@ -15,13 +15,10 @@ import dev.leasehold.cluster.LeaseVersion;
 import dev.leasehold.cluster.LeaseVersion.WithBallot;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.MembershipView;
-import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.RestartPolicy;
-import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.guests.placement.FailoverFacts;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestRecord.End;
-import dev.leasehold.guests.record.GuestRecord.InStore;
 import dev.leasehold.guests.record.GuestRecord.RecordedLease;
 import dev.leasehold.guests.record.GuestStore.Offer;
 import dev.leasehold.guests.record.RunId;
@@ -36,7 +33,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -49,11 +45,6 @@ class GuestMachineTest {
   private static final Member KVM1_AFTER_BOOT = new Member(1, 2);
   private static final Member KVM1_WITH_NEW_ID = new Member(3, 1);
 
-  /** An additional store, in which the hosts have each other's host ids. */
-  private static final String FAR = StoreAddress.additional("/far", new UUID(1, 2)).lockspace();
-
-  private static final Member KVM1_FAR = new Member(2, 7);
-  private static final Member KVM2_FAR = new Member(1, 3);
   private static final RestartPolicy HA =
       new RestartPolicy(RestartPolicy.Scope.ALL, List.of(), 0, false);
 
@@ -63,14 +54,12 @@ class GuestMachineTest {
   /** What the storage has for each disk's lease, if that is not the version in the record. */
   private final Map<String, LeaseVersion> leases = new HashMap<>();
 
-  private final Map<Member, Liveness> inPrimary = new HashMap<>();
-  private final Map<Member, Liveness> inFar = new HashMap<>();
+  private final Map<Member, Liveness> liveness = new HashMap<>();
   private final List<Offer> offers = new ArrayList<>();
   private GuestRecord record = SampleRecords.of("web");
   private GuestNote note = GuestNote.NONE;
   private String machine = "m2";
   private Member me = KVM2;
-  private Member meInFar = KVM2_FAR;
   private int fireTimeout = 60;
   private long joinedAt = -LONG;
   private long second;
@@ -81,27 +70,27 @@ class GuestMachineTest {
   @Test
   void aHostWhoseWatchdogFiresLaterIsWaitedForThatMuchLonger() {
     fireTimeout = 30;
-    inPrimary.put(KVM1, DEAD);
+    liveness.put(KVM1, DEAD);
     assertThat(secondsUntil(Action.RESTART)).contains(30);
   }
 
   @Test
   void aFencedHostIsNotWaitedForWhateverItsWatchdog() {
     fireTimeout = 30;
-    inPrimary.put(KVM1, FENCED);
+    liveness.put(KVM1, FENCED);
     assertThat(secondsUntil(Action.RESTART)).contains(0);
   }
 
   @Test
   void aHostThatHasJustJoinedGivesTheOthersAMinuteToComeBack() {
     joinedAt = 0;
-    inPrimary.put(KVM1, DEAD);
+    liveness.put(KVM1, DEAD);
     assertThat(secondsUntil(Action.RESTART)).contains(60);
   }
 
   @Test
   void aHostThatIsBackUnderAnotherIdHasAMinuteForItsGuests() {
-    inPrimary.putAll(Map.of(KVM1, DEAD, KVM1_WITH_NEW_ID, ALIVE));
+    liveness.putAll(Map.of(KVM1, DEAD, KVM1_WITH_NEW_ID, ALIVE));
     offers.add(SampleOffers.of("m1", KVM1_WITH_NEW_ID, THEN, List.of()));
     assertThat(secondsUntil(Action.RESTART)).contains(60);
   }
@@ -109,7 +98,7 @@ class GuestMachineTest {
   /** Only that host knows which of its guests were stopped by hand while the storage was away. */
   @Test
   void aHostThatHasLeftAfterALossHasAMinuteForItsGuests() {
-    inPrimary.put(KVM1, LEFT);
+    liveness.put(KVM1, LEFT);
     assertThat(secondsUntil(Action.RESTART)).contains(60);
   }
 
@@ -117,14 +106,14 @@ class GuestMachineTest {
   void underAnotherIdAHostWaitsOnlyForItsFormerWatchdog() {
     decideOnKvm1As(KVM1_WITH_NEW_ID);
     fireTimeout = 30;
-    inPrimary.put(KVM1, DEAD);
+    liveness.put(KVM1, DEAD);
     assertThat(secondsUntil(Action.RESTART)).contains(30);
   }
 
   @Test
   void aCloneDoesNotTakeTheGuestsOfItsTwinForItsOwn() {
     record = SampleRecords.of("web", 1, "a TPM", 0);
-    inPrimary.put(KVM1, FENCED);
+    liveness.put(KVM1, FENCED);
     decideOnKvm1As(KVM2);
     assertStaysDown(GuestReason.BOUND);
 
@@ -148,21 +137,21 @@ class GuestMachineTest {
   void forgedLeasesRestartNoGuestThatHasEnded() {
     record = record.ended(End.ON_PURPOSE);
     leases.put("/web", held(KVM1, 5));
-    inPrimary.put(KVM1, FENCED);
+    liveness.put(KVM1, FENCED);
     assertStaysDown(GuestReason.PLAIN);
   }
 
   @Test
   void aWithdrawnRecordRestartsNothing() {
     record = record.withdrawn();
-    inPrimary.put(KVM1, FENCED);
+    liveness.put(KVM1, FENCED);
     assertStaysDown(GuestReason.RECORD_UNFIT);
   }
 
   @Test
   void aGuestThatWasLostInASnapshotStaysDownAndItsImagesAreNamed() {
     record = SampleRecords.of("web", 1, "", 0, "/web", "/overlay");
-    inPrimary.put(KVM1, FENCED);
+    liveness.put(KVM1, FENCED);
     assertStaysDown(GuestReason.DISKS_CHANGING);
     assertThat(decide().message(Instant::toString)).contains("its images were /web, /overlay.");
   }
@@ -182,7 +171,7 @@ class GuestMachineTest {
 
   @Test
   void anUnresponsiveHostIsFencedOnlyForAGuestThatStillHasItsLease() {
-    inPrimary.put(KVM1, UNRESPONSIVE);
+    liveness.put(KVM1, UNRESPONSIVE);
     assertThat(decide().action()).isEqualTo(Action.FENCE);
 
     leases.put("/web", free(KVM1, 5));
@@ -193,7 +182,7 @@ class GuestMachineTest {
   void aLostGuestWithALocalDiskIsToBeStartedByHandOnlyOnItsOwnHost() {
     record = SampleRecords.of("web", 1, "the local disk /d", 0);
     record = record.with(record.guest().packed(false, Optional.empty(), Optional.empty(), 0));
-    inPrimary.put(KVM1, DEAD);
+    liveness.put(KVM1, DEAD);
     assertThat(decide().message(Instant::toString)).endsWith("only on host kvm1");
   }
 
@@ -204,88 +193,27 @@ class GuestMachineTest {
     record = record.with(record.guest().packed(false, Optional.empty(), Optional.empty(), 0));
     decideOnKvm1As(KVM1_WITH_NEW_ID);
     for (Liveness former : List.of(UNKNOWN, UNRESPONSIVE)) {
-      inPrimary.put(KVM1, former);
+      liveness.put(KVM1, former);
       assertStaysDown(GuestReason.LEASES_IN_USE);
     }
-    inPrimary.put(KVM1, DEAD);
+    liveness.put(KVM1, DEAD);
     assertThat(decide().action()).isEqualTo(Action.START_AFTER_OUTAGE);
   }
 
-  // ---- several stores ----
-
   @Test
-  void aGuestIsLostOnlyWithAStoreOfItsOwn() {
-    ranWith(true, "/far");
-    kvm1Is(UNRESPONSIVE, ALIVE);
-    assertThat(decide().action()).isEqualTo(Action.NONE);
-    kvm1Is(DEAD, ALIVE);
-    assertThat(decide().state()).isEqualTo(GuestState.RUNNING);
-    kvm1Is(DEAD, DEAD);
-    assertThat(decide().action()).isEqualTo(Action.RESTART);
-  }
-
-  @Test
-  void aGuestWaitsForItsLeasesInAllStores() {
-    ranWith(true, "/near", "/far");
-    kvm1Is(UNRESPONSIVE, UNRESPONSIVE);
-    assertThat(RecordedLeases.overdueOwners(record, hosts()))
-        .containsExactly(
-            new ClusterSnapshot.StoreMember(LeaseholdConfig.LOCKSPACE, KVM1),
-            new ClusterSnapshot.StoreMember(FAR, KVM1_FAR));
-    kvm1Is(FENCED, UNRESPONSIVE);
-    assertThat(decide().reason()).isEqualTo(GuestReason.LEASES_IN_USE);
-    kvm1Is(FENCED, FENCED);
-    assertThat(decide().action()).isEqualTo(Action.RESTART);
-  }
-
-  @Test
-  void aHostThatLosesAnAdditionalStoreMustSayWhyItReleasedTheOtherLeases() {
-    ranWith(true, "/near", "/far");
-    leases.put("/near", free(KVM1, 5));
-    kvm1Is(ALIVE, DEAD);
+  void oneFreeLeaseOfTwoDoesNotCountAsAStop() {
+    GuestRecord web = SampleRecords.withDisks(List.of("/a", "/b"), List.of());
+    record =
+        GuestRecord.of(
+            web.guest(),
+            record.run(),
+            List.of(new RecordedLease("a", "/a", 5), new RecordedLease("b", "/b", 5)));
+    leases.put("/a", free(KVM1, 5));
+    liveness.put(KVM1, FENCED);
     assertStaysDown(GuestReason.DISKS_CHANGING);
 
-    record = record.ended(End.STORE_LOST);
-    assertThat(decide().action()).isEqualTo(Action.RESTART);
-  }
-
-  /** The guest has given up a disk while the primary store was away, and then its host has died. */
-  @Test
-  void aLeaseLeftInAnAdditionalStoreExplainsNoFreeOne() {
-    ranWith(true, "/far", "/old-far");
-    leases.put("/old-far", free(KVM1_FAR, 5));
-    kvm1Is(DEAD, DEAD);
-    assertStaysDown(GuestReason.DISKS_CHANGING);
-  }
-
-  @Test
-  void leavingThePrimaryStoreDoesNotProveTheEndOfAGuestInAnother() {
-    ranWith(false, "/far");
-    kvm1Is(LEFT, DEAD);
-    assertStaysDown(GuestReason.NOT_FENCED);
-  }
-
-  @Test
-  void theNextVersionInAnotherStoreIsNotTheNextVersion() {
-    ranWith(true, "/far");
-    RecordedLease next = record.leases().getFirst().with(6, Optional.empty());
-    RecordedLease moved = new RecordedLease("/far", "/far", 6, Optional.empty());
-    assertThat(RecordedLeases.follow(record, List.of(next))).isTrue();
-    assertThat(RecordedLeases.follow(record, List.of(moved))).isFalse();
-  }
-
-  @Test
-  void atBootTheHostIdsOfEachStoreSayWhetherAGuestHasMoved() {
-    ranWith(true, "/far");
-    record = record.ended(End.ON_PURPOSE);
-    note = note.withAutostart(Optional.of(new GuestNote.Autostart("web", false, true)));
-    decideOnKvm1As(KVM1_AFTER_BOOT);
-    meInFar = new Member(2, 8);
-
-    leases.put("/far", free(KVM1_FAR, 5));
-    assertThat(decide().action()).isEqualTo(Action.AUTOSTART);
-    leases.put("/far", free(KVM2_FAR, 6));
-    assertThat(decide().action()).isEqualTo(Action.SKIP_AUTOSTART);
+    leases.put("/b", free(KVM2, 7));
+    assertStaysDown(GuestReason.DISKS_USED);
   }
 
   // ---- the cluster ----
@@ -305,28 +233,10 @@ class GuestMachineTest {
     joinedAt = second;
   }
 
-  private void kvm1Is(Liveness inPrimaryStore, Liveness inFarStore) {
-    inPrimary.put(KVM1, inPrimaryStore);
-    inFar.put(KVM1_FAR, inFarStore);
-  }
-
-  /** Gives the guest these disks. A name that ends with "far" has its lease in {@link #FAR}. */
-  private void ranWith(boolean watchdog, String... disks) {
-    InStore far = new InStore(FAR, KVM1_FAR, Optional.empty());
-    List<RecordedLease> held = new ArrayList<>();
-    for (String disk : disks) {
-      held.add(
-          new RecordedLease(disk, disk, 5, Optional.of(far).filter(_ -> disk.endsWith("far"))));
-    }
-    GuestRecord web =
-        SampleRecords.on(1, watchdog, SampleRecords.withDisks(List.of(disks), List.of()));
-    record = GuestRecord.of(web.guest(), web.run(), held);
-  }
-
   private MembershipView hosts() {
-    Map<Member, Liveness> all = new HashMap<>(inPrimary);
+    Map<Member, Liveness> all = new HashMap<>(liveness);
     all.put(me, ALIVE);
-    return new MembershipView(me, all, Map.of(FAR, new MembershipView(meInFar, inFar, Map.of())));
+    return new MembershipView(me, all);
   }
 
   // ---- the controller ----
@@ -370,13 +280,13 @@ class GuestMachineTest {
         new ClusterSnapshot(
             nanos,
             hosts,
-            Map.of(LeaseholdConfig.LOCKSPACE, Duration.ofSeconds(joinedAt).toNanos()),
+            Duration.ofSeconds(joinedAt).toNanos(),
             Map.of(),
             facts,
             new ClusterSnapshot.Forecast(facts),
             HA,
             List.of("key"));
-    boolean isOverdue = !RecordedLeases.overdueOwners(record, hosts).isEmpty();
+    boolean isOverdue = RecordedLeases.overdueOwner(record, hosts).isPresent();
     GuestView view =
         new GuestView(
             host,
@@ -403,7 +313,7 @@ class GuestMachineTest {
     Map<RecordedLease, LeaseEvidence.Reading> states = new LinkedHashMap<>();
     for (RecordedLease lease : run.leases()) {
       LeaseVersion leader =
-          leases.getOrDefault(lease.disk(), held(run.ownerOf(lease), lease.lver()));
+          leases.getOrDefault(lease.disk(), held(run.run().member(), lease.lver()));
       states.put(
           lease,
           new LeaseEvidence.Reading(

@@ -29,7 +29,6 @@ class GuestNotesTest {
                       GuestNote.Cause.CRASHED,
                       Optional.of(List.of("/a b", "/c")),
                       Optional.of(SampleRecords.THEN))))
-          .asStarter(true)
           .withOutage(Optional.of(new GuestNote.Outage(SampleRecords.of("web"), "/a b\n/base")));
   private static final GuestNote UNTIL_BOOT = withPartsUntilBoot(GuestNote.NONE);
   private static final GuestNote FULL = withPartsUntilBoot(LASTING);

@@ -47,8 +47,7 @@ class DiskSuccessionTest {
     original = xml(1024, "system", "data");
     List<String> disks = GuestDisks.exclusive(domain(original));
     GuestRecord ran = SampleRecords.withDisks(disks, List.of());
-    List<RecordedLease> leases =
-        disks.stream().map(it -> new RecordedLease(it, it, 5, Optional.empty())).toList();
+    List<RecordedLease> leases = disks.stream().map(it -> new RecordedLease(it, it, 5)).toList();
     kept =
         new RecordWithArchive(
             new GuestRecord(
@@ -172,7 +171,7 @@ class DiskSuccessionTest {
             kept.record().run(),
             Stream.concat(
                     kept.record().leases().stream(),
-                    Stream.of(new RecordedLease(target, target, 1, Optional.empty())))
+                    Stream.of(new RecordedLease(target, target, 1)))
                 .toList(),
             List.of(),
             false,
@@ -232,7 +231,7 @@ class DiskSuccessionTest {
         kept.record().run(),
         Stream.of("system", "data", "overlay")
             .map(it -> images.resolve(it).toString())
-            .map(it -> new RecordedLease(it, it, 5, Optional.empty()))
+            .map(it -> new RecordedLease(it, it, 5))
             .toList(),
         List.of(),
         false,

@@ -43,7 +43,7 @@ class RestoredGuestTest {
                 STARTED,
                 false,
                 GuestRecord.End.NONE),
-            List.of(new GuestRecord.RecordedLease("lease", "/base", 1, Optional.empty())));
+            List.of(new GuestRecord.RecordedLease("lease", "/base", 1)));
     return new RestoredGuest(
         GUEST, "web", Optional.of(record), isCurrent, false, Optional.of(defined), images, BACKUP);
   }

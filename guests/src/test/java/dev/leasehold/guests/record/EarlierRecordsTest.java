@@ -63,8 +63,7 @@ class EarlierRecordsTest {
 
     assertThat(web.wantsFailover()).isTrue();
     assertThat(web.guest().unfit()).isEmpty();
-    assertThat(web.leases())
-        .containsExactly(new GuestRecord.RecordedLease("a", "/web", 5, Optional.empty()));
+    assertThat(web.leases()).containsExactly(new GuestRecord.RecordedLease("a", "/web", 5));
     assertThat(web.firmwareVersion().isFinal()).isFalse();
     assertThat(web.guest().definition())
         .isEqualTo(

@@ -18,7 +18,6 @@ import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.guests.domain.Domain;
 import dev.leasehold.guests.host.DiskSuccession;
 import dev.leasehold.guests.host.GuestFiles;
-import dev.leasehold.lease.Member;
 import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.linux.io.LinuxStorage;
 import dev.leasehold.testkit.Fuzzer;
@@ -71,7 +70,7 @@ class GuestStoreTest {
     return new GuestStore(
         LeaseStore.at(
                 new LinuxHost(new LinuxStorage(), new LinuxClock(), hosts),
-                StoreAddress.primary("" + leases))
+                new StoreAddress("" + leases))
             .guestRecords(Claim.Source.NONE),
         keyFile,
         hosts.resolve(name),
@@ -84,9 +83,7 @@ class GuestStoreTest {
         new GuestRecord(
             WEB.guest(),
             WEB.run(),
-            List.of(
-                new GuestRecord.RecordedLease("a", "/a", 1, Optional.empty()),
-                WEB.leases().getFirst()),
+            List.of(new GuestRecord.RecordedLease("a", "/a", 1), WEB.leases().getFirst()),
             List.of(THEN),
             true,
             Optional.of(SampleRecords.KVM1),
@@ -124,7 +121,7 @@ class GuestStoreTest {
           Files.deleteIfExists(hosts.resolve("kvm1/failover/serials/guest-" + WEB.uuid()));
           for (GuestRecord record : store.records()) {
             var _ = new DiskSuccession(record).refusal("web", domain);
-            record.leases().forEach(lease -> StoreAddress.primary("/a").lease(lease.name()));
+            record.leases().forEach(lease -> new StoreAddress("/a").lease(lease.name()));
             record.restarts().forEach(GuestStoreTest::computeWith);
             computeWith(record.run().since());
           }
@@ -605,21 +602,22 @@ class GuestStoreTest {
   }
 
   @Test
-  void aLeaseKeepsItsStoreAndTheMembersThere() throws IOException {
-    GuestRecord.InStore far =
-        new GuestRecord.InStore(
-            StoreAddress.additional("/far", CLUSTER).lockspace(),
-            new Member(4, 5),
-            Optional.of(new Member(6, 7)));
-    List<GuestRecord.RecordedLease> held =
-        List.of(
-            new GuestRecord.RecordedLease("a", "/a", 1, Optional.of(far)), WEB.leases().getFirst());
-    GuestRecord both =
-        new GuestRecord(
-                WEB.guest(), WEB.run(), held, List.of(), true, Optional.empty(), Optional.empty())
-            .ended(GuestRecord.End.STORE_LOST);
-    store.keep(both, archive);
-    assertThat(store.records()).containsExactly(both);
+  void aRecordOfVersion040WithALeaseInAnAdditionalStoreRestartsNothing() throws IOException {
+    RecordKind kind = new RecordKind("guest", 1);
+    Fields far =
+        new Fields()
+            .put("name", "a")
+            .put("disk", "/web")
+            .put("lver", 5)
+            .put("store", "__LEASEHOLD__" + "0".repeat(32));
+    Fields head = kind.decode(GuestStore.encode(GuestRecord.of(WEB.guest(), WEB.run(), List.of())));
+
+    GuestRecord read = GuestStore.decode(kind.encode(head.putItems("lease", List.of(far))));
+
+    assertThat(read.leases()).isEmpty();
+    assertThat(read.isConsistent()).isFalse();
+    assertThat(read.guest().unfit().orElseThrow().message()).contains("additional store");
+    assertThat(GuestStore.decode(GuestStore.encode(read))).isEqualTo(read);
   }
 
   @Test

@@ -42,9 +42,7 @@ public final class SampleRecords {
         new GuestRecord.Run(
             "m1", "kvm1", KVM1, true, 60, 42, THEN, THEN, false, GuestRecord.End.NONE),
         (leases.length == 0 ? disks : List.of(leases))
-            .stream()
-                .map(disk -> new GuestRecord.RecordedLease(disk, disk, 5, Optional.empty()))
-                .toList(),
+            .stream().map(disk -> new GuestRecord.RecordedLease(disk, disk, 5)).toList(),
         List.of(),
         false,
         Optional.empty(),

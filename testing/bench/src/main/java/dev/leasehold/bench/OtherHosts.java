@@ -64,7 +64,7 @@ public final class OtherHosts {
     String acquire(String disk) throws LeaseException {
       String name = LeaseName.ofPath(disk);
       LeaseRequest request =
-          LeaseRequest.of(config.primary().lease(name), HoldMode.EXCLUSIVE)
+          LeaseRequest.of(config.store().lease(name), HoldMode.EXCLUSIVE)
               .creating(config.creation())
               .forDisk(disk);
       if (engine
@@ -132,7 +132,7 @@ public final class OtherHosts {
       hosts.add(new Host(new Member(id, 1), config, engine, holder));
     }
     for (Cluster cluster : clusters) {
-      cluster.awaitPrimary();
+      cluster.awaitJoin();
     }
   }
 
@@ -146,8 +146,7 @@ public final class OtherHosts {
       Host host = hosts.get(i % hosts.size());
       String name = host.acquire("/var/lib/libvirt/images/copy" + i + ".raw");
       // A guest can fail over only if its record has a lease for each disk of its definition.
-      RecordedLease lease =
-          new RecordedLease(name, real.record().guest().disks().getFirst(), 1, Optional.empty());
+      RecordedLease lease = new RecordedLease(name, real.record().guest().disks().getFirst(), 1);
       store.keep(copy(real.record(), "copy" + i, host.member(), lease), real.archive());
     }
   }

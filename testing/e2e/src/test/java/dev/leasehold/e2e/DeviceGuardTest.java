@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.ondisk.DeviceLayout;
 import dev.leasehold.ondisk.Geometry;
@@ -17,6 +18,7 @@ import java.lang.foreign.MemorySegment;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.OptionalInt;
 import java.util.UUID;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
@@ -34,8 +36,10 @@ class DeviceGuardTest {
       ConfFile slow = ConfFile.parse("ours", "io_timeout = 255".getBytes(StandardCharsets.UTF_8));
       new LeaseDirectory(device.toString(), false)
           .store()
-          .prepare(
-              UUID.randomUUID(), ConfigFiles.of(slow, ConfFile.empty("theirs")).config(), _ -> {});
+          .initialize(
+              new LeaseStore.FirstLockspace(UUID.randomUUID(), 255, false, OptionalInt.empty()),
+              ConfigFiles.of(slow, ConfFile.empty("theirs")).config(),
+              _ -> {});
       String[] why = {"why", "--lease-dir", device.toString(), box.disk("new.img").toString()};
       change(device, HOST, host -> host.deltaAcquired(7, Name.of("kvm7"), 100, 10));
       assertThat(box.start(why).expect(0).out()).contains("can be used");

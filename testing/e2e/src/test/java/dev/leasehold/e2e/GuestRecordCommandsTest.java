@@ -58,7 +58,7 @@ class GuestRecordCommandsTest {
     configuration = Files.copy(libvirt.configuration(), own.resolve("leasehold.conf"));
     ClusterKey.generate().write(own.resolve("cluster.key"));
     daemon = leasehold("daemon").awaitErr("event=lockspace_joined");
-    leaseStore = LeaseStore.at(HostPorts.system(), StoreAddress.primary(box.leases().toString()));
+    leaseStore = LeaseStore.at(HostPorts.system(), new StoreAddress(box.leases().toString()));
     UUID cluster = leaseStore.lockspace().orElseThrow().identity().orElseThrow().id();
     store =
         new GuestStore(

@@ -196,7 +196,7 @@ class CleanupInteropTest {
         new Cleaner(
             LeaseStore.at(
                 new LinuxHost(new LinuxStorage(), new LinuxClock(), lab.path("state")),
-                StoreAddress.primary(directory)),
+                new StoreAddress(directory)),
             CleanupOptions.ALL,
             KnownDisks.of(List.of()),
             Duration.ofSeconds(10),

@@ -3,7 +3,6 @@ package dev.leasehold.cli.cluster;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
-import dev.leasehold.cli.local.LocalHost;
 import dev.leasehold.cluster.cleanup.CleanupOptions;
 import dev.leasehold.cluster.cleanup.CleanupReport;
 import dev.leasehold.cluster.cleanup.Item;
@@ -25,13 +24,11 @@ import dev.leasehold.guests.host.GuestFiles;
 import dev.leasehold.guests.maintenance.DeletedGuests;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestStore;
-import dev.leasehold.report.hostdaemon.DaemonInquiry;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -130,48 +127,23 @@ public final class CleanupCommand extends Subcommand {
     int ioTimeout =
         givenIoTimeout.map(it -> (int) it.toSeconds()).orElse(files.config().ioTimeout());
     String path = Configuration.directory(leaseDir, files);
-    LeaseDirectory primary =
-        LeaseDirectories.asStore(new LeaseDirectory(path, LeaseDirectory.Origin.NAMED));
-    List<LeaseDirectory> stores = new ArrayList<>(List.of(primary));
-    if (primary.store().hasLockspace()) {
-      stores.addAll(LeaseDirectories.listed(primary));
-    }
-    List<StoreJson> all = new ArrayList<>();
-    boolean failed = false;
-    for (LeaseDirectory store : stores) {
-      CleanupOptions options = new CleanupOptions(age, onlyGone, dryRun);
-      CleanupReport report;
-      try {
-        if (!store.equals(primary)
-            && LocalHost.ask(store).storage() != DaemonInquiry.Responsiveness.SOON) {
-          throw new Failure(ExitCode.IO_ERROR, "its storage does not answer");
-        }
-        report =
-            new CleanupRun(files, store.address(), options, ioTimeout, terminal)
-                .run(primary.path());
-      } catch (Failure e) {
-        if (store.equals(primary)) {
-          throw e;
-        }
-        terminal.printError(store.displayPath() + " is left out: " + e.message());
-        failed = true;
-        continue;
-      }
-      failed |= report.count(Outcome.FAILED) > 0;
-      all.add(json(store, options, report));
-      if (!json) {
-        report.items().stream()
-            .filter(item -> verbose || item.outcome() == Outcome.FAILED)
-            .forEach(item -> terminal.print(line(item, options.dryRun())));
-        if (!quiet) {
-          terminal.print(
-              (stores.size() > 1 ? store.displayPath() + ": " : "") + summary(options, report));
-        }
+    LeaseDirectory store = new LeaseDirectory(path, LeaseDirectory.Origin.NAMED);
+    LeaseDirectories.requireNoAdditionalStores(store);
+    CleanupOptions options = new CleanupOptions(age, onlyGone, dryRun);
+    CleanupReport report =
+        new CleanupRun(files, store.address(), options, ioTimeout, terminal).run();
+    boolean failed = report.count(Outcome.FAILED) > 0;
+    if (!json) {
+      report.items().stream()
+          .filter(item -> verbose || item.outcome() == Outcome.FAILED)
+          .forEach(item -> terminal.print(line(item, options.dryRun())));
+      if (!quiet) {
+        terminal.print(summary(options, report));
       }
     }
     List<DeletedGuests.Result> deleted = List.of();
     try {
-      deleted = cleanRecords(WritableGuests.at(primary.path(), files.config()), terminal);
+      deleted = cleanRecords(WritableGuests.at(store.path(), files.config()), terminal);
     } catch (ClusterKeyException | AccessDeniedException e) {
       // Leases are cleaned up without the key, too. A host that has it removes the records.
     } catch (IOException e) {
@@ -181,11 +153,8 @@ public final class CleanupCommand extends Subcommand {
       failed = true;
     }
     if (json) {
-      StoreJson first = all.removeFirst();
       List<DeletedJson> guests = deleted.stream().map(CleanupCommand::json).toList();
-      terminal.print(
-          Json.indented(
-              new CleanupJson(first, guests, Optional.of(all).filter(_ -> stores.size() > 1))));
+      terminal.print(Json.indented(new CleanupJson(json(store, options, report), guests)));
     }
     return (failed ? ExitCode.IO_ERROR : ExitCode.OK).number();
   }
@@ -300,9 +269,8 @@ public final class CleanupCommand extends Subcommand {
   }
 
   record CleanupJson(
-      @JsonUnwrapped StoreJson primary,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<DeletedJson> deletedGuests,
-      @JsonInclude(JsonInclude.Include.NON_ABSENT) Optional<List<StoreJson>> additionalStores) {}
+      @JsonUnwrapped StoreJson store,
+      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<DeletedJson> deletedGuests) {}
 
   record StoreJson(
       String leaseDir,

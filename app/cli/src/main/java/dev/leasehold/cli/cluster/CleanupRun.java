@@ -61,8 +61,7 @@ final class CleanupRun {
       int ioTimeout,
       Terminal terminal) {
     this.files = files;
-    this.directory =
-        new LeaseDirectory(store.path(), LeaseDirectory.Origin.NAMED, store.lockspace());
+    this.directory = new LeaseDirectory(store.path(), LeaseDirectory.Origin.NAMED);
     this.ioTimeout = ioTimeout;
     this.terminal = terminal;
     this.cleaner =
@@ -74,14 +73,10 @@ final class CleanupRun {
             Clock.systemUTC());
   }
 
-  /**
-   * Removes the unused leases of this store.
-   *
-   * @param primaryStore the path of the cluster's primary store, which has the records of guests
-   */
-  CleanupReport run(String primaryStore) throws Failure {
+  /** Removes the unused leases of this store. */
+  CleanupReport run() throws Failure {
     try {
-      int candidates = cleaner.survey(() -> leasesForFailover(primaryStore));
+      int candidates = cleaner.survey(this::leasesForFailover);
       if (candidates > 0) {
         remove(done -> terminal.progress("cleanup: " + done + " of " + candidates + " leases"));
       }
@@ -94,9 +89,9 @@ final class CleanupRun {
   }
 
   /** The leases of the guests that run with high availability, or that wait for a restart. */
-  private Set<String> leasesForFailover(String primaryStore) {
+  private Set<String> leasesForFailover() {
     try {
-      return GuestStore.of(HostPorts.system(), StateDirectory.path(), primaryStore)
+      return GuestStore.of(HostPorts.system(), StateDirectory.path(), directory.path())
           .records()
           .stream()
           .filter(GuestRecord::wantsFailover)

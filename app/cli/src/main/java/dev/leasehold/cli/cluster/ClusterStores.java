@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.cluster;
 
-import dev.leasehold.cluster.StoreList;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.cluster.fault.Finding.Level;
@@ -15,51 +14,23 @@ import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.guests.GuestDisks;
 import dev.leasehold.ondisk.LeaseException;
-import dev.leasehold.storage.Reason;
-import java.io.IOException;
-import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
-/** Finds and examines the lease stores that a command line refers to. */
+/** Finds and examines the lease store that a command line refers to. */
 public final class ClusterStores {
   private ClusterStores() {}
 
-  /**
-   * The store at a path, or all stores of the cluster if no path is given.
-   *
-   * @throws Failure if the path is no store of the cluster, or if the primary store does not answer
-   */
-  static List<LeaseStore> named(LeaseholdConfig config, Optional<String> path) throws Failure {
-    LeaseStore primary = LeaseStore.at(HostPorts.system(), config.primary());
-    List<LeaseStore> stores = new ArrayList<>(List.of(primary));
+  /** Returns the configured store, or fails if its storage does not answer. */
+  static LeaseStore configured(LeaseholdConfig config) throws Failure {
+    LeaseStore store = LeaseStore.at(HostPorts.system(), config.store());
     try {
-      primary.requireAnswer();
-      if (primary.supports(LeaseStore.Use.FORWARDING) && primary.hasLockspace()) {
-        StoreList.read(primary)
-            .used()
-            .forEach(it -> stores.add(LeaseStore.at(HostPorts.system(), it)));
-      }
+      store.requireAnswer();
     } catch (LeaseFailure e) {
       throw new Failure(ExitCode.IO_ERROR, Printable.line(e.message()), e);
-    } catch (IOException e) {
-      throw new Failure(
-          ExitCode.IO_ERROR,
-          "the list of stores in %s cannot be read: %s\nRun this as root, and check that storage."
-              .formatted(Printable.line(primary.path()), Reason.of(e)),
-          e);
     }
-    Optional<String> wanted = path.map(it -> Path.of(it).toAbsolutePath().normalize().toString());
-    wanted.ifPresent(it -> stores.removeIf(store -> !store.path().equals(it)));
-    if (stores.isEmpty()) {
-      throw new Failure(
-          ExitCode.NO_INPUT,
-          Printable.line(wanted.orElseThrow())
-              + " is not a store of this cluster\n\"leasehold stores\" lists them.");
-    }
-    return stores;
+    return store;
   }
 
   /**

@@ -28,7 +28,7 @@ record HostKeys(
    * Returns one entry for each host, sorted by name. A host that was reinstalled or reset leaves
    * records behind, so if several records have one name, the record of a live host counts.
    *
-   * @param members the records of the hosts in the primary store, also of those that have left
+   * @param members the records of the hosts in the lease store, also of those that have left
    * @param offers the offers of the hosts with HA, which remain when a host leaves
    */
   static List<HostKeys> of(

@@ -122,9 +122,9 @@ public final class KeyCommand extends Subcommand {
         }
         case "new" -> {
           if (stolen) {
-            replaceStolen(store(), primary(), terminal);
+            replaceStolen(store(), leaseStore(), terminal);
           } else {
-            create(store(), primary(), terminal);
+            create(store(), leaseStore(), terminal);
           }
         }
         case "retire" -> retire(terminal);
@@ -158,15 +158,15 @@ public final class KeyCommand extends Subcommand {
     }
     List<String> ids = ClusterKey.read(ClusterKey.FILE).ids();
     String name = config.hostName().orElseGet(HostName::current);
-    LeaseStore primary = LeaseStore.at(HostPorts.system(), config.primary());
-    VisibleEffect.await(primary.path(), _ -> isPublished(primary, name, ids), terminal);
+    LeaseStore leaseStore = LeaseStore.at(HostPorts.system(), config.store());
+    VisibleEffect.await(leaseStore.path(), _ -> isPublished(leaseStore, name, ids), terminal);
   }
 
   /** A host without a record has not joined yet, and publishes its keys when it joins. */
-  static boolean isPublished(LeaseStore primary, String host, List<String> ids) {
+  static boolean isPublished(LeaseStore leaseStore, String host, List<String> ids) {
     try {
       List<HostRecord> own =
-          HostRecord.readAll(primary.records()).stream()
+          HostRecord.readAll(leaseStore.records()).stream()
               .filter(record -> record.name().equals(host))
               .toList();
       return own.isEmpty() || own.stream().anyMatch(record -> record.facts().keys().equals(ids));
@@ -227,9 +227,9 @@ public final class KeyCommand extends Subcommand {
 
   private List<HostKeys> hosts(List<Offer> offers, Instant now) throws Failure, IOException {
     LeaseholdConfig config = configuration.read().config();
-    LeaseStore primary = LeaseStore.at(HostPorts.system(), config.primary());
+    LeaseStore leaseStore = LeaseStore.at(HostPorts.system(), config.store());
     List<String> own = ClusterKey.read(ClusterKey.FILE).ids();
-    return hosts(primary, LiveMembers.askDaemon(primary), own, offers, now);
+    return hosts(leaseStore, LiveMembers.askDaemon(leaseStore), own, offers, now);
   }
 
   /**
@@ -239,7 +239,7 @@ public final class KeyCommand extends Subcommand {
    * @param own the ids in this host's key file, which its record follows only after some seconds
    */
   static List<HostKeys> hosts(
-      LeaseStore primary,
+      LeaseStore leaseStore,
       Optional<DaemonReport> daemon,
       List<String> own,
       List<Offer> offers,
@@ -249,7 +249,7 @@ public final class KeyCommand extends Subcommand {
     Set<Member> live = new HashSet<>();
     try {
       for (LeaderRecord lease :
-          primary.lockspace().map(LockspaceSnapshot::members).orElse(List.of())) {
+          leaseStore.lockspace().map(LockspaceSnapshot::members).orElse(List.of())) {
         if (members.has(lease)) {
           live.add(new Member(lease.ownerId(), lease.ownerGeneration()));
         }
@@ -257,7 +257,7 @@ public final class KeyCommand extends Subcommand {
     } catch (LeaseException e) {
       throw new IOException(e.detail(), e);
     }
-    List<HostRecord> records = HostRecord.readAll(primary.records());
+    List<HostRecord> records = HostRecord.readAll(leaseStore.records());
     List<String> here =
         records.stream()
             .filter(record -> daemon.filter(it -> it.isOwn(record.member())).isPresent())
@@ -330,14 +330,14 @@ public final class KeyCommand extends Subcommand {
    * Replaces a stolen key. The guest records are removed instead of resealed, because the thief may
    * have forged some.
    */
-  private static void replaceStolen(GuestStore store, LeaseStore primary, Terminal terminal)
+  private static void replaceStolen(GuestStore store, LeaseStore leaseStore, Terminal terminal)
       throws Failure, IOException {
     StolenKey before = StolenKey.read(store, HostPorts.clock().wallTime());
     ClusterKey key = ClusterKey.generate();
     write(key);
     try {
       store.removeAllBut(before.kept());
-      sealSettings(primary, SettingsCommand.accepted(primary).settings(), key);
+      sealSettings(leaseStore, SettingsCommand.accepted(leaseStore).settings(), key);
     } catch (IOException e) {
       // Without the old key, a second run cannot read the settings that were to be kept.
       throw new Failure(
@@ -354,14 +354,14 @@ public final class KeyCommand extends Subcommand {
             .formatted(describe(key.ids()), PUSH));
   }
 
-  private LeaseStore primary() throws Failure {
-    return LeaseStore.at(HostPorts.system(), configuration.read().config().primary());
+  private LeaseStore leaseStore() throws Failure {
+    return LeaseStore.at(HostPorts.system(), configuration.read().config().store());
   }
 
-  private static void sealSettings(LeaseStore primary, ClusterSettings settings, ClusterKey key)
+  private static void sealSettings(LeaseStore leaseStore, ClusterSettings settings, ClusterKey key)
       throws IOException {
-    if (primary.records().read(ClusterSettings.RECORD).isPresent()) {
-      new SealedSettings(primary.records(), Optional.of(key)).restore(settings);
+    if (leaseStore.records().read(ClusterSettings.RECORD).isPresent()) {
+      new SealedSettings(leaseStore.records(), Optional.of(key)).restore(settings);
     }
   }
 
@@ -382,10 +382,10 @@ public final class KeyCommand extends Subcommand {
     }
   }
 
-  private static void create(GuestStore store, LeaseStore primary, Terminal terminal)
+  private static void create(GuestStore store, LeaseStore leaseStore, Terminal terminal)
       throws Failure, IOException {
     if (!ClusterKey.exists(ClusterKey.FILE)) {
-      if (store.hasRecords() || SettingsCommand.isSealed(primary)) {
+      if (store.hasRecords() || SettingsCommand.isSealed(leaseStore)) {
         throw new Failure(
             ExitCode.BAD_CONFIGURATION,
             ("%1$s has records, so another host has a cluster key already\nBring it here: %2$s\nIf"
@@ -393,9 +393,9 @@ public final class KeyCommand extends Subcommand {
                 .formatted(store.directory(), ClusterKey.FETCH));
       }
       ClusterKey first = ClusterKey.generate();
-      ClusterSettings settings = SettingsCommand.accepted(primary).settings();
+      ClusterSettings settings = SettingsCommand.accepted(leaseStore).settings();
       write(first);
-      sealSettings(primary, settings, first);
+      sealSettings(leaseStore, settings, first);
       terminal.print(
           "This host has %s.\nBring it to each other host: %s\n"
               .formatted(describe(first.ids()), PUSH));
@@ -411,7 +411,7 @@ public final class KeyCommand extends Subcommand {
     ClusterKey both = old.withNewKey();
     write(both);
     store.sealAllWith(both);
-    sealSettings(primary, SettingsCommand.accepted(primary).settings(), both);
+    sealSettings(leaseStore, SettingsCommand.accepted(leaseStore).settings(), both);
     terminal.print(
         """
         This host has %s.
@@ -440,8 +440,8 @@ public final class KeyCommand extends Subcommand {
     }
     requireOnAllHosts(newest.ids().getFirst(), hosts, now, force);
     store.sealAllWith(newest);
-    LeaseStore primary = primary();
-    sealSettings(primary, SettingsCommand.accepted(primary).settings(), newest);
+    LeaseStore leaseStore = leaseStore();
+    sealSettings(leaseStore, SettingsCommand.accepted(leaseStore).settings(), newest);
     write(newest);
     terminal.print("This host has only " + describe(newest.ids()) + " now.\n");
   }

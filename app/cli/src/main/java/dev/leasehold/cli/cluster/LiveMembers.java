@@ -12,15 +12,15 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Tells the live members of the primary store from the others, without watching them. A member
- * counts as live unless it is fenced, or this host's daemon has missed its heartbeat.
+ * Tells the live members of the lease store from the others, without watching them. A member counts
+ * as live unless it is fenced, or this host's daemon has missed its heartbeat.
  *
  * @param seen what the daemon has seen of each host id; empty if no daemon runs
  */
 record LiveMembers(Map<Long, DaemonSighting> seen) {
-  /** Asks this host's daemon about the primary store. */
-  static Optional<DaemonReport> askDaemon(LeaseStore primary) {
-    LeaseDirectory directory = new LeaseDirectory(primary.path(), LeaseDirectory.Origin.DAEMON);
+  /** Asks this host's daemon about the lease store. */
+  static Optional<DaemonReport> askDaemon(LeaseStore store) {
+    LeaseDirectory directory = new LeaseDirectory(store.path(), LeaseDirectory.Origin.DAEMON);
     return DaemonInquiry.ask(directory, System.getenv()).reportIfAnswered();
   }
 

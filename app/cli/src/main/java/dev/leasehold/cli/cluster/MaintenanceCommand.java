@@ -23,8 +23,6 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
-import java.util.List;
-import java.util.Optional;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -42,8 +40,7 @@ import picocli.CommandLine.Parameters;
 
         The price: if a host dies meanwhile, its guests fail over only after the whole
         tolerated outage, or after "leasehold fenced". The TIME 0 ends the
-        announcement. Without DIRECTORY it holds for all stores, which must have
-        Leasehold's format.
+        announcement. The lease store must have Leasehold's format.
 
         The exit code is 0 if every live host has confirmed.
         """,
@@ -63,9 +60,6 @@ public final class MaintenanceCommand extends Subcommand {
   @Parameters(index = "1", paramLabel = "TIME")
   Duration length = Duration.ZERO;
 
-  @Parameters(index = "2", arity = "0..1", paramLabel = "DIRECTORY")
-  Optional<String> storePath = Optional.empty();
-
   @Override
   public int run(Terminal terminal) throws Failure {
     if (!subject.equals("storage")) {
@@ -73,21 +67,14 @@ public final class MaintenanceCommand extends Subcommand {
           "the first operand is the word storage: leasehold maintenance storage TIME");
     }
     Bounds.check("TIME", length, 0, OutageSettings.MAX_OUTAGE.toSeconds());
-    List<LeaseStore> stores = ClusterStores.named(configuration.read().config(), storePath);
+    LeaseStore store = ClusterStores.configured(configuration.read().config());
     if (length.isZero()) {
-      for (LeaseStore store : stores) {
-        end(store, terminal);
-      }
+      end(store, terminal);
       return ExitCode.OK.number();
     }
-    for (LeaseStore store : stores) {
-      requireLeaseholdFormat(store);
-    }
+    requireLeaseholdFormat(store);
     Instant until = HostPorts.clock().wallTime().plus(length).truncatedTo(ChronoUnit.SECONDS);
-    boolean isConfirmed = true;
-    for (LeaseStore store : stores) {
-      isConfirmed &= announce(store, new AnnouncedOutage(until, length), terminal);
-    }
+    boolean isConfirmed = announce(store, new AnnouncedOutage(until, length), terminal);
     terminal.print(
         "Until %s failover waits: the guests of a host that dies stay down for at least %s, unless you run \"leasehold fenced\".\nTo end that sooner: leasehold maintenance storage 0\n"
             .formatted(ClockTime.of(until, until), OutageText.length(length)));
@@ -105,7 +92,7 @@ public final class MaintenanceCommand extends Subcommand {
     }
   }
 
-  /** Announces an outage of one store, and returns whether every live host has confirmed it. */
+  /** Announces an outage, and returns whether every live host has confirmed it. */
   private static boolean announce(LeaseStore store, AnnouncedOutage outage, Terminal terminal)
       throws Failure {
     String path = Printable.line(store.path());

@@ -66,7 +66,7 @@ import picocli.CommandLine.Parameters;
         The settings io_timeout, watchdog_fire_timeout, lease_identity,
         restart_guests, reboot_wait, outage_tolerance, isolation_tolerance and
         restart_first must be the same on all hosts. They are kept once, in the
-        primary lease store, and override each host's leasehold.conf. Without
+        lease store, and override each host's leasehold.conf. Without
         operands, the command shows them, and the values that each host has in effect.
 
         With KEY and VALUE it changes one; run that as root on one host. The value
@@ -136,10 +136,10 @@ public final class SettingsCommand extends Subcommand {
     boolean _ =
         inCluster(
             config,
-            (primary, lockspace) -> {
+            (store, lockspace) -> {
               show(
-                  ClusterSettings.read(primary.records()).values(),
-                  hosts(primary, lockspace),
+                  ClusterSettings.read(store.records()).values(),
+                  hosts(store, lockspace),
                   terminal);
               return true;
             });
@@ -151,8 +151,8 @@ public final class SettingsCommand extends Subcommand {
     boolean _ =
         inCluster(
             config,
-            (primary, _) -> {
-              change(config, primary, key, value, terminal);
+            (store, _) -> {
+              change(config, store, key, value, terminal);
               return true;
             });
   }
@@ -161,11 +161,11 @@ public final class SettingsCommand extends Subcommand {
   public static Scope restartGuests(LeaseholdConfig config) throws Failure {
     return inCluster(
         config,
-        (primary, _) ->
+        (store, _) ->
             restartGuestsIn(
                     Files.isReadable(ClusterKey.FILE)
-                        ? accepted(primary).settings()
-                        : ClusterSettings.read(primary.records()))
+                        ? accepted(store).settings()
+                        : ClusterSettings.read(store.records()))
                 .orElse(config.restarts().guests()));
   }
 
@@ -191,15 +191,15 @@ public final class SettingsCommand extends Subcommand {
   private static void awaitHere(SettingWait wait, Terminal terminal) throws Failure {
     String own = wait.config().hostName().orElseGet(HostName::current);
     Map<String, Optional<HostRecord>> here =
-        inCluster(wait.config(), (primary, _) -> await(wait, primary, own::equals, terminal));
+        inCluster(wait.config(), (store, _) -> await(wait, store, own::equals, terminal));
     terminal.print(wait.laggards(here));
   }
 
   private static Map<String, Optional<HostRecord>> await(
-      SettingWait wait, LeaseStore primary, Predicate<String> isNamed, Terminal terminal)
+      SettingWait wait, LeaseStore store, Predicate<String> isNamed, Terminal terminal)
       throws IOException {
-    LiveMembers live = LiveMembers.of(LiveMembers.askDaemon(primary));
-    return wait.await(() -> members(primary, isNamed, live), terminal);
+    LiveMembers live = LiveMembers.of(LiveMembers.askDaemon(store));
+    return wait.await(() -> members(store, isNamed, live), terminal);
   }
 
   /**
@@ -207,12 +207,12 @@ public final class SettingsCommand extends Subcommand {
    * that is not live is listed without its record, because no daemon there applies a setting.
    */
   static Map<String, Optional<HostRecord>> members(
-      LeaseStore primary, Predicate<String> isNamed, LiveMembers live) throws IOException {
+      LeaseStore store, Predicate<String> isNamed, LiveMembers live) throws IOException {
     Map<String, Optional<HostRecord>> hosts = new TreeMap<>();
     try {
       for (LeaderRecord member :
-          primary.lockspace().map(LockspaceSnapshot::members).orElse(List.of())) {
-        Optional<HostRecord> record = recordOf(primary, member);
+          store.lockspace().map(LockspaceSnapshot::members).orElse(List.of())) {
+        Optional<HostRecord> record = recordOf(store, member);
         String name =
             record.map(HostRecord::name).orElse(HostNames.displayName(member.resourceName()));
         if (isNamed.test(name) && !HostNames.isRun(member.resourceName().toString())) {
@@ -226,22 +226,22 @@ public final class SettingsCommand extends Subcommand {
     return hosts;
   }
 
-  private static Optional<HostRecord> recordOf(LeaseStore primary, LeaderRecord member)
+  private static Optional<HostRecord> recordOf(LeaseStore store, LeaderRecord member)
       throws IOException {
-    return HostRecord.read(primary.records(), member.ownerId())
+    return HostRecord.read(store.records(), member.ownerId())
         .filter(record -> record.member().generation() == member.ownerGeneration());
   }
 
   @FunctionalInterface
   private interface Work<T> {
-    T in(LeaseStore primary, LockspaceSnapshot lockspace) throws Failure, IOException;
+    T in(LeaseStore store, LockspaceSnapshot lockspace) throws Failure, IOException;
   }
 
-  /** Does some work in the primary store, and converts its errors into messages for the user. */
+  /** Does some work in the lease store, and converts its errors into messages for the user. */
   private static <T> T inCluster(LeaseholdConfig config, Work<T> work) throws Failure {
-    LeaseStore primary = LeaseStore.at(HostPorts.system(), config.primary());
+    LeaseStore store = LeaseStore.at(HostPorts.system(), config.store());
     try {
-      return work.in(primary, requireCluster(primary));
+      return work.in(store, requireCluster(store));
     } catch (ClusterKeyException e) {
       throw new Failure(
           ExitCode.BAD_CONFIGURATION,
@@ -249,7 +249,7 @@ public final class SettingsCommand extends Subcommand {
               + Reason.of(e),
           e);
     } catch (DamagedRecordException e) {
-      Records records = primary.records();
+      Records records = store.records();
       throw new Failure(
           ExitCode.BAD_CONFIGURATION,
           "%s is damaged: %s\nTo replace it by this host's copy, set any value: leasehold settings KEY VALUE"
@@ -261,32 +261,30 @@ public final class SettingsCommand extends Subcommand {
       throw new Failure(
           ExitCode.IO_ERROR,
           "the settings in %s: %s\nRun this as root, or as the user of uname if the server squashes root, and check that storage."
-              .formatted(Printable.line(primary.path()), Reason.of(e)),
+              .formatted(Printable.line(store.path()), Reason.of(e)),
           e);
     }
   }
 
-  private static LockspaceSnapshot requireCluster(LeaseStore primary) throws Failure {
+  private static LockspaceSnapshot requireCluster(LeaseStore store) throws Failure {
     try {
-      primary.requireAnswer();
+      store.requireAnswer();
       LockspaceSnapshot lockspace =
-          primary
+          store
               .lockspace()
               .orElseThrow(
                   () ->
                       new Failure(
                           ExitCode.NO_INPUT,
                           "there is no cluster in %s\nMount its storage, or set this host up first: leasehold setup DIRECTORY"
-                              .formatted(Printable.line(primary.path()))));
-      new KnownStore(HostPorts.system(), primary).requireSame(lockspace.identity());
+                              .formatted(Printable.line(store.path()))));
+      new KnownStore(HostPorts.system(), store).requireSame(lockspace.identity());
       return lockspace;
     } catch (LeaseFailure e) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, Printable.line(e.message()), e);
     } catch (LeaseException e) {
       throw new Failure(
-          ExitCode.IO_ERROR,
-          Faults.message(Printable.line(primary.path()), e.code(), e.detail()),
-          e);
+          ExitCode.IO_ERROR, Faults.message(Printable.line(store.path()), e.code(), e.detail()), e);
     }
   }
 
@@ -301,12 +299,12 @@ public final class SettingsCommand extends Subcommand {
   }
 
   private static void change(
-      LeaseholdConfig config, LeaseStore primary, Key key, String value, Terminal terminal)
+      LeaseholdConfig config, LeaseStore store, Key key, String value, Terminal terminal)
       throws Failure, IOException {
-    if (!ClusterKey.exists(ClusterKey.FILE) && (setsUpHa(key, value) || isSealed(primary))) {
+    if (!ClusterKey.exists(ClusterKey.FILE) && (setsUpHa(key, value) || isSealed(store))) {
       ClusterKey _ = ClusterKey.read(ClusterKey.FILE); // This fails, and says how to get the key.
     }
-    SealedSettings.Accepted accepted = accepted(primary);
+    SealedSettings.Accepted accepted = accepted(store);
     ClusterSettings before = accepted.settings();
     ClusterSettings after;
     try {
@@ -314,10 +312,10 @@ public final class SettingsCommand extends Subcommand {
       after =
           key == Key.ISOLATION_TOLERANCE ? before.withIsolation(wanted) : before.with(key, wanted);
       if (key == Key.ISOLATION_TOLERANCE && after.isolation().isPositive()) {
-        requireFitForIsolation(primary, after.failsOverFast());
+        requireFitForIsolation(store, after.failsOverFast());
       }
       ClusterSettings _ =
-          SealedSettings.of(primary.records(), ClusterKey.FILE)
+          SealedSettings.of(store.records(), ClusterKey.FILE)
               .change(before, after, HostPorts.clock().wallTime());
       if (accepted.refusal().isPresent()) {
         terminal.printError(
@@ -360,15 +358,15 @@ public final class SettingsCommand extends Subcommand {
       terminal.print("A host takes it when its daemon is stopped and started without guests.\n");
     }
     if (after.values().containsKey(key)) {
-      awaitHosts(config, primary, key, after, terminal);
+      awaitHosts(config, store, key, after, terminal);
     }
   }
 
   private static void awaitHosts(
-      LeaseholdConfig config, LeaseStore primary, Key key, ClusterSettings after, Terminal terminal)
+      LeaseholdConfig config, LeaseStore store, Key key, ClusterSettings after, Terminal terminal)
       throws IOException {
     SettingWait wait = new SettingWait(config, key, after.values().getOrDefault(key, ""));
-    Map<String, Optional<HostRecord>> hosts = await(wait, primary, _ -> true, terminal);
+    Map<String, Optional<HostRecord>> hosts = await(wait, store, _ -> true, terminal);
     terminal.print(wait.outcome(hosts));
     if (key == Key.ISOLATION_TOLERANCE && after.fireTimeout().isPresent()) {
       // One restart applies both, unless the host's watchdog keeps its timeout.
@@ -388,21 +386,20 @@ public final class SettingsCommand extends Subcommand {
   }
 
   /** Returns the settings that this host obeys, or is about to obey. */
-  static SealedSettings.Accepted accepted(LeaseStore primary) throws IOException {
+  static SealedSettings.Accepted accepted(LeaseStore store) throws IOException {
     ClusterSettings copy =
-        ClusterSettings.remembered(
-            HostPorts.system().memory(ClusterSettings.MEMORY), primary.path());
+        ClusterSettings.remembered(HostPorts.system().memory(ClusterSettings.MEMORY), store.path());
     try {
-      return SealedSettings.of(primary.records(), ClusterKey.FILE).acceptedOver(copy);
+      return SealedSettings.of(store.records(), ClusterKey.FILE).acceptedOver(copy);
     } catch (DamagedRecordException e) {
       return new SealedSettings.Accepted(copy, Optional.of(Reason.of(e)));
     }
   }
 
   /** Whether the settings show that some host has a cluster key. */
-  static boolean isSealed(LeaseStore primary) throws IOException {
+  static boolean isSealed(LeaseStore store) throws IOException {
     try {
-      return !SealedSettings.claimedKeyIds(primary.records()).isEmpty();
+      return !SealedSettings.claimedKeyIds(store.records()).isEmpty();
     } catch (DamagedRecordException e) {
       return false;
     }
@@ -429,19 +426,19 @@ public final class SettingsCommand extends Subcommand {
     return key == Key.RESTART_GUESTS && !List.of("none", UNSET).contains(value);
   }
 
-  private static void requireFitForIsolation(LeaseStore primary, boolean isFast) throws Failure {
-    Optional<DeadHostStall> stall = primary.deadHostStall();
+  private static void requireFitForIsolation(LeaseStore store, boolean isFast) throws Failure {
+    Optional<DeadHostStall> stall = store.deadHostStall();
     if (isFast && stall.isPresent()) {
       throw new Failure(
           ExitCode.BAD_CONFIGURATION,
           "a fast failover is not possible with leases in %s: %s\nFor a fast failover, keep the leases on other storage, such as a block device."
-              .formatted(Printable.line(primary.path()), stall.get().againstFastFailover()));
+              .formatted(Printable.line(store.path()), stall.get().againstFastFailover()));
     }
-    if (!requireCluster(primary).first().hasLeaseholdFormat()) {
+    if (!requireCluster(store).first().hasLeaseholdFormat()) {
       throw new Failure(
           ExitCode.BAD_CONFIGURATION,
           "isolation_tolerance needs Leasehold's format, and %s has sanlock's\nIf no host runs sanlock's daemon, convert it first: %s"
-              .formatted(Printable.line(primary.path()), OutageText.CONVERT));
+              .formatted(Printable.line(store.path()), OutageText.CONVERT));
     }
   }
 
@@ -449,14 +446,14 @@ public final class SettingsCommand extends Subcommand {
    * The settings in effect on each host that has not left. The io timeout is that of its delta
    * lease.
    */
-  private static Map<String, Map<Key, String>> hosts(
-      LeaseStore primary, LockspaceSnapshot lockspace) throws IOException {
+  private static Map<String, Map<Key, String>> hosts(LeaseStore store, LockspaceSnapshot lockspace)
+      throws IOException {
     Map<String, Map<Key, String>> hosts = new TreeMap<>();
     for (LeaderRecord member : lockspace.members()) {
       if (!HostNames.isRun(member.resourceName().toString())) {
         Member id = new Member(member.ownerId(), member.ownerGeneration());
         Map<Key, String> values = new TreeMap<>();
-        HostRecord.read(primary.records(), id.hostId())
+        HostRecord.read(store.records(), id.hostId())
             .filter(record -> record.member().equals(id))
             .ifPresent(record -> values.putAll(record.settings().values()));
         values.put(Key.IO_TIMEOUT, Integer.toString(member.ioTimeout()));

@@ -122,9 +122,9 @@ final class StoreClaims implements AutoCloseable {
     LockspaceView joined =
         own.isPresent()
             ? lockspaces.addLockspace(
-                LockspaceSpec.of(directory.lockspace(), own.getAsInt(), path), options)
+                LockspaceSpec.of(LeaseDirectory.LOCKSPACE, own.getAsInt(), path), options)
             : lockspaces.addLockspace(
-                Name.of(directory.lockspace()), path, 0, AutoHostId.ANY, options);
+                Name.of(LeaseDirectory.LOCKSPACE), path, 0, AutoHostId.ANY, options);
     hostId = joined.spec().hostId();
     try {
       times.publish(joined).map(Printable::line).ifPresent(terminal::printError);

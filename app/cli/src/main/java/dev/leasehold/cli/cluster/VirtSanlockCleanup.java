@@ -36,8 +36,8 @@ public final class VirtSanlockCleanup {
   static int run(ConfigFiles files, List<String> args, Terminal terminal) throws Failure {
     LeaseholdConfig config = files.config();
     CleanupReport report =
-        new CleanupRun(files, config.primary(), CleanupOptions.ALL, config.ioTimeout(), terminal)
-            .run(config.diskLeaseDir());
+        new CleanupRun(files, config.store(), CleanupOptions.ALL, config.ioTimeout(), terminal)
+            .run();
     if (!args.contains("-q")) {
       // Leftovers of interrupted creations are not listed, because libvirt's script
       // sees only leases.

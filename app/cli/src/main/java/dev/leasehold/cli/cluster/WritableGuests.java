@@ -19,15 +19,15 @@ public final class WritableGuests {
   private WritableGuests() {}
 
   /**
-   * Returns the guest records of the configured primary store. On a lease device, a new record
-   * needs this host's daemon.
+   * Returns the guest records of the configured lease store. On a lease device, a new record needs
+   * this host's daemon.
    */
   public static GuestStore of(LeaseholdConfig config) {
     return GuestStore.of(
         HostPorts.system(), StateDirectory.path(), config.diskLeaseDir(), () -> claim(config));
   }
 
-  /** Like {@link #of}, for a primary store that a command line may have named. */
+  /** Like {@link #of}, for a lease store that a command line may have named. */
   public static GuestStore at(String path) throws Failure {
     return at(path, Configuration.read(Optional.empty()).config());
   }

@@ -2,8 +2,8 @@
 
 /**
  * The commands that administer what all hosts of a cluster share: {@code key}, {@code stores},
- * {@code settings}, {@code maintenance} and {@code cleanup}. They work on the lease stores, and
- * must not call libvirt.
+ * {@code settings}, {@code maintenance} and {@code cleanup}. They work on the lease store, and must
+ * not call libvirt.
  */
 @NullMarked
 package dev.leasehold.cli.cluster;

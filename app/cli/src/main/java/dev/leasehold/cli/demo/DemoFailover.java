@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.demo;
 
-import dev.leasehold.cluster.ClusterWatch;
+import dev.leasehold.cluster.StoreWatch;
 import dev.leasehold.cluster.config.MaintenanceSettings;
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HostPorts;
-import dev.leasehold.guests.control.ClusterSnapshot;
 import dev.leasehold.guests.control.GuestEvent;
 import dev.leasehold.guests.control.GuestNotes;
 import dev.leasehold.guests.control.GuestScheduler;
@@ -18,6 +17,7 @@ import dev.leasehold.guests.record.FailoverObstacle;
 import dev.leasehold.guests.record.GuestRecord;
 import dev.leasehold.guests.record.GuestStore;
 import dev.leasehold.lease.Clock;
+import dev.leasehold.lease.Member;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.VirtualTasks;
 import java.io.IOException;
@@ -44,7 +44,7 @@ final class DemoFailover implements Ports.Site {
    * @param state a directory of this host's own
    */
   DemoFailover(
-      String host, Path state, GuestStore store, ClusterWatch cluster, DemoLibvirt.Starter starter)
+      String host, Path state, GuestStore store, StoreWatch cluster, DemoLibvirt.Starter starter)
       throws IOException {
     DemoLibvirt libvirt = new DemoLibvirt(starter);
     Ports.Settings settings =
@@ -120,7 +120,7 @@ final class DemoFailover implements Ports.Site {
   }
 
   @Override
-  public void wantFencing(ClusterSnapshot.StoreMember host, long until) {
+  public void wantFencing(Member host, long until) {
     // The demo has no fence command, and waits until the leases expire.
   }
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.demo;
 
-import dev.leasehold.cluster.ClusterWatch;
+import dev.leasehold.cluster.StoreWatch;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
@@ -86,7 +87,7 @@ final class DemoHost implements AutoCloseable {
   private final LeaseManager manager;
   private final WitnessSocket socket;
   private final DemoNetwork network;
-  private final ClusterWatch clusterWatch;
+  private final StoreWatch clusterWatch;
   private final GuestStore records;
   private volatile Optional<Process> guest = Optional.empty();
   private Optional<DemoFailover> failover = Optional.empty();
@@ -95,8 +96,8 @@ final class DemoHost implements AutoCloseable {
     this.directory = directory;
     this.name = name;
     this.terminal = terminal;
-    this.store = StoreAddress.primary(directory.toString());
-    this.lockspace = Name.of(store.lockspace());
+    this.store = new StoreAddress(directory.toString());
+    this.lockspace = Name.of(LeaseholdConfig.LOCKSPACE);
     this.manager =
         HostPorts.engineOn(
             storage,
@@ -107,7 +108,7 @@ final class DemoHost implements AutoCloseable {
         new WitnessSocket(
             Optional.of("127.0.0.1:0"), directory.resolve(KEY), (_, _) -> {}, terminal::printError);
     this.network = new DemoNetwork(socket);
-    this.clusterWatch = new ClusterWatch(manager, HostPorts.clock(), store, List::of, IO_TIMEOUT);
+    this.clusterWatch = new StoreWatch(manager, HostPorts.clock(), store, IO_TIMEOUT);
     Path state = directory.resolve(name);
     this.records =
         new GuestStore(
@@ -144,7 +145,7 @@ final class DemoHost implements AutoCloseable {
     manager
         .lockspaces()
         .addLockspace(
-            LockspaceSpec.of(store.lockspace(), hostId, store.lockspacePath()),
+            LockspaceSpec.of(LeaseholdConfig.LOCKSPACE, hostId, store.lockspacePath()),
             JoinOptions.DEFAULT);
     DemoFailover started =
         new DemoFailover(name, directory.resolve(name), records, clusterWatch, this::restart);
@@ -233,7 +234,7 @@ final class DemoHost implements AutoCloseable {
         new GuestRecord.Run(
             name,
             name,
-            clusterWatch.primary().member().orElseThrow(),
+            clusterWatch.member().orElseThrow(),
             true,
             WATCHDOG,
             pid,

@@ -7,7 +7,6 @@ import dev.leasehold.cli.local.VisibleEffect;
 import dev.leasehold.cli.view.StatusText;
 import dev.leasehold.cli.view.View;
 import dev.leasehold.cluster.KnownStore;
-import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.ExitCode;
@@ -46,12 +45,9 @@ import dev.leasehold.storage.StorageException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -102,35 +98,18 @@ public final class FencedCommand extends Subcommand {
   @Override
   public int run(Terminal terminal) throws Failure {
     LeaseDirectory directory = LeaseDirectories.withHosts(leaseDir, DaemonInquiry::uses);
-    List<View> views = new ArrayList<>();
-    for (View view : readStores(directory, terminal)) {
-      view.fault()
-          .ifPresentOrElse(
-              why -> terminal.printError(why.firstLine() + ": leases there stay as they are"),
-              () -> views.add(view));
-    }
-    fence(views, hostName, yes, terminal);
+    fence(readHosts(directory, terminal), hostName, yes, terminal);
     VisibleEffect.await(directory.path(), terminal);
     return ExitCode.OK.number();
   }
 
-  /**
-   * Reads the hosts of all stores from the storage. An additional store may have a fault.
-   *
-   * @throws Failure if the first store, or its list of the additional stores, cannot be read
-   */
-  static List<View> readStores(LeaseDirectory directory, Terminal terminal) throws Failure {
+  /** Reads the hosts from the storage, or fails. */
+  static View readHosts(LeaseDirectory directory, Terminal terminal) throws Failure {
     Reports reports = Reports.fromStorage(directory, terminal);
-    View first = View.of(reports, Detail.HOSTS, LeaseQuery.NOTHING, terminal).requireCurrent();
-    // The report may use this host's cached list of stores. That list may lack a store where the
-    // other host still renews its lease, so each listed store must be in the report.
-    first.read(
-        () -> {
-          for (LeaseDirectory store : LeaseDirectories.listed(directory)) {
-            var _ = first.in(store);
-          }
-        });
-    return first.withAdditional();
+    View view = View.of(reports, Detail.HOSTS, LeaseQuery.NOTHING, terminal).requireCurrent();
+    // A host with version 0.4.0 may still renew in an additional store, and so not be off.
+    LeaseDirectories.requireNoAdditionalStores(directory);
+    return view;
   }
 
   private static LockspaceImage readLockspace(View view) throws Failure {
@@ -140,51 +119,25 @@ public final class FencedCommand extends Subcommand {
     }
   }
 
-  /** Frees the leases of the named host in all these stores, once it is confirmed as fenced. */
-  static void fence(List<View> views, String wanted, boolean yes, Terminal terminal)
-      throws Failure {
-    // The host may have left the primary store, or be marked as fenced there, so a name is looked
-    // up in all stores. A host id always refers to the primary store.
-    View view =
-        views.stream()
-            .filter(_ -> !wanted.matches("[0-9]+"))
-            .filter(one -> one.hosts(false).stream().anyMatch(it -> isNamed(it, wanted)))
-            .findFirst()
-            .orElse(views.getFirst());
+  /** Frees the leases of the named host, once it is confirmed as fenced. */
+  static void fence(View view, String wanted, boolean yes, Terminal terminal) throws Failure {
     List<SeenHost> named = named(view, wanted);
     view.observe(seen -> named.stream().anyMatch(host -> host.hostId() == seen.hostId()));
     List<SeenHost> hosts = named(view, wanted);
     requireUnresponsive(view, hosts);
     String name = hosts.getFirst().name();
-    Map<View, List<SeenHost>> all = new LinkedHashMap<>();
-    for (View storeView : views) {
-      all.put(storeView, storeView.equals(view) ? hosts : unresponsiveIn(storeView, hosts));
-    }
-    for (Map.Entry<View, List<SeenHost>> store : all.entrySet()) {
-      store.setValue(withoutClaims(store.getKey(), store.getValue(), terminal));
-    }
-    all.values().removeIf(List::isEmpty);
-    if (all.isEmpty()) {
+    List<SeenHost> joined = withoutClaims(view, hosts, terminal);
+    if (joined.isEmpty()) {
       throw new Failure(ExitCode.LEASE_BUSY, "nothing was changed");
     }
-    requireUnheard(all);
-    View withLeases = views.getFirst().again(Detail.ALL_LEASES, LeaseQuery.NOTHING);
-    for (Map.Entry<View, List<SeenHost>> store : all.entrySet()) {
-      show(
-          withLeases.in(store.getKey().directory()).requireCurrent(),
-          name,
-          store.getValue(),
-          terminal);
-    }
+    requireUnheard(view, joined);
+    show(
+        view.again(Detail.ALL_LEASES, LeaseQuery.NOTHING).requireCurrent(), name, joined, terminal);
     if (!yes) {
       confirm(terminal, name);
-      requireUnheard(all); // Check again, because the user may have taken long to answer.
+      requireUnheard(view, joined); // Check again, because the user may have taken long to answer.
     }
-    for (Map.Entry<View, List<SeenHost>> one : all.entrySet()) {
-      String which =
-          views.size() == 1 ? name : name + " in " + one.getKey().directory().displayPath();
-      free(one.getKey(), which, one.getValue(), terminal);
-    }
+    free(view, name, joined, terminal);
   }
 
   /** Leaves out the records of unfinished joins, which {@link FencedHost} refuses. */
@@ -203,24 +156,6 @@ public final class FencedCommand extends Subcommand {
       }
     }
     return joined;
-  }
-
-  /**
-   * Finds the same host in another store, where it has another host id. Fails if the host renews
-   * there: then it has only lost one storage, and is not off.
-   */
-  private static List<SeenHost> unresponsiveIn(View storeView, List<SeenHost> first)
-      throws Failure {
-    Predicate<SeenHost> isSame =
-        host ->
-            host.liveness() != Liveness.LEFT
-                && HostNames.fencer(Name.of(host.signed())).isEmpty()
-                && first.stream().anyMatch(one -> one.signed().equals(host.signed()));
-    storeView.observe(isSame);
-    List<SeenHost> found = storeView.hosts().stream().filter(isSame).toList();
-    requireUnresponsive(storeView, found);
-    // with two matches it is unclear which host is powered off
-    return found.size() == 1 ? found : List.of();
   }
 
   /**
@@ -317,36 +252,33 @@ public final class FencedCommand extends Subcommand {
    * Fails if one of these hosts was heard on the network, and so is alive: if it renews on another
    * replica of split storage, or if it cannot renew and has asked this host for a promise.
    */
-  private static void requireUnheard(Map<View, List<SeenHost>> all) throws Failure {
-    for (Map.Entry<View, List<SeenHost>> store : all.entrySet()) {
-      DaemonAnswer daemon =
-          wholeAnswer(() -> DaemonInquiry.ask(store.getKey().directory(), System.getenv()));
-      for (SeenHost host : store.getValue()) {
-        if (daemon.problems(ProblemKind.STORAGE_SPLIT).stream()
-            .filter(split -> Boolean.parseBoolean(split.get(Field.REACHABLE)))
-            .anyMatch(split -> HostNames.mayBeOf(host.signed(), split.get(Field.HOST)))) {
-          throw new Failure(
-              ExitCode.LEASE_BUSY,
-              ("%s is alive: it answers over the network, and renews its lease on another replica"
-                   + " of the storage%nNothing was changed. Its guests have written data that only"
-                   + " its replica has, so first follow storage_split in the runbook.")
-                  .formatted(described(host)));
-        }
-        Duration promised =
-            daemon
-                .joined()
-                .map(it -> it.hosts().get(host.hostId()))
-                .map(DaemonSighting::promised)
-                .orElse(Duration.ZERO);
-        if (promised.isPositive()) {
-          Instant now = HostPorts.clock().wallTime();
-          throw new Failure(
-              ExitCode.LEASE_BUSY,
-              ("%s has lost the storage, but was heard on the network, and may keep its guests"
-                   + " until %s by a promise of this host%nNothing was changed. Power it off, and"
-                   + " run this again after that time.")
-                  .formatted(described(host), ClockTime.of(now.plus(promised), now)));
-        }
+  private static void requireUnheard(View view, List<SeenHost> hosts) throws Failure {
+    DaemonAnswer daemon = wholeAnswer(() -> DaemonInquiry.ask(view.directory(), System.getenv()));
+    for (SeenHost host : hosts) {
+      if (daemon.problems(ProblemKind.STORAGE_SPLIT).stream()
+          .filter(split -> Boolean.parseBoolean(split.get(Field.REACHABLE)))
+          .anyMatch(split -> HostNames.mayBeOf(host.signed(), split.get(Field.HOST)))) {
+        throw new Failure(
+            ExitCode.LEASE_BUSY,
+            ("%s is alive: it answers over the network, and renews its lease on another replica"
+                    + " of the storage%nNothing was changed. Its guests have written data that only"
+                    + " its replica has, so first follow storage_split in the runbook.")
+                .formatted(described(host)));
+      }
+      Duration promised =
+          daemon
+              .joined()
+              .map(it -> it.hosts().get(host.hostId()))
+              .map(DaemonSighting::promised)
+              .orElse(Duration.ZERO);
+      if (promised.isPositive()) {
+        Instant now = HostPorts.clock().wallTime();
+        throw new Failure(
+            ExitCode.LEASE_BUSY,
+            ("%s has lost the storage, but was heard on the network, and may keep its guests"
+                    + " until %s by a promise of this host%nNothing was changed. Power it off, and"
+                    + " run this again after that time.")
+                .formatted(described(host), ClockTime.of(now.plus(promised), now)));
       }
     }
   }
@@ -413,7 +345,7 @@ public final class FencedCommand extends Subcommand {
       FencedHost fenced =
           new FencedHost(
               new LeaseArea(store, 0, image.geometry()),
-              Name.of(view.directory().lockspace()),
+              Name.of(LeaseDirectory.LOCKSPACE),
               by,
               HostName.current(),
               TIMEOUT,

@@ -59,10 +59,10 @@ import picocli.CommandLine.Parameters;
         """)
 public final class RetireCommand extends Subcommand {
   /**
-   * One host id of the host, in one store. A host may have several, because of resets and of {@code
-   * leasehold run}.
+   * One host id of the host. A host may have several, because of resets and of {@code leasehold
+   * run}.
    */
-  private record HostSlot(LeaseDirectory store, SeenHost host) {
+  private record HostSlot(SeenHost host) {
     boolean isGone() {
       return host.liveness() == Liveness.LEFT
           || host.age().heartbeat().mark() == Heartbeat.Mark.FENCED;
@@ -122,32 +122,23 @@ public final class RetireCommand extends Subcommand {
   private List<HostSlot> retire(
       LeaseDirectory directory, String name, List<HostSlot> fenced, Terminal terminal)
       throws Failure, IOException {
-    List<View> views = FencedCommand.readStores(directory, terminal);
-    View primary = views.getFirst();
-    for (View view : views) {
-      if (view.fault().isPresent()) {
-        throw new IOException(view.fault().get().firstLine());
-      }
-    }
-    List<HostSlot> slots = new ArrayList<>();
-    for (View view : views) {
-      slots.addAll(slotsOf(name, view, fenced));
-    }
+    View view = FencedCommand.readHosts(directory, terminal);
+    List<HostSlot> slots = slotsOf(name, view, fenced);
     GuestStore store = WritableGuests.at(directory.path());
-    Retirement retirement = retirement(name, store, primary);
+    Retirement retirement = retirement(name, store, view);
     boolean lives = slots.stream().anyMatch(HostSlot::isAlive);
     requireRetirable(name, slots, retirement, force);
     Optional<HostSlot> held = slots.stream().filter(slot -> !slot.isGone() && !lives).findFirst();
     if (held.isPresent()) {
       boolean hasProgressed = fenced.isEmpty() || countHeld(slots) < countHeld(fenced);
       requireFenceable(name, held.get(), hasProgressed);
-      String operand = operandToFence(name, heldHostIds(slots, primary), isUnasked);
-      FencedCommand.fence(views, operand, isUnasked, terminal);
+      String operand = operandToFence(name, heldHostIds(slots), isUnasked);
+      FencedCommand.fence(view, operand, isUnasked, terminal);
       return slots;
     }
     retirement.execute(store);
     for (HostSlot slot : slots.stream().filter(HostSlot::isGone).toList()) {
-      RetiredHosts.mark(slot.store().store().records(), slot.host().member());
+      RetiredHosts.mark(directory.store().records(), slot.host().member());
     }
     report(Printable.line(name), lives, terminal);
     return List.of();
@@ -161,10 +152,10 @@ public final class RetireCommand extends Subcommand {
     return slots.stream().filter(slot -> !slot.isGone()).count();
   }
 
-  /** The host ids that daemons of the host still have in the primary store. */
-  private static List<Long> heldHostIds(List<HostSlot> slots, View primary) {
+  /** The host ids that daemons of the host still have. */
+  private static List<Long> heldHostIds(List<HostSlot> slots) {
     return slots.stream()
-        .filter(slot -> slot.store().equals(primary.directory()) && !slot.isGone())
+        .filter(slot -> !slot.isGone())
         .filter(slot -> !HostNames.isRun(slot.host().signed()))
         .map(slot -> slot.host().hostId())
         .toList();
@@ -195,8 +186,8 @@ public final class RetireCommand extends Subcommand {
   }
 
   /**
-   * Finds the host ids of a host in a store. Fencing replaces the host's name in its delta lease,
-   * but not in its host record.
+   * Finds the host ids of a host. Fencing replaces the host's name in its delta lease, but not in
+   * its host record.
    */
   private static List<HostSlot> slotsOf(String name, View view, List<HostSlot> fenced)
       throws Failure, IOException {
@@ -204,11 +195,7 @@ public final class RetireCommand extends Subcommand {
     List<Long> ids = new ArrayList<>();
     for (SeenHost host : view.hosts(true)) {
       if (host.name().equalsIgnoreCase(name)
-          || fenced.stream()
-              .anyMatch(
-                  it ->
-                      it.store().equals(view.directory())
-                          && it.host().member().equals(host.member()))
+          || fenced.stream().anyMatch(it -> it.host().member().equals(host.member()))
           || HostRecord.read(records, host.hostId())
               .filter(it -> it.member().equals(host.member()) && it.name().equalsIgnoreCase(name))
               .isPresent()) {
@@ -218,11 +205,11 @@ public final class RetireCommand extends Subcommand {
     view.observe(host -> ids.contains(host.hostId()));
     return view.hosts(true).stream()
         .filter(host -> ids.contains(host.hostId()))
-        .map(host -> new HostSlot(view.directory(), host))
+        .map(HostSlot::new)
         .toList();
   }
 
-  private static Retirement retirement(String name, GuestStore store, View primary)
+  private static Retirement retirement(String name, GuestStore store, View view)
       throws IOException, Failure {
     if (!store.hasRecords()) {
       return Retirement.NOTHING;
@@ -233,9 +220,9 @@ public final class RetireCommand extends Subcommand {
             .filter(it -> it.host().equalsIgnoreCase(name))
             .map(GuestStore.Offer::member)
             .toList();
-    primary.observe(host -> members.contains(host.member()));
+    view.observe(host -> members.contains(host.member()));
     List<Member> alive =
-        primary.hosts().stream()
+        view.hosts().stream()
             .filter(host -> host.liveness() == Liveness.ALIVE)
             .map(SeenHost::member)
             .toList();

@@ -99,13 +99,7 @@ public final class CheckCommand extends Subcommand {
     HostEnvironment host =
         HostEnvironment.here(
             StateDirectory.path(), HostPorts.storage(), HostName.current(), () -> hostId(leases));
-    List<Finding> found =
-        Doctor.examine(
-            host,
-            files,
-            directory,
-            place ->
-                LocalHost.ask(leases.at(place)).storage() == DaemonInquiry.Responsiveness.SOON);
+    List<Finding> found = Doctor.examine(host, files, directory);
     List<Finding> findings = endangered(leases, found);
     findings.addAll(found);
     ConfinementCheck.of(host.root()).ifPresent(findings::add);
@@ -135,7 +129,9 @@ public final class CheckCommand extends Subcommand {
         .anyMatch(Report.Outage::hasLeaseholdFormat);
   }
 
-  /** Whether the guests would survive an outage of each store, as this host's daemon sees it. */
+  /**
+   * Whether the guests would survive an outage of the lease store, as this host's daemon sees it.
+   */
   private static List<Finding> outages(
       LeaseDirectory leases, LeaseholdConfig config, HostEnvironment host) {
     Optional<Report> report =
@@ -167,14 +163,10 @@ public final class CheckCommand extends Subcommand {
           .map(note -> "in " + outage.store() + ", " + note)
           .ifPresent(note -> found.add(new Finding(level, Topic.OUTAGE, note, "")));
     }
-    List<String> stores =
-        outages.stream()
-            .filter(Report.Outage::hasLeaseholdFormat)
-            .map(Report.Outage::store)
-            .toList();
-    if (!stores.isEmpty()) {
-      found.addAll(OutageCheck.of(host, config, stores));
-    }
+    outages.stream()
+        .filter(Report.Outage::hasLeaseholdFormat)
+        .map(Report.Outage::store)
+        .forEach(store -> found.addAll(OutageCheck.of(host, config, store)));
     outages.stream()
         .filter(outage -> !outage.witnesses().isEmpty())
         .flatMap(
@@ -187,7 +179,7 @@ public final class CheckCommand extends Subcommand {
     return found;
   }
 
-  /** The addresses that the witnesses have published; none if the primary store cannot be read. */
+  /** The addresses that the witnesses have published; none if the lease store cannot be read. */
   private static List<String> witnessAddresses(LeaseDirectory leases, Report.Outage outage) {
     if (LocalHost.ask(leases).storage() != DaemonInquiry.Responsiveness.SOON) {
       return List.of();

@@ -144,9 +144,9 @@ public final class GuestsCommand extends Subcommand {
       if (pause.isPresent() || forget) {
         execute(config, Optional.empty(), terminal);
       } else {
-        LeaseDirectory primary =
+        LeaseDirectory leases =
             new LeaseDirectory(config.diskLeaseDir(), LeaseDirectory.Origin.DAEMON);
-        View view = View.of(primary, xml ? Detail.HOSTS : Detail.GUESTS, terminal);
+        View view = View.of(leases, xml ? Detail.HOSTS : Detail.GUESTS, terminal);
         if (xml || !drawReport(view, config, terminal)) {
           view.read(() -> execute(config, view.report().report(), terminal));
         }

@@ -4,11 +4,9 @@ package dev.leasehold.cli.local;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.area.LeaseLine;
-import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.lease.Member;
-import dev.leasehold.linux.Threads;
 import dev.leasehold.report.files.LossReport;
 import dev.leasehold.report.hostdaemon.DaemonAnswer;
 import dev.leasehold.report.hostdaemon.DaemonInquiry.Responsiveness;
@@ -19,121 +17,98 @@ import dev.leasehold.report.verdict.SeenHost;
 import dev.leasehold.report.verdict.StatusVerdict;
 import dev.leasehold.report.verdict.StopOutcomes;
 import java.time.Instant;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
 
 /**
  * What a command knows of this host from the sanlock socket, the daemon's files and the records of
  * runs.
  */
 final class CommandKnowledge implements HostKnowledge {
-  private static final long STORE_LIST_SECONDS = 20;
 
-  private final LocalHost primary;
+  private final LocalHost host;
   private final StatusVerdict verdict;
   private final OwnRuns runs;
   private final List<LeaseLine> localDisks;
-  private final Map<LeaseDirectory, LocalHost> stores = new LinkedHashMap<>();
-  private final boolean primaryAnswers;
+  private final boolean storageAnswers;
 
   /**
-   * Finds the additional stores, and asks the daemon about each of them.
+   * Collects the knowledge.
    *
    * @param isMonitor whether only the verdict is wanted, so that neither slow storage nor any
    *     storage during an alarm is waited for
    */
-  CommandKnowledge(LocalHost primary, StatusVerdict verdict, boolean isMonitor) throws Failure {
-    LeaseDirectory directory = primary.directory();
-    this.primary = primary;
+  CommandKnowledge(LocalHost host, StatusVerdict verdict, boolean isMonitor) throws Failure {
+    LeaseDirectory directory = host.directory();
+    this.host = host;
     this.verdict = verdict;
     this.runs = OwnRuns.in(directory);
     this.localDisks = directory.isDefault() ? LocalLeaseLines.ofRuns() : List.of();
-    this.primaryAnswers =
+    this.storageAnswers =
         isMonitor
-            ? !verdict.isAlarming() && primary.storage() == Responsiveness.SOON
-            : primary.storageAnswers();
-    stores.put(directory, primary);
-    if (primaryAnswers || !isMonitor) {
-      // If the list of additional stores cannot be read in time, this host's copy is used.
-      Threads.supply("leasehold-store-list", primary::additional)
-          .completeOnTimeout(
-              LeaseDirectories.additional(directory, false), STORE_LIST_SECONDS, TimeUnit.SECONDS)
-          .join()
-          .forEach(store -> stores.put(store, LocalHost.ask(store)));
-    }
-  }
-
-  private LocalHost in(LeaseDirectory store) {
-    return Objects.requireNonNull(stores.get(store));
+            ? !verdict.isAlarming() && host.storage() == Responsiveness.SOON
+            : host.storageAnswers();
   }
 
   @Override
-  public List<LeaseDirectory> stores() {
-    return List.copyOf(stores.keySet());
+  public LeaseDirectory store() {
+    return host.directory();
   }
 
   @Override
-  public Optional<DaemonReport> facts(LeaseDirectory store) {
-    return in(store).daemon().reportIfAnswered();
+  public Optional<DaemonReport> facts() {
+    return host.daemon().reportIfAnswered();
   }
 
   @Override
   public Optional<String> whyMute() {
-    return primary.daemon() instanceof DaemonAnswer.NoAnswer mute
+    return host.daemon() instanceof DaemonAnswer.NoAnswer mute
         ? Optional.of(mute.why())
         : Optional.empty();
   }
 
   @Override
-  public boolean mayRead(LeaseDirectory store) {
-    return store.equals(primary.directory())
-        ? primaryAnswers
-        : in(store).storage() == Responsiveness.SOON;
+  public boolean mayRead() {
+    return storageAnswers;
   }
 
   @Override
-  public boolean hasWritten(LeaseDirectory store, Member member, String ownerName) {
-    return runs.named(ownerName).isPresent() || in(store).hasWritten(member);
+  public boolean hasWritten(Member member, String ownerName) {
+    return runs.named(ownerName).isPresent() || host.hasWritten(member);
   }
 
   @Override
-  public List<SeenHost> hosts(LeaseDirectory store, List<SeenHost> read) {
+  public List<SeenHost> hosts(List<SeenHost> read) {
     return read.isEmpty()
-        ? in(store).daemon().joined().map(it -> SeenHost.ofDaemon(it, HostPorts.clock())).stream()
+        ? host.daemon().joined().map(it -> SeenHost.ofDaemon(it, HostPorts.clock())).stream()
             .toList()
         : read;
   }
 
   @Override
-  public List<LeaseLine> held(LeaseDirectory store, List<LeaseLine> read) {
-    return LocalLeaseLines.ofDaemon(in(store));
+  public List<LeaseLine> held(List<LeaseLine> read) {
+    return LocalLeaseLines.ofDaemon(host);
   }
 
   @Override
   public List<LossReport> losses() {
-    return primary.losses();
+    return host.losses();
   }
 
   /** The command may be about a directory that has nothing to do with the daemon's losses. */
   @Override
   public List<LossReport> judgedLosses() {
-    return losses().stream()
-        .filter(loss -> stores.values().stream().anyMatch(it -> it.lossesHere().contains(loss)))
-        .toList();
+    return host.lossesHere();
   }
 
   @Override
   public StopOutcomes outcomes() {
-    return primary.outcomes();
+    return host.outcomes();
   }
 
   @Override
   public List<HolderSnapshot> holders() {
-    return primary.liveHolders().toList();
+    return host.liveHolders().toList();
   }
 
   @Override
@@ -146,7 +121,7 @@ final class CommandKnowledge implements HostKnowledge {
     if (!own.equals(HostVerdict.WITHOUT_DAEMON) || store.fault().isPresent()) {
       return own;
     }
-    return primary.directory().isDefault()
+    return host.directory().isDefault()
         ? HostVerdict.ofLocalRuns(localDisks)
         : HostVerdict.ofRuns(runs, store.hosts());
   }

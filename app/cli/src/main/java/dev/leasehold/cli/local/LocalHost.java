@@ -5,7 +5,6 @@ import dev.leasehold.cluster.config.LastStart;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.HostPorts;
-import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.HolderSnapshot;
@@ -67,11 +66,6 @@ public record LocalHost(
                 ? Responsiveness.SOON
                 : DaemonInquiry.storage(directory, daemon),
         LossFile.read(daemon.socket()));
-  }
-
-  /** The additional stores of the cluster, if the directory is its primary store. */
-  public List<LeaseDirectory> additional() {
-    return LeaseDirectories.additional(directory, storage == Responsiveness.SOON);
   }
 
   /** Whether the directory's storage is known to hang, so that it must not be read. */
@@ -136,12 +130,10 @@ public record LocalHost(
    * directory cannot see.
    */
   public HolderNames elsewhere() {
-    List<String> additionalPaths =
-        additional().stream().map(LeaseDirectory::lockspacePath).toList();
     return HolderNames.of(
         notedPaths()
             .filter(path -> path.endsWith("/" + LeaseDirectory.LOCKSPACE))
-            .filter(path -> !path.equals(lockspacePath()) && !additionalPaths.contains(path))
+            .filter(path -> !path.equals(lockspacePath()))
             .flatMap(path -> liveHolders(path).stream())
             .toList());
   }

@@ -6,7 +6,6 @@ import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Terminal;
-import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.report.hostdaemon.DaemonReader;
 import dev.leasehold.report.hostdaemon.DaemonSocket;
@@ -25,7 +24,6 @@ import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -43,8 +41,7 @@ public final class Reports {
   private final LeaseDirectory directory;
   private final Terminal terminal;
   private final boolean asksDaemon;
-  private final ReportMaker maker =
-      new ReportMaker(ScanMode.COMMAND, HostPorts.storage(), HostPorts.clock());
+  private final ReportMaker maker;
 
   /**
    * The knowledge from which this process has made the last report; empty if the daemon made it.
@@ -60,7 +57,7 @@ public final class Reports {
   public record Reported(LeaseDirectory directory, FullReport report) {
     /** Returns the store that was asked about. */
     public StoreReport store() {
-      return report.store(directory.path()).orElseThrow();
+      return report.store();
     }
   }
 
@@ -68,6 +65,8 @@ public final class Reports {
     this.directory = directory;
     this.terminal = terminal;
     this.asksDaemon = asksDaemon;
+    this.maker =
+        new ReportMaker(directory, ScanMode.COMMAND, HostPorts.storage(), HostPorts.clock());
   }
 
   /** Returns the reports for a command that only shows something. */
@@ -85,7 +84,7 @@ public final class Reports {
     known = Optional.empty();
     Optional<Reported> reported =
         asksDaemon ? fromDaemon(directory, detail, query) : Optional.empty();
-    if (reported.isPresent() && !lacksStores(reported.get())) {
+    if (reported.isPresent()) {
       return reported.get();
     }
     LocalHost host = LocalHost.ask(directory);
@@ -135,15 +134,6 @@ public final class Reports {
     }
   }
 
-  /**
-   * Whether the cluster has additional stores, of which a daemon that keeps no store joined knows
-   * nothing.
-   */
-  private static boolean lacksStores(Reported reported) {
-    return reported.report().report().filter(it -> it.stores().isEmpty()).isPresent()
-        && !LeaseDirectories.additional(reported.directory(), !reported.store().hangs()).isEmpty();
-  }
-
   /** Asks only the daemon; empty if that gives no report on the directory. */
   static Optional<Reported> fromDaemon(LeaseDirectory directory, Detail detail, LeaseQuery query) {
     Path socket = DaemonSocket.of(System.getenv());
@@ -152,29 +142,26 @@ public final class Reports {
     long began = System.nanoTime();
     String path = directory.path();
     Optional<FullReport> report = ask.apply(path);
-    Optional<StoreReport> store = report.flatMap(it -> it.store(path));
     boolean hasDeclined =
         report.isEmpty()
             && System.nanoTime() - began < DaemonReader.LIMIT.toNanos()
             && Files.isWritable(StatusSocket.beside(socket));
     if (hasDeclined && directory.origin() == LeaseDirectory.Origin.NAMED) {
-      List<String> stores =
+      Optional<String> store =
           ReportSocket.read(ReportSocket.beside(socket), DaemonReader.LIMIT).stores().stream()
               .map(StoreAddress::path)
-              .toList();
-      Optional<String> other = StoreLinks.storeAt(path, stores);
-      report =
-          other.or(() -> stores.stream().findFirst()).filter(it -> !it.equals(path)).flatMap(ask);
+              .findFirst();
+      Optional<String> other = StoreLinks.storeAt(path, store);
       // If the links lead onto storage that hangs, the user is told about the store that hangs.
-      store =
-          report.flatMap(
-              it ->
-                  other.isPresent()
-                      ? it.store(other.get())
-                      : it.stores().stream().filter(StoreReport::hangs).findFirst());
+      report =
+          other
+              .or(() -> store)
+              .filter(it -> !it.equals(path))
+              .flatMap(ask)
+              .filter(it -> other.isPresent() || it.store().hangs());
     }
-    return store.isEmpty()
-        ? Optional.empty()
-        : Optional.of(new Reported(directory.at(store.get().address()), report.orElseThrow()));
+    return report.map(
+        it ->
+            new Reported(new LeaseDirectory(it.store().address().path(), directory.origin()), it));
   }
 }

@@ -5,7 +5,6 @@ import dev.leasehold.console.TimedFileAccess;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Optional;
 
 /** Finds the daemon's path of a store that a command line names through symbolic links. */
@@ -19,26 +18,24 @@ final class StoreLinks {
    * Returns the store to which a path leads, or else that path without links. Links that lie
    * outside the storage are followed without touching the storage.
    *
-   * @param stores the paths of the daemon's stores
+   * @param store the path of the daemon's store, if it has one
    * @return empty if the path lies on storage that does not answer
    */
-  static Optional<String> storeAt(String path, List<String> stores) {
+  static Optional<String> storeAt(String path, Optional<String> store) {
     Optional<String> real =
-        TimedFileAccess.call(() -> Optional.of(follow(path, stores)), Optional.empty());
-    if (real.isEmpty() || stores.contains(real.get())) {
+        TimedFileAccess.call(() -> Optional.of(follow(path, store)), Optional.empty());
+    if (real.isEmpty() || store.equals(real)) {
       return real;
     }
     // The daemon's own path of the store may have a link, too.
-    List<String> goal = List.of(real.get());
-    return TimedFileAccess.call(
-            () -> stores.stream().filter(it -> goal.contains(follow(it, goal))).findFirst(), real)
+    return TimedFileAccess.call(() -> store.filter(it -> follow(it, real).equals(real.get())), real)
         .or(() -> real);
   }
 
-  /** Follows one link after the other, and stops as soon as the path is one of the goals. */
-  private static String follow(String start, List<String> goals) {
+  /** Follows one link after the other, and stops as soon as the path is the goal. */
+  private static String follow(String start, Optional<String> goal) {
     Path path = Path.of(start);
-    for (int step = 0; step < MAX_STEPS && !goals.contains(path.toString()); step++) {
+    for (int step = 0; step < MAX_STEPS && !goal.equals(Optional.of(path.toString())); step++) {
       Optional<Path> next = resolveFirstIndirection(path);
       if (next.isEmpty()) {
         break;

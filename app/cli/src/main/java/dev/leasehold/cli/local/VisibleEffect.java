@@ -81,7 +81,7 @@ public final class VisibleEffect {
     StatusSocket.Question question =
         new StatusSocket.Question(store, Detail.GUESTS, LeaseQuery.NOTHING);
     return StatusSocket.ask(DaemonSocket.of(System.getenv()), question, ANSWER)
-        .filter(full -> full.store(store).filter(it -> it.fault().isEmpty()).isPresent())
+        .filter(full -> full.store().fault().isEmpty())
         .flatMap(FullReport::report);
   }
 }

@@ -42,7 +42,7 @@ public final class WatchedRead {
   }
 
   /**
-   * Reads from the configured primary store, unless its storage is known to hang.
+   * Reads from the configured lease store, unless its storage is known to hang.
    *
    * @return empty if the read has ended; else words which say that the storage does not answer
    */

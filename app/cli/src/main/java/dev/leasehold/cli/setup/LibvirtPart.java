@@ -3,7 +3,7 @@ package dev.leasehold.cli.setup;
 
 import dev.leasehold.cli.local.LocalHost;
 import dev.leasehold.cluster.KnownStore;
-import dev.leasehold.cluster.PrimaryChange;
+import dev.leasehold.cluster.StoreSwitch;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
@@ -125,10 +125,9 @@ final class LibvirtPart {
     terminal.progress(
         "checking whether other hosts still use this host's previous lease directory");
     HostSystem host = HostPorts.system();
-    KnownStore next = KnownStore.at(host, StoreAddress.primary(directory.toString()));
+    KnownStore next = KnownStore.at(host, new StoreAddress(directory.toString()));
     try {
-      new PrimaryChange(host, next, config.timing(), HostPorts.pause()::sleep)
-          .requireFormerVacated();
+      new StoreSwitch(host, next, config.timing(), HostPorts.pause()::sleep).requireFormerVacated();
     } catch (LeaseFailure e) {
       throw new Failure(ExitCode.BAD_CONFIGURATION, e.message(), e);
     }
@@ -157,8 +156,7 @@ final class LibvirtPart {
   /** Adds the steps. They come last, so that the daemon starts with its key and its settings. */
   void addTo(Plan plan, Site site, HostEnvironment host, LeaseDirectory leases) throws Failure {
     String directory = leases.path();
-    boolean isFirstOfList = !site.config().additionalStores().isEmpty() && site.isConfigured();
-    boolean moved = !isFirstOfList && !DIRECTORY.is(directory);
+    boolean moved = !DIRECTORY.is(directory);
     if (moved) {
       plan.step(
           "leases are in " + directory + " (" + DIRECTORY.file() + ")",

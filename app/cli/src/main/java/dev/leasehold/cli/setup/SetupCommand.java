@@ -16,7 +16,6 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.area.LockspaceAreaReader;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
-import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.daemon.config.BadOptionException;
@@ -212,7 +211,7 @@ public final class SetupCommand extends Subcommand {
     List<Finding> found = new ArrayList<>(LocalDirectoriesCheck.of(host, site.config(), store));
     found.removeIf(it -> it.level() == Finding.Level.OK);
     if (choices.outages().isWanted(site)) {
-      OutageCheck.of(host, site.config(), List.of(store)).stream()
+      OutageCheck.of(host, site.config(), store).stream()
           .filter(it -> it.level() != Finding.Level.OK && !OutageCheck.isLostLocksWarning(it))
           .forEach(found::add);
       if (site.isFounder()) {
@@ -295,10 +294,6 @@ public final class SetupCommand extends Subcommand {
                 + leases.path()
                 + " yet. If others are set up already, this is the wrong directory.\n"
             : leases.path() + " has the leases of " + String.join(", ", names) + ".\n");
-    for (LeaseDirectory additional : LeaseDirectories.additional(leases, true)) {
-      terminal.print(
-          additional.displayPath() + " is an additional store of that cluster; mount it, too.\n");
-    }
   }
 
   private static List<String> hosts(LeaseDirectory directory) throws Failure {

@@ -117,7 +117,7 @@ record Site(
 
   /** Whether this host comes from another store whose cluster does not have the defaults. */
   private static boolean movesOlderSite(SetupHost machine, ConfigFiles files, LeaseStore store) {
-    StoreAddress former = files.config().primary();
+    StoreAddress former = files.config().store();
     return files.place(Key.DISK_LEASE_DIR).isPresent()
         && !former.path().equals(store.path())
         && !isMarked(LeaseStore.at(machine.system(), former));

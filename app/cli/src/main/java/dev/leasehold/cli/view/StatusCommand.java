@@ -123,12 +123,8 @@ public final class StatusCommand extends Subcommand {
    * needed.
    */
   private static boolean watchHosts(View view) {
-    boolean hasWatched = false;
     try {
-      for (View store : view.withAdditional()) {
-        hasWatched |= store.observe(_ -> true);
-      }
-      return hasWatched;
+      return view.observe(_ -> true);
     } catch (Failure e) {
       return true; // The next report has this fault.
     }

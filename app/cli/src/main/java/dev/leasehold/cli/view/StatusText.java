@@ -36,16 +36,10 @@ public final class StatusText {
 
   private StatusText() {}
 
-  /** Returns the verdict, the state of this host, and the content of each store. */
+  /** Returns the verdict, the state of this host, and the content of the store. */
   static String of(View view, boolean all) throws Failure {
     StringBuilder text = new StringBuilder(view.report().verdict().lines());
     text.append('\n').append(head(view)).append(content(view, all));
-    for (View store : view.withAdditional().stream().skip(1).toList()) {
-      text.append('\n')
-          .append(line("additional store", store.directory().displayPath()))
-          .append(line("this host", daemon(store)))
-          .append(content(store, all));
-    }
     return text.toString();
   }
 
@@ -150,10 +144,7 @@ public final class StatusText {
   static String watchdog(View view) {
     FullReport.DaemonState daemon = view.report().daemon();
     if (daemon.watchdog().isPresent()) {
-      boolean isMember =
-          view.store().here().isPresent()
-              || daemon.lockspaces().stream().anyMatch(it -> StoreAddress.isAdditional(it.name()));
-      return isMember
+      return view.store().here().isPresent()
           ? daemon.watchdog().get().description()
           : "not armed, since the daemon has not joined this directory";
     }
@@ -181,9 +172,7 @@ public final class StatusText {
     List<String> well = new ArrayList<>();
     for (DaemonSpace space : view.report().daemon().lockspaces()) {
       if (view.store().here().map(DaemonSpace::name).equals(Optional.of(space.name()))
-          || isIn(space, directory)
-          || (StoreAddress.isAdditional(space.name())
-              && directory.origin() == LeaseDirectory.Origin.DAEMON)) {
+          || isIn(space, directory)) {
         continue;
       }
       if (space.health() == Health.WELL) {

@@ -49,7 +49,6 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
@@ -103,33 +102,6 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
             names.stream().map(name -> ofDisk(named, operand, name)))
         .distinct()
         .toList();
-  }
-
-  /**
-   * This subject in each store of the cluster that has one of its leases, or just this subject if
-   * none has. A guest may have leases in several stores.
-   *
-   * @param unread is told of each store that cannot be read, and so may have a lease
-   */
-  List<Subject> inStores(View first, Consumer<Failure> unread) throws Failure {
-    List<View> views = first.withAdditional();
-    if (views.size() == 1) {
-      return List.of(this);
-    }
-    List<Subject> found = new ArrayList<>();
-    List<Failure> failures = new ArrayList<>();
-    for (View view : views) {
-      Subject there = new Subject(view.directory(), operand, lease, disk);
-      if (view.fault().isPresent() || view.store().lockspace().isEmpty()) {
-        failures.add(view.fault().orElseGet(() -> LeaseDirectories.notMounted(view.directory())));
-      } else if (view.lease(lease).filter(it -> !it.forwarded()).isPresent()) {
-        return List.of(there);
-      } else if (!ofGuest(view).isEmpty()) {
-        found.add(there);
-      }
-    }
-    failures.forEach(unread);
-    return found.isEmpty() ? List.of(this) : found;
   }
 
   /** Gets a report with the leases of this subject. */

@@ -40,10 +40,7 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/**
- * One store of a {@link FullReport}, together with the {@code leasehold run} processes of this
- * machine.
- */
+/** A {@link FullReport}, together with the {@code leasehold run} processes of this machine. */
 public final class View {
   private static final long POLL_MILLIS = 500;
 
@@ -99,32 +96,7 @@ public final class View {
 
   /** Gets a new report on this store, which builds on what was seen of the hosts so far. */
   public View again(Detail detail, LeaseQuery query) throws Failure {
-    return of(reports, detail, query, terminal).in(directory);
-  }
-
-  /** Returns the view of another store, or fails if the report lacks that store. */
-  public View in(LeaseDirectory other) throws Failure {
-    if (report.store(other.path()).isEmpty()) {
-      throw new Failure(
-          ExitCode.NO_INPUT,
-          "the list of stores has changed, so "
-              + other.displayPath()
-              + " was not read\nRun this again.");
-    }
-    return other.equals(directory)
-        ? this
-        : new View(reports, new Reports.Reported(other, report), runs, terminal);
-  }
-
-  /** Returns this view, followed by those of the additional stores if this is the primary store. */
-  public List<View> withAdditional() throws Failure {
-    List<View> views = new ArrayList<>(List.of(this));
-    if (report.stores().getFirst().address().equals(store.address())) {
-      for (StoreReport other : report.stores().subList(1, report.stores().size())) {
-        views.add(in(directory.at(other.address())));
-      }
-    }
-    return views;
+    return of(reports, detail, query, terminal);
   }
 
   public LeaseDirectory directory() {
@@ -143,9 +115,9 @@ public final class View {
     return runs;
   }
 
-  /** The guests and the problems of the cluster, if this view is that of its primary store. */
+  /** The guests and the problems of the cluster, if this view is that of its lease store. */
   Optional<Report> clusterReport() {
-    return report.report().filter(it -> it.isPrimary(directory.lockspacePath()));
+    return report.report().filter(it -> it.hasStoreAt(directory.lockspacePath()));
   }
 
   RecordedGuests recordedGuests() {
@@ -288,7 +260,7 @@ public final class View {
           "at most %d s left: watching whether the hosts renew their leases"
               .formatted(Math.max(1, left.getAsLong())));
       HostPorts.pause().sleep(Duration.ofMillis(POLL_MILLIS));
-      View polled = new View(reports, reports.pollHosts(), runs, terminal).in(directory);
+      View polled = new View(reports, reports.pollHosts(), runs, terminal);
       polled.requireNoError();
       if (polled.store.hangs()) {
         terminal.endProgress();
@@ -313,7 +285,7 @@ public final class View {
    */
   List<LeaseLine> leases(boolean withFree) {
     return leases.stream()
-        .filter(line -> !line.forwarded() && (withFree || state(line) != LeaseState.FREE))
+        .filter(line -> withFree || state(line) != LeaseState.FREE)
         .sorted(Comparator.comparing(LeaseLine::title))
         .toList();
   }

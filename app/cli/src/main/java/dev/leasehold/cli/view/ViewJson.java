@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
-import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import dev.leasehold.cli.local.OwnRuns;
 import dev.leasehold.console.Failure;
@@ -46,15 +45,7 @@ final class ViewJson {
       Optional<Report> report,
       Optional<Loss> loss,
       Optional<String> fault,
-      Optional<Instant> readAt,
-      @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Store> additionalStores) {}
-
-  record Store(
-      String leaseDir,
-      String lockspace,
-      List<Host> hosts,
-      List<Lease> leases,
-      Optional<String> fault) {}
+      Optional<Instant> readAt) {}
 
   record WatchdogPart(
       boolean configured,
@@ -113,7 +104,7 @@ final class ViewJson {
     return new Status(
         view.report().verdict().json(),
         view.directory().path(),
-        view.directory().lockspace(),
+        LeaseDirectory.LOCKSPACE,
         view.store().lockspace().isPresent() || view.fault().isPresent(),
         watchdog(view),
         daemon(view),
@@ -126,18 +117,11 @@ final class ViewJson {
                     new Loss(
                         it.at(), it.why(), it.holders().stream().map(ViewJson::stopped).toList())),
         view.fault().map(Failure::message),
-        readAt(view),
-        view.withAdditional().stream().skip(1).map(it -> store(it, all)).toList());
+        readAt(view));
   }
 
   static Why why(Explanation answer) {
     return new Why(answer.verdict().json(), answer.certainUse(), answer.leases());
-  }
-
-  private static Store store(View view, boolean all) {
-    LeaseDirectory store = view.directory();
-    return new Store(
-        store.path(), store.lockspace(), hosts(view, all), leases(view, all), view.staleness());
   }
 
   private static Optional<Instant> readAt(View view) {

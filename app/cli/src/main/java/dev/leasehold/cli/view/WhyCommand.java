@@ -29,7 +29,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -137,54 +136,14 @@ public final class WhyCommand extends Subcommand {
 
   private Explanation explain(Subject subject, Terminal terminal) throws Failure {
     Optional<Explanation> local = subject.local();
-    return local.isPresent() ? local.get() : inAllStores(subject, terminal);
+    if (local.isPresent()) {
+      return local.get();
+    }
+    View view = subject.search(terminal);
+    return Explanation.of(verdictOn(subject, view), subject, view);
   }
 
-  private Explanation inAllStores(Subject asked, Terminal terminal) throws Failure {
-    View first = asked.search(terminal);
-    List<Failure> unread = new ArrayList<>();
-    List<Explanation> all = new ArrayList<>();
-    for (Subject subject : asked.inStores(first, unread::add)) {
-      View view = subject.equals(asked) ? first : first.in(subject.directory());
-      try {
-        all.add(Explanation.of(inOneStore(subject, view), subject, view));
-      } catch (Failure e) {
-        if (unread.isEmpty()) {
-          throw e;
-        }
-        // The daemon may know the answer without the storage.
-        all.add(Explanation.of(ofHost(subject, view), subject, view));
-      }
-    }
-    return new Explanation(
-        worstOfStores(all.stream().map(Explanation::verdict).toList(), unread),
-        all.stream().flatMap(one -> one.leases().stream()).toList(),
-        all.stream().anyMatch(Explanation::isInUse),
-        Stream.concat(unread.stream(), all.stream().flatMap(one -> one.doubt().stream()))
-            .findFirst());
-  }
-
-  /** The worst verdict of all stores. A store that shows the guest as running takes precedence. */
-  private static StatusVerdict worstOfStores(List<StatusVerdict> read, List<Failure> unread) {
-    List<StatusVerdict> all = new ArrayList<>(read);
-    Optional<StatusVerdict> runs =
-        all.stream().filter(one -> one.claim() == StatusVerdict.Claim.GUEST_RUNS).findFirst();
-    if (runs.isPresent() || (all.size() == 1 && unread.isEmpty())) {
-      return runs.orElse(all.getFirst());
-    }
-    for (Failure why : unread) {
-      all.add(StatusVerdict.unknown("NOT KNOWN: " + why.firstLine(), "check that storage"));
-    }
-    List<StatusVerdict> reasons =
-        all.stream()
-            .filter(one -> !one.isOk())
-            .flatMap(one -> Stream.concat(Stream.of(one.with(List.of())), one.also().stream()))
-            .distinct()
-            .toList();
-    return reasons.isEmpty() ? all.getFirst() : StatusVerdict.worstFirst(reasons);
-  }
-
-  private StatusVerdict inOneStore(Subject subject, View view) throws Failure {
+  private StatusVerdict verdictOn(Subject subject, View view) throws Failure {
     if (view.store().hangs()) {
       return inOutage(subject, view);
     }
@@ -269,7 +228,7 @@ public final class WhyCommand extends Subcommand {
     throw failure;
   }
 
-  /** The verdict in one store: the most important reason, followed by the others. */
+  /** The verdict: the most important reason, followed by the others. */
   private static StatusVerdict of(
       Subject subject, List<LeaseLine> leases, boolean isGuest, View view) throws Failure {
     Instant now = HostPorts.clock().wallTime();

@@ -78,7 +78,7 @@ class CleanupCommandTest {
   void nothingIsRemovedWhileTheListOfStoresCannotBeRead() throws Exception {
     Path records = Files.createDirectories(ground.file(".leasehold"));
     Files.writeString(records.resolve("store-__LEASEHOLD__" + "0".repeat(32)), "damaged");
-    assertThatThrownBy(() -> run("--older-than", "0")).hasMessageContaining("the list of stores");
+    assertThatThrownBy(() -> run("--older-than", "0")).hasMessageContaining("additional stores");
     assertThat(exists(gone)).isTrue();
   }
 

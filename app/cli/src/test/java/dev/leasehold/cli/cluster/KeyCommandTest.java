@@ -93,8 +93,8 @@ class KeyCommandTest {
     LeaseStore store =
         LeaseStore.at(
             HostPorts.system(directory.resolve("state")),
-            StoreAddress.primary(directory.resolve("leases").toString()));
-    store.prepare(UUID.randomUUID(), config, _ -> {});
+            new StoreAddress(directory.resolve("leases").toString()));
+    Files.createDirectories(Path.of(store.path()));
     store.createLockspace(UUID.randomUUID(), config);
     Fields record =
         new Fields()

@@ -67,8 +67,8 @@ class SettingWaitTest {
     LeaseStore store =
         LeaseStore.at(
             HostPorts.system(directory.resolve("state")),
-            StoreAddress.primary(directory.resolve("leases").toString()));
-    store.prepare(UUID.randomUUID(), haOn().config(), _ -> {});
+            new StoreAddress(directory.resolve("leases").toString()));
+    Files.createDirectories(Path.of(store.path()));
     store.createLockspace(UUID.randomUUID(), haOn().config());
     Path file = Path.of(store.address().lockspacePath());
     byte[] bytes = Files.readAllBytes(file);

@@ -155,6 +155,6 @@ class VirtSanlockCleanupTest {
   void theDefaultDirectoryNeedsNoConfiguration() throws Exception {
     ConfigFiles nothingSet =
         ConfigFiles.of(file("l.conf", ""), file("q.conf", "#disk_lease_dir = \"/elsewhere\"\n"));
-    assertThat(nothingSet.config().primary().path()).isEqualTo("/var/lib/libvirt/sanlock");
+    assertThat(nothingSet.config().store().path()).isEqualTo("/var/lib/libvirt/sanlock");
   }
 }

@@ -4,8 +4,6 @@ package dev.leasehold.cli.fencing;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.leasehold.cluster.StoreList;
-import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.disk.LeaseDirectory;
@@ -56,25 +54,26 @@ class FencedCommandTest {
   }
 
   @Test
-  void theCopyOfTheListOfStoresIsNotEnough() throws Exception {
-    LeaseDirectory primary = new LeaseDirectory(dir.toString(), false);
+  void noHostIsFencedThatMayRenewInAnAdditionalStore() throws Exception {
+    LeaseDirectory leases = new LeaseDirectory(dir.toString(), false);
     UUID id = new UUID(1, 1);
     byte[] area = new byte[Geometry.SECTOR_512.alignSize()];
     AreaImages.lockspace(
-            Name.of(primary.lockspace()),
+            Name.of(LeaseDirectory.LOCKSPACE),
             Geometry.SECTOR_512,
             1,
             new LockspaceIdentity(id, 1),
             false)
         .writeTo(MemorySegment.ofArray(area), 0);
-    Files.write(Path.of(primary.lockspacePath()), area);
-    StoreAddress other = StoreAddress.additional(dir + "/other", id);
-    new StoreList.Entry(other, id, StoreList.Stage.IN_USE).write(primary.store().records());
+    Files.write(Path.of(leases.lockspacePath()), area);
     Terminal terminal = Terminal.ofProcess();
-    assertThat(FencedCommand.readStores(primary, terminal)).hasSize(2);
+    assertThat(FencedCommand.readHosts(leases, terminal).hosts()).isEmpty();
 
-    Files.writeString(dir.resolve(".leasehold/store-" + other.lockspace()), "damaged");
-    assertThatThrownBy(() -> FencedCommand.readStores(primary, terminal))
-        .hasMessageContaining("the list of stores");
+    Files.writeString(
+        Files.createDirectories(dir.resolve(".leasehold"))
+            .resolve("store-__LEASEHOLD__" + "0".repeat(32)),
+        "damaged");
+    assertThatThrownBy(() -> FencedCommand.readHosts(leases, terminal))
+        .hasMessageContaining("additional stores");
   }
 }

@@ -19,7 +19,8 @@ public final class CommandReports {
     HostKnowledge known = new CommandKnowledge(host, HostVerdict.of(host), false);
     StatusSocket.Question question =
         new StatusSocket.Question(host.directory().path(), detail, LeaseQuery.NOTHING);
-    return new ReportMaker(ScanMode.COMMAND, HostPorts.storage(), HostPorts.clock())
+    return new ReportMaker(
+            host.directory(), ScanMode.COMMAND, HostPorts.storage(), HostPorts.clock())
         .answer(question, known, () -> known, Optional.empty(), () -> {})
         .orElseThrow();
   }

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -24,7 +24,7 @@ class StoreLinksTest {
         Files.createDirectory(dir.resolve("etc")).resolve("leases"), Path.of("../data/leases"));
     String store = dir + "/share/leases";
 
-    assertThat(StoreLinks.storeAt(dir + "/etc/leases", List.of("/other", store))).hasValue(store);
+    assertThat(StoreLinks.storeAt(dir + "/etc/leases", Optional.of(store))).hasValue(store);
   }
 
   @Test
@@ -33,7 +33,7 @@ class StoreLinksTest {
     Path real = Files.createDirectory(dir.resolve("real"));
     String store = Files.createSymbolicLink(dir.resolve("store"), real).toString();
 
-    assertThat(StoreLinks.storeAt(real.toString(), List.of(store))).hasValue(store);
-    assertThat(StoreLinks.storeAt(dir + "/other", List.of(store))).hasValue(dir + "/other");
+    assertThat(StoreLinks.storeAt(real.toString(), Optional.of(store))).hasValue(store);
+    assertThat(StoreLinks.storeAt(dir + "/other", Optional.of(store))).hasValue(dir + "/other");
   }
 }

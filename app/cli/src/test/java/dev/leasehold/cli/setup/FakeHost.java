@@ -50,8 +50,7 @@ final class FakeHost {
         new SetupHost(
             root, conf, root.resolve("state"), name, usesPlugin, OptionalInt.empty(), this::run);
     store =
-        LeaseStore.at(
-            machine.system(), StoreAddress.primary(directory.resolve("leases").toString()));
+        LeaseStore.at(machine.system(), new StoreAddress(directory.resolve("leases").toString()));
     answer("modprobe --dry-run softdog", "");
   }
 

@@ -57,7 +57,7 @@ class SetupPlanTest {
   /** Creates the lockspace as a daemon of version 0.2.0 does. */
   private void createOlderSite() throws Exception {
     LeaseholdConfig config = kvm1.site().config();
-    kvm1.store.prepare(UUID.randomUUID(), config, _ -> {});
+    Files.createDirectories(Path.of(kvm1.store.path()));
     kvm1.store.createLockspace(UUID.randomUUID(), config);
     kvm1.publish(1, "kvm1");
   }

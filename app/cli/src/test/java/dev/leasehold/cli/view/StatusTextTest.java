@@ -60,7 +60,7 @@ class StatusTextTest {
         new Guest("web", Optional.empty(), state, "kvm1", true, Guest.Ha.ON, Optional.empty(), ""));
     DaemonSpace here =
         new DaemonSpace(
-            directory.lockspace(),
+            LeaseDirectory.LOCKSPACE,
             directory.lockspacePath(),
             1,
             1,

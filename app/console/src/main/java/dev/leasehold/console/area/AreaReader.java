@@ -59,8 +59,8 @@ public record AreaReader(BlockStore store, Duration timeout) implements AutoClos
   }
 
   /**
-   * Like {@link #read}, but lends the bytes instead of copying them to the heap. The daemon reads
-   * all its stores at once, and its heap has no room for an area of 8 MiB from each.
+   * Like {@link #read}, but lends the bytes instead of copying them to the heap. An area has up to
+   * 8 MiB, and the daemon's heap is small.
    */
   public <T> Optional<T> inspect(long offset, int length, Inspection<MemorySegment, T> inspection)
       throws Failure {

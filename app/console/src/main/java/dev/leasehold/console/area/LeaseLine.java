@@ -15,7 +15,6 @@ import java.util.Optional;
  * @param holders the holders that the file names, whether their hosts are alive or not
  * @param cleared whether the lease is marked as cleared, and its file is about to be removed
  * @param fault why the lease cannot be used
- * @param forwarded whether the reason is that the lease lies in an additional store
  */
 public record LeaseLine(
     String name,
@@ -23,17 +22,16 @@ public record LeaseLine(
     List<HolderNote> guests,
     List<HolderLine> holders,
     boolean cleared,
-    Optional<String> fault,
-    boolean forwarded) {
+    Optional<String> fault) {
 
   /** Creates the line of an intact lease, without notes of guests. */
   public LeaseLine(String name, Optional<String> disk, List<HolderLine> holders) {
-    this(name, disk, List.of(), holders, false, Optional.empty(), false);
+    this(name, disk, List.of(), holders, false, Optional.empty());
   }
 
   /** Returns this lease with other notes of guests. */
   public LeaseLine withGuests(List<HolderNote> notes) {
-    return new LeaseLine(name, disk, notes, holders, cleared, fault, forwarded);
+    return new LeaseLine(name, disk, notes, holders, cleared, fault);
   }
 
   /**
@@ -56,6 +54,6 @@ public record LeaseLine(
 
   /** Returns this lease with the path of its disk. */
   public LeaseLine withDisk(String path) {
-    return new LeaseLine(name, Optional.of(path), guests, holders, cleared, fault, forwarded);
+    return new LeaseLine(name, Optional.of(path), guests, holders, cleared, fault);
   }
 }

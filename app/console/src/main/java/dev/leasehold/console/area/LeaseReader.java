@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.area;
 
-import dev.leasehold.cluster.ForwardingRecord;
+import dev.leasehold.cluster.AdditionalStores;
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.disk.DiskLeaseNames;
 import dev.leasehold.console.disk.LeaseDirectory;
@@ -50,7 +51,7 @@ public record LeaseReader(LeaseDirectory directory, Storage storage) {
   }
 
   private LeaseLine unheld(String name, boolean cleared, Optional<String> fault) {
-    return new LeaseLine(name, Optional.empty(), List.of(), List.of(), cleared, fault, false);
+    return new LeaseLine(name, Optional.empty(), List.of(), List.of(), cleared, fault);
   }
 
   private LeaseLine read(String name, AreaReader reader, LeaderRecord leader)
@@ -58,12 +59,10 @@ public record LeaseReader(LeaseDirectory directory, Storage storage) {
     if (leader.isCleared()) {
       return unheld(name, true, Optional.empty());
     }
-    if (ForwardingRecord.of(directory.address(), leader, name) instanceof ForwardingRecord.To) {
-      String message = "the lease lies in an additional store; \"leasehold stores\" lists them";
-      return new LeaseLine(
-          name, Optional.empty(), List.of(), List.of(), false, Optional.of(message), true);
+    if (StoreAddress.isAdditional(leader.spaceName().toString())) {
+      return damaged(name, AdditionalStores.FORWARDED);
     }
-    leader.verifyPaxos(Name.of(directory.lockspace()), Name.of(name), 0);
+    leader.verifyPaxos(Name.of(LeaseDirectory.LOCKSPACE), Name.of(name), 0);
     Geometry geometry = Geometry.ofLeader(leader.flags(), leader.sectorSize());
     return reader
         .inspect(
@@ -84,7 +83,7 @@ public record LeaseReader(LeaseDirectory directory, Storage storage) {
     // Use the leader from the second read, so that it is of the same moment as the dblocks.
     LeaderRecord now = LeaderRecord.decode(sectors, 0);
     try {
-      now.verifyPaxos(Name.of(directory.lockspace()), Name.of(name), 0);
+      now.verifyPaxos(Name.of(LeaseDirectory.LOCKSPACE), Name.of(name), 0);
     } catch (LeaseException e) {
       return damaged(name, e);
     }
@@ -95,7 +94,7 @@ public record LeaseReader(LeaseDirectory directory, Storage storage) {
     List<HolderNote> guests =
         all.stream().filter(note -> note.guest() && !note.holderName().isEmpty()).toList();
     List<HolderLine> holders = holders(now, area, geometry, notes.get());
-    return new LeaseLine(name, disk(name, all), guests, holders, false, Optional.empty(), false);
+    return new LeaseLine(name, disk(name, all), guests, holders, false, Optional.empty());
   }
 
   private static List<HolderLine> holders(

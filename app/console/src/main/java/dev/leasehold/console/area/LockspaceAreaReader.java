@@ -26,7 +26,7 @@ public record LockspaceAreaReader(AreaReader reader, Geometry geometry, Name nam
    * @throws Failure if it does not exist, is not a lockspace of the right name, or cannot be read
    */
   public static LockspaceAreaReader open(LeaseDirectory directory, Storage storage) throws Failure {
-    return open(directory.lockspacePath(), Name.of(directory.lockspace()), storage);
+    return open(directory.lockspacePath(), Name.of(LeaseDirectory.LOCKSPACE), storage);
   }
 
   /** Like {@link #open(LeaseDirectory, Storage)}, for a lockspace with any path and name. */

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.console.disk;
 
-import dev.leasehold.cluster.StoreList;
+import dev.leasehold.cluster.AdditionalStores;
 import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LastStart;
+import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -12,10 +13,8 @@ import dev.leasehold.console.Faults;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.args.UsageException;
-import dev.leasehold.storage.Reason;
 import dev.leasehold.storage.Storage;
 import dev.leasehold.storage.StorageException;
-import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -87,57 +86,9 @@ public final class LeaseDirectories {
       throws Failure {
     LeaseDirectory named = named(option);
     if (!named.isDefault() || !OwnDirectory.isRoot() || StateDirectory.isNamed()) {
-      return asStore(named);
+      return named;
     }
     return ofDaemon(daemon).orElse(named);
-  }
-
-  /** The directory with the name of its lockspace, if this host knows it as an additional store. */
-  public static LeaseDirectory asStore(LeaseDirectory directory) {
-    return StoreList.Copy.of(HostPorts.system()).stores().stream()
-        .filter(store -> store.path().equals(directory.path()))
-        .findFirst()
-        .map(directory::at)
-        .orElse(directory);
-  }
-
-  /**
-   * The additional stores of the cluster that has this primary store.
-   *
-   * @param answers whether the primary store may be read; otherwise this host's copy of the list is
-   *     used
-   */
-  public static List<LeaseDirectory> additional(LeaseDirectory primary, boolean answers) {
-    try {
-      StoreList list =
-          answers && !primary.isDefault() ? StoreList.read(primary.store()) : StoreList.EMPTY;
-      if (!list.entries().isEmpty()) {
-        return list.used().stream().map(primary::at).toList();
-      }
-    } catch (IOException e) {
-      // Use this host's copy of the list. The daemon reports a faulty list, and so does the read of
-      // a lease that lies in an additional store.
-    }
-    StoreList.Copy copy = StoreList.Copy.of(HostPorts.system());
-    return copy.primary().equals(primary.path())
-        ? copy.stores().stream().map(primary::at).toList()
-        : List.of();
-  }
-
-  /**
-   * Like {@link #additional}, for a command that acts on the stores, and so must not use this
-   * host's copy of the list. Blocks while the storage hangs.
-   */
-  public static List<LeaseDirectory> listed(LeaseDirectory primary) throws Failure {
-    try {
-      return StoreList.read(primary.store()).used().stream().map(primary::at).toList();
-    } catch (IOException e) {
-      throw new Failure(
-          ExitCode.IO_ERROR,
-          "the list of stores in %s cannot be read: %s\nFix that, and run this again."
-              .formatted(primary.displayPath(), Reason.of(e)),
-          e);
-    }
   }
 
   /**
@@ -200,11 +151,21 @@ public final class LeaseDirectories {
     }
   }
 
-  /** Returns the error for a store of the cluster that has no lockspace. */
-  public static Failure notMounted(LeaseDirectory store) {
-    return new Failure(
-        ExitCode.NO_INPUT,
-        "the cluster's lockspace is not in " + store.displayPath() + "; mount it");
+  /**
+   * Fails if the cluster has additional stores of version 0.4.0. A user who may not read their list
+   * passes, because the forwarding records still refuse each disk whose lease lies elsewhere.
+   */
+  public static void requireNoAdditionalStores(LeaseDirectory directory) throws Failure {
+    AdditionalStores stores = new AdditionalStores(HostPorts.system(), directory.store());
+    try {
+      stores.refresh();
+    } catch (LeaseFailure e) {
+      throw new Failure(ExitCode.IO_ERROR, Printable.line(e.message()), e);
+    }
+    Optional<String> refusal = stores.refusal();
+    if (refusal.isPresent()) {
+      throw new Failure(ExitCode.BAD_CONFIGURATION, Printable.line(refusal.get()));
+    }
   }
 
   private static String missing(LeaseDirectory directory, StorageException e) {

@@ -15,9 +15,8 @@ import java.nio.file.Path;
  *
  * @param path absolute
  * @param origin why the command uses this directory
- * @param lockspace the name of its lockspace; an additional store has a name of its own
  */
-public record LeaseDirectory(String path, Origin origin, String lockspace) {
+public record LeaseDirectory(String path, Origin origin) {
   /** Why a command uses a directory. */
   public enum Origin {
     /** The command line names the directory. */
@@ -36,11 +35,6 @@ public record LeaseDirectory(String path, Origin origin, String lockspace) {
   private static final int OWNER = 0600;
   private static final int GROUP = 0060;
 
-  /** Creates the primary store of a cluster. */
-  public LeaseDirectory(String path, Origin origin) {
-    this(path, origin, LOCKSPACE);
-  }
-
   /** Creates a directory whose origin is {@link Origin#DEFAULT} or {@link Origin#NAMED}. */
   public LeaseDirectory(String path, boolean isDefault) {
     this(path, isDefault ? Origin.DEFAULT : Origin.NAMED);
@@ -51,14 +45,9 @@ public record LeaseDirectory(String path, Origin origin, String lockspace) {
     return origin == Origin.DEFAULT;
   }
 
-  /** Another store of the same cluster. */
-  public LeaseDirectory at(StoreAddress store) {
-    return new LeaseDirectory(store.path(), origin, store.lockspace());
-  }
-
   /** The address of the store. */
   public StoreAddress address() {
-    return new StoreAddress(path, lockspace);
+    return new StoreAddress(path);
   }
 
   /** Returns the store as this host reaches it, without accessing the storage. */

@@ -95,7 +95,7 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
   }
 
   /**
-   * Takes a lease in the primary store for this process, so that only one host at a time runs the
+   * Takes a lease in the lease store for this process, so that only one host at a time runs the
    * command. The lease is released when the process ends.
    *
    * @param label the holder's name, for status and messages
@@ -106,7 +106,7 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
     int pid = Math.toIntExact(process.pid());
     HolderId holder = manager.leases().register(pid, Lifetime.PROCESS, HolderLabel.command(label));
     LeaseRequest request =
-        LeaseRequest.of(config.primary().lease(lease), HoldMode.EXCLUSIVE)
+        LeaseRequest.of(config.store().lease(lease), HoldMode.EXCLUSIVE)
             .creating(config.creation());
     AcquireRequest alone =
         new AcquireRequest(List.of(request), AcquireOptions.DEFAULT.withoutWaiting());

@@ -3,7 +3,6 @@ package dev.leasehold.daemon.events;
 
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.daemon.log.SlowQueue;
@@ -259,9 +258,7 @@ public final class EventLog implements LeaseListener {
     if (isKnownBad(lockspace.toString())) {
       log.accept(System.Logger.Level.WARNING, why + "; retrying");
     } else {
-      String which =
-          StoreAddress.isAdditional(lockspace.toString()) ? " with a lease in that store" : "";
-      add(EventName.JOIN_FAILED, lockspace, "no guest" + which + " can be started here: " + why);
+      add(EventName.JOIN_FAILED, lockspace, "no guest can be started here: " + why);
     }
   }
 

@@ -98,10 +98,6 @@ final class ClusterOverview {
     ClusterSnapshot cluster = fresh.get();
     reportedAt = cluster.readAt();
     recordUnresponsiveEvents(FailoverService.LOCKSPACE, cluster.hosts());
-    cluster
-        .hosts()
-        .additional()
-        .forEach((lockspace, hosts) -> recordUnresponsiveEvents(Name.of(lockspace), hosts));
     FailoverFacts facts = cluster.facts();
     recordDrainEvent(facts.policyOf(ports.settings().machine()).drained());
     for (Offer host : offline(cluster)) {
@@ -373,7 +369,7 @@ final class ClusterOverview {
   }
 
   private Instant lastSeen(Offer host) {
-    Instant seen = ports.cluster().primary().lastHeartbeat(host.member()).orElse(host.at());
+    Instant seen = ports.cluster().lastHeartbeat(host.member()).orElse(host.at());
     return seen.truncatedTo(ChronoUnit.SECONDS);
   }
 

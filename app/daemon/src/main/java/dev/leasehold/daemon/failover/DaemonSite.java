@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
+import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.RestartPolicy;
@@ -10,7 +11,6 @@ import dev.leasehold.cluster.state.Records;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.daemon.command.ConfiguredCommand;
 import dev.leasehold.daemon.service.DaemonContext;
-import dev.leasehold.guests.control.ClusterSnapshot;
 import dev.leasehold.guests.control.GuestEvent;
 import dev.leasehold.guests.control.Ports;
 import dev.leasehold.guests.control.RecordProblem;
@@ -18,8 +18,8 @@ import dev.leasehold.guests.control.StoreLoss;
 import dev.leasehold.guests.host.HostFitness;
 import dev.leasehold.guests.record.FailoverObstacle;
 import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.LeaseException;
-import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.files.EventName;
 import java.io.IOException;
@@ -34,17 +34,19 @@ final class DaemonSite implements Ports.Site {
   private final DaemonContext context;
   private final LeaseholdConfig config;
   private final HostFitness fitness;
+  private final Cluster cluster;
 
   /** This host's copy of the cluster's settings. */
   private final Records memory;
 
   private volatile RestartPolicy haDefault;
-  private volatile FailoverService.Fencing fence = (_, _, _) -> {};
+  private volatile FailoverService.Fencing fence = (_, _) -> {};
 
-  DaemonSite(DaemonContext context, LeaseholdConfig config, HostFitness fitness) {
+  DaemonSite(DaemonContext context, LeaseholdConfig config, HostFitness fitness, Cluster cluster) {
     this.context = context;
     this.config = config;
     this.fitness = fitness;
+    this.cluster = cluster;
     this.memory =
         RecordDirectory.readableByAll(
             context.environment().stateDirectory().resolve(ClusterSettings.MEMORY));
@@ -72,14 +74,14 @@ final class DaemonSite implements Ports.Site {
    */
   @Override
   public RestartPolicy haDefault() {
-    RestartPolicy next = haDefault.following(memory, config.primary().path());
+    RestartPolicy next = haDefault.following(memory, config.store().path());
     haDefault = next;
     return next;
   }
 
   @Override
   public Optional<FailoverObstacle> obstacle() {
-    return fitness.obstacle();
+    return cluster.leaseRefusal().map(FailoverObstacle::of).or(fitness::obstacle);
   }
 
   @Override
@@ -118,10 +120,9 @@ final class DaemonSite implements Ports.Site {
   }
 
   @Override
-  public void wantFencing(ClusterSnapshot.StoreMember host, long until) {
-    Name lockspace = Name.of(host.lockspace());
-    context.manager().outages().want(lockspace, host.member());
-    fence.wanted(lockspace, host.member(), until);
+  public void wantFencing(Member host, long until) {
+    context.manager().outages().want(FailoverService.LOCKSPACE, host);
+    fence.wanted(host, until);
   }
 
   @Override

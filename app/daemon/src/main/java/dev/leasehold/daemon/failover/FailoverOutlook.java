@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
-import dev.leasehold.cluster.ClusterWatch;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.MembershipView;
+import dev.leasehold.cluster.StoreWatch;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.daemon.service.DaemonContext;
@@ -47,7 +47,7 @@ final class FailoverOutlook {
   private final LeaseholdConfig config;
   private final GuestStore store;
   private final Records hostRecords;
-  private final ClusterWatch stores;
+  private final StoreWatch watch;
   private final GuestChecker checker;
   private final DrainArrivals arrivals;
   private final FailoverWarnings warnings = new FailoverWarnings();
@@ -63,24 +63,24 @@ final class FailoverOutlook {
   /**
    * Creates the check, which does nothing before {@link #update}.
    *
-   * @param hostRecords where the hosts of the primary store publish their {@link HostRecord}
+   * @param hostRecords where the hosts of the lease store publish their {@link HostRecord}
    */
   FailoverOutlook(
       DaemonContext context,
       LeaseholdConfig config,
       GuestStore store,
       Records hostRecords,
-      ClusterWatch stores,
+      StoreWatch watch,
       String machine,
       Capabilities libvirt) {
     this.context = context;
     this.config = config;
     this.store = store;
     this.hostRecords = hostRecords;
-    this.stores = stores;
+    this.watch = watch;
     this.checker =
         new GuestChecker(
-            new LocalCheck(config, store, stores, machine, libvirt, context.clock()::bootNanos));
+            new LocalCheck(config, store, machine, libvirt, context.clock()::bootNanos));
     this.arrivals = new DrainArrivals(machine);
     this.roundDue = context.clock().bootNanos();
     this.forecastDue = roundDue;
@@ -118,7 +118,7 @@ final class FailoverOutlook {
       expiryDue = now + Duration.ofHours(1).toNanos();
       OldDefinitions.expireMemory(context.clock().wallTime());
     }
-    if (stores.primary().member().isEmpty()) {
+    if (watch.member().isEmpty()) {
       problems = List.of();
       return;
     }
@@ -126,7 +126,7 @@ final class FailoverOutlook {
     verdicts =
         checker.round(records).withActivations(arrivals.answer(store.policies().values(), records));
     if (now - forecastDue >= 0) {
-      Optional<MembershipView> hosts = stores.membership();
+      Optional<MembershipView> hosts = watch.membership();
       if (hosts.isPresent()) {
         forecast(hosts.get());
       }

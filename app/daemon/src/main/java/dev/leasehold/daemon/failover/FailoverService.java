@@ -11,7 +11,6 @@ import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.Records;
-import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.cluster.store.PlaceholderClaim;
 import dev.leasehold.daemon.libvirt.ClusterService;
 import dev.leasehold.daemon.service.DaemonContext;
@@ -113,11 +112,11 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
   @FunctionalInterface
   public interface Fencing {
     /**
-     * Says that the leases of an unresponsive host in a store are needed.
+     * Says that the leases of an unresponsive host are needed.
      *
      * @param until when those leases expire, in nanoseconds of the boot-time clock
      */
-    void wanted(Name lockspace, Member host, long until);
+    void wanted(Member host, long until);
   }
 
   /** Creates the service of a daemon that serves libvirt. */
@@ -130,7 +129,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
         new HostFitness(
             () -> LockSocket.unasked(config), libvirt.watch(), context.clock()::bootNanos);
     this.readWanted = context.tasks().newSignal();
-    this.site = new DaemonSite(context, config, fitness);
+    this.site = new DaemonSite(context, config, fitness, cluster.cluster());
   }
 
   @Override
@@ -173,7 +172,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
             config.restarts(),
             config.maintenance().rebootWait(),
             autostartDelay(),
-            new KnownStore(cluster.host(), primary()).ownMembers());
+            new KnownStore(cluster.host(), cluster.cluster().store()).ownMembers());
     // A daemon that runs beside the host's own daemon must leave that daemon's notes alone.
     Path notesBelow =
         hasHa || context.environment().ownsState() ? state : context.environment().runDirectory();
@@ -219,7 +218,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
                     context,
                     config,
                     it,
-                    primary().records(),
+                    cluster.cluster().store().records(),
                     ports.cluster(),
                     machine.id(),
                     libvirt.libvirt()));
@@ -282,16 +281,15 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
     }
   }
 
-  private LeaseStore primary() {
-    return cluster.cluster().stores().getFirst();
-  }
-
   private GuestStore openStore(Path state) {
     Records records =
-        primary().guestRecords(() -> new PlaceholderClaim(context.manager(), cluster.host()));
+        cluster
+            .cluster()
+            .store()
+            .guestRecords(() -> new PlaceholderClaim(context.manager(), cluster.host()));
     // Records cannot be read without the cluster's id. Until this host has joined, the remembered
     // id is used, so that a guest which is started that early is still compared with its record.
-    KnownStore known = new KnownStore(cluster.host(), primary());
+    KnownStore known = new KnownStore(cluster.host(), cluster.cluster().store());
     GuestStore store =
         new GuestStore(records, ClusterKey.FILE, state, () -> clusterId().or(known::clusterId));
     store.preparePolling(context.clock()::bootNanos);
@@ -469,7 +467,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
   @Override
   public void lost(Name lockspace, LossReason reason, String message) {
     if (reason == LossReason.EXPIRED && hasLeaseholdFormat(context.manager(), lockspace)) {
-      controllers.ifPresent(it -> it.scheduler().outageStopsGuests(lockspace.toString()));
+      controllers.ifPresent(it -> it.scheduler().outageStopsGuests());
     }
   }
 

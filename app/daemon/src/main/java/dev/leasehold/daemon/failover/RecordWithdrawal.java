@@ -61,7 +61,7 @@ public final class RecordWithdrawal implements Service {
             config.diskLeaseDir(),
             () -> new PlaceholderClaim(context.manager(), host));
     while (!closed) {
-      if (cluster.cluster().watch().primary().member().isEmpty()) {
+      if (cluster.cluster().watch().member().isEmpty()) {
         context.tasks().sleep(JOINING_INTERVAL);
         continue;
       }

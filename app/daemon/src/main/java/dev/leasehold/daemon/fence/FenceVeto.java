@@ -4,12 +4,10 @@ package dev.leasehold.daemon.fence;
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
-import dev.leasehold.lease.FencedHost;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.Name;
-import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 
@@ -69,40 +67,6 @@ final class FenceVeto {
     return Optional.empty();
   }
 
-  /**
-   * Returns a reason against fencing if the host still renews in another store. The host has then
-   * lost only one storage, and its other guests must keep running.
-   *
-   * @param hosts all records of the additional stores
-   */
-  static Optional<String> elsewhere(Name signed, List<HostView> hosts, long now) {
-    if (hosts.stream().anyMatch(other -> other.respite().isSplit())) {
-      return Optional.of("the storage of another store has split");
-    }
-    return hosts.stream()
-        .filter(other -> other.state() != HostState.FREE)
-        .filter(other -> !hasStoppedRenewing(other, now) || other.respite().isSpared())
-        .filter(other -> mayBeOf(other.ownerName(), HostNames.displayName(signed)))
-        .findAny()
-        .map(
-            _ ->
-                "it renews its lease in another store, or keeps its guests through an outage of"
-                    + " that store");
-  }
-
-  /**
-   * Finds a host among the records of another store, by its owner name. Records that are free or
-   * dead do not count. If several are left, two machines may have that name, and none is returned.
-   */
-  static Optional<HostView> onlyRecordOf(Name signed, List<HostView> hosts) {
-    List<HostView> found =
-        hosts.stream()
-            .filter(host -> host.state() != HostState.FREE && host.state() != HostState.DEAD)
-            .filter(host -> host.ownerName().equals(signed))
-            .toList();
-    return found.size() == 1 ? Optional.of(found.getFirst()) : Optional.empty();
-  }
-
   /** Whether a delta lease has this owner name, or is marked as fenced. */
   static boolean isSignedBy(LeaderRecord record, Name signed) {
     return record.resourceName().equals(signed)
@@ -117,16 +81,6 @@ final class FenceVeto {
 
   private static String withoutDomain(String host) {
     return host.matches("[0-9.]+") ? host : host.replaceFirst("\\..*", "");
-  }
-
-  /**
-   * Whether a host has provably missed a renewal. Its liveness does not prove that, because with
-   * fast failover a host is shown as unresponsive earlier.
-   */
-  private static boolean hasStoppedRenewing(HostView host, long now) {
-    Heartbeat heartbeat = Heartbeat.of(host, Timing.DEFAULT.ioTimeout(), now);
-    Duration interval = FencedHost.interval(heartbeat.timing().ioTimeout());
-    return heartbeat.liveness().isGone() || heartbeat.age().compareTo(interval) > 0;
   }
 
   private static boolean isUnresponsive(HostView host, long now) {

@@ -38,8 +38,7 @@ import java.util.Optional;
 
 /**
  * Runs {@code fence_command} to power off an unresponsive host whose disks are wanted, and then
- * frees its leases in all stores. This service has no socket, but lives as long as the other
- * services do.
+ * frees its leases. This service has no socket, but lives as long as the other services do.
  *
  * <p>An unchanged record does not prove that its host has failed. A host is therefore fenced only
  * if all of this holds: it was seen to renew, and then not for longer than a renewal takes on slow
@@ -177,14 +176,6 @@ public final class FencingService implements Service, LeaseListener {
     return manager.lockspaces().hostsIfKnown(LOCKSPACE);
   }
 
-  private List<HostView> hostsElsewhere() {
-    return manager.lockspaces().all().stream()
-        .map(view -> view.spec().name())
-        .filter(name -> StoreAddress.isAdditional(name.toString()))
-        .flatMap(name -> manager.lockspaces().hostsIfKnown(name).stream())
-        .toList();
-  }
-
   private static LeaderRecord read(LeaseArea area, long hostId) throws LeaseException {
     return DeltaRecords.read(area, LOCKSPACE, hostId, TIMEOUT);
   }
@@ -231,10 +222,9 @@ public final class FencingService implements Service, LeaseListener {
     if (!StoreAddress.isStore(lease.lockspace().toString())
         || lease.resource().sameName(CLAIM)
         || who.name().equals(Claim.HOLDER)) {
-      return; // this is not a store of the cluster, or the wanted lease is not that of a disk
+      return; // this is not the lease store, or the wanted lease is not that of a disk
     }
     wanted(
-        lease.lockspace(),
         new Member(owner.leader().ownerId(), owner.leader().ownerGeneration()),
         owner.untilBootNanos());
   }
@@ -242,23 +232,9 @@ public final class FencingService implements Service, LeaseListener {
   /**
    * Notes that the disks of a host are wanted. The host is fenced if it stays unresponsive.
    *
-   * @param host the host as a member of the store with this lockspace
    * @param until when its disks become free without fencing, by the boot-time clock
    */
-  public void wanted(Name lockspace, Member host, long until) {
-    if (lockspace.sameName(LOCKSPACE)) {
-      wanted(host, until);
-      return;
-    }
-    // Whether a host is fenced is decided in the primary store, where it has another host id.
-    manager.lockspaces().hostsIfKnown(lockspace).stream()
-        .filter(one -> one.hostId() == host.hostId() && one.generation() == host.generation())
-        .findAny()
-        .flatMap(there -> FenceVeto.onlyRecordOf(there.ownerName(), hosts()))
-        .ifPresent(here -> wanted(new Member(here.hostId(), here.generation()), until));
-  }
-
-  private void wanted(Member host, long until) {
+  public void wanted(Member host, long until) {
     List<HostView> hosts = hosts();
     // Until the next read of the lockspace, the engine may still list this id's former host.
     Optional<HostView> seen =
@@ -330,9 +306,7 @@ public final class FencingService implements Service, LeaseListener {
       int failures = 1;
       try {
         String here = HostName.current();
-        Optional<String> doubt =
-            FenceVeto.about(name, seen, hosts, here, now())
-                .or(() -> FenceVeto.elsewhere(name, hostsElsewhere(), now()));
+        Optional<String> doubt = FenceVeto.about(name, seen, hosts, here, now());
         Optional<String> unfenced = config.unfenced(List.of(name), here);
         if (doubt.isPresent()) {
           warn("host " + who + " is unresponsive, but is not fenced: " + doubt.get());
@@ -395,8 +369,6 @@ public final class FencingService implements Service, LeaseListener {
         warn(
             "host %s is unresponsive, and its disks are needed: fencing it with fence_command"
                 .formatted(who));
-        AdditionalFencing others = new AdditionalFencing(context);
-        List<AdditionalFencing.UnresponsiveRecord> elsewhere = others.recordsOf(name);
         ConfiguredCommand.Result result =
             process.run(
                 Math.min(left, MAX_SECONDS),
@@ -418,7 +390,6 @@ public final class FencingService implements Service, LeaseListener {
         if (closed) {
           return true;
         }
-        others.free(elsewhere);
         // Read again, to include what the host wrote in its last second.
         LeaderRecord last = read(area, host.hostId());
         if (isOwnerOf(last)) {

@@ -41,7 +41,7 @@ public final class HttpService implements Service {
   /**
    * Creates the service, which serves nothing before {@link #start}.
    *
-   * @param records the host records of the primary store; must not block
+   * @param records the host records of the lease store; must not block
    */
   public HttpService(
       ListenAddress address, StatusProvider status, Supplier<List<HostRecord>> records) {

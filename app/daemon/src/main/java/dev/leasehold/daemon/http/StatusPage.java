@@ -5,6 +5,7 @@ import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import dev.leasehold.cluster.HostFacts;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.Liveness;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
@@ -146,7 +147,7 @@ final class StatusPage {
   record EventRow(@JsonUnwrapped DaemonEvent.AsJson content, String clock) {}
 
   /**
-   * @param records the host records of the primary store
+   * @param records the host records of the lease store
    */
   StatusPage(
       DaemonView daemon,
@@ -170,10 +171,9 @@ final class StatusPage {
   }
 
   private List<SeenHost> hostsOf(LockspaceView view) {
-    for (StoreReport store : status.stores()) {
-      if (store.address().lockspacePath().equals(view.spec().path())) {
-        return store.notRetired();
-      }
+    StoreReport store = status.store();
+    if (store.address().lockspacePath().equals(view.spec().path())) {
+      return store.notRetired();
     }
     return daemon.hosts(view);
   }
@@ -219,22 +219,16 @@ final class StatusPage {
   }
 
   /**
-   * Returns a line for each store that cannot be read, with the cause and the age of the data that
-   * the page shows instead.
+   * Returns a line if the store cannot be read, with the cause and the age of the data that the
+   * page shows instead.
    */
   private List<String> notCurrent() {
     Optional<Instant> recordsReadAt =
         guests
             .flatMap(GuestSource::guestsReadAt)
             .map(at -> now.minusNanos(daemon.clock().bootNanos() - at));
-    List<String> lines = new ArrayList<>();
-    for (StoreReport store : status.stores()) {
-      boolean hasRecords = Path.of(store.address().lockspacePath()).equals(daemon.lockspace());
-      store
-          .staleness(recordsReadAt.filter(_ -> hasRecords).or(store::readAt), now)
-          .ifPresent(lines::add);
-    }
-    return lines;
+    StoreReport store = status.store();
+    return store.staleness(recordsReadAt.or(store::readAt), now).stream().toList();
   }
 
   private GuestRow guest(Report.Guest guest, Map<UUID, List<String>> recordedDisks) {
@@ -247,25 +241,25 @@ final class StatusPage {
   }
 
   /**
-   * What a host has published in the primary store. A record counts only if it has the generation
-   * of the host's delta lease. In other lockspaces, a host is recognized by its owner name.
+   * What a host has published in the lease store. A record counts only if it has the generation of
+   * the host's delta lease. In other lockspaces, a host is recognized by its owner name.
    */
   private Optional<HostFacts> published(LockspaceView view, SeenHost host) {
-    Stream<SeenHost> inPrimary =
-        isPrimary(view)
+    Stream<SeenHost> inStore =
+        isLeaseStore(view)
             ? Stream.of(host)
             : state.lockspaces().stream()
-                .filter(this::isPrimary)
-                .flatMap(primary -> hosts.getOrDefault(primary.spec().name(), List.of()).stream())
+                .filter(this::isLeaseStore)
+                .flatMap(store -> hosts.getOrDefault(store.spec().name(), List.of()).stream())
                 .filter(other -> other.signed().equals(host.signed()));
-    return inPrimary
+    return inStore
         .filter(seen -> seen.liveness() != Liveness.LEFT)
         .flatMap(seen -> records.stream().filter(record -> record.member().equals(seen.member())))
         .map(HostRecord::facts)
         .findFirst();
   }
 
-  private boolean isPrimary(LockspaceView view) {
+  private boolean isLeaseStore(LockspaceView view) {
     return Path.of(view.spec().path()).equals(daemon.lockspace());
   }
 
@@ -373,34 +367,32 @@ final class StatusPage {
   /** The leases that other hosts hold, or have never released. */
   private List<OtherLease> leasesOfOthers() {
     List<OtherLease> others = new ArrayList<>();
-    for (StoreReport store : status.stores()) {
-      Set<Long> own =
-          state.lockspaces().stream()
-              .filter(view -> view.spec().path().equals(store.address().lockspacePath()))
-              .map(view -> view.spec().hostId())
-              .collect(Collectors.toSet());
-      for (LeaseLine lease : store.leases()) {
-        for (HolderLine holder : lease.holders()) {
-          store
-              .content()
-              .hostOf(holder)
-              .filter(host -> !own.contains(host.hostId()))
-              // A host that is gone leaves its shared-mode flag in the lease
-              // (docs/decisions/0031-dead-sharers-sectors-stay.md).
-              .filter(host -> !holder.shared() || host.liveness() != Liveness.DEAD)
-              .ifPresent(host -> others.add(other(store, lease, holder, host)));
-        }
+    StoreReport store = status.store();
+    Set<Long> own =
+        state.lockspaces().stream()
+            .filter(view -> view.spec().path().equals(store.address().lockspacePath()))
+            .map(view -> view.spec().hostId())
+            .collect(Collectors.toSet());
+    for (LeaseLine lease : store.leases()) {
+      for (HolderLine holder : lease.holders()) {
+        store
+            .content()
+            .hostOf(holder)
+            .filter(host -> !own.contains(host.hostId()))
+            // A host that is gone leaves its shared-mode flag in the lease
+            // (docs/decisions/0031-dead-sharers-sectors-stay.md).
+            .filter(host -> !holder.shared() || host.liveness() != Liveness.DEAD)
+            .ifPresent(host -> others.add(other(lease, holder, host)));
       }
     }
     return others;
   }
 
-  private static OtherLease other(
-      StoreReport store, LeaseLine lease, HolderLine holder, SeenHost host) {
+  private static OtherLease other(LeaseLine lease, HolderLine holder, SeenHost host) {
     // An unresponsive host keeps its leases as a live one does.
     Liveness state = host.liveness() == Liveness.UNRESPONSIVE ? Liveness.ALIVE : host.liveness();
     return new OtherLease(
-        store.address().lockspace(),
+        LeaseholdConfig.LOCKSPACE,
         lease.name(),
         lease.disk().orElse(""),
         holder.shared() ? HoldMode.SHARED : HoldMode.EXCLUSIVE,

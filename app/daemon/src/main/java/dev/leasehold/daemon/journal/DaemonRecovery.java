@@ -261,14 +261,6 @@ public final class DaemonRecovery {
     return resumed;
   }
 
-  /**
-   * Marks the loss of a lockspace as over, because that lockspace is never joined again, and nobody
-   * has leases in it.
-   */
-  public void removed(Name lockspace) {
-    losses.over(lockspace);
-  }
-
   /** The losses of leases on this host, oldest first. */
   public List<LossReport> losses() {
     return losses.losses();

@@ -2,7 +2,6 @@
 package dev.leasehold.daemon.journal;
 
 import dev.leasehold.cluster.KnownStore;
-import dev.leasehold.cluster.StoreList;
 import dev.leasehold.cluster.config.LastStart;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.naming.LeaseName;
@@ -61,8 +60,7 @@ import java.util.OptionalLong;
  * still run, and any host could take their disks if this host joined as if it had no leases. The
  * leases themselves tell who holds them (docs/internals/holder-note.md).
  *
- * <p>This covers only the cluster's stores: what clients of the sanlock socket have joined is not
- * known.
+ * <p>This covers only the lease store: what clients of the sanlock socket have joined is not known.
  */
 public final class LostJournal {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
@@ -78,8 +76,8 @@ public final class LostJournal {
   /**
    * Creates the rebuilder, without reading the storage yet.
    *
-   * @param leaseDirectory the primary store of this host
-   * @param state the state directory, where this host remembers its stores
+   * @param leaseDirectory the lease store of this host
+   * @param state the state directory, where this host remembers its store
    */
   public LostJournal(String leaseDirectory, Path state, LinuxPorts ports) {
     this.directory = new LeaseDirectory(leaseDirectory, LeaseDirectory.Origin.NAMED);
@@ -153,10 +151,7 @@ public final class LostJournal {
    * @throws IOException if the storage fails
    */
   Optional<String> rebuilt() throws IOException {
-    List<OwnLease> held = new ArrayList<>(read(directory));
-    for (StoreAddress store : StoreList.Copy.of(HostPorts.system(state)).stores()) {
-      held.addAll(read(directory.at(store)));
-    }
+    List<OwnLease> held = readStore();
     held.forEach(one -> process(one.holder()).ifPresent(this::remember));
     if (held.stream().anyMatch(one -> one.holder().shared())) {
       rememberGuests();
@@ -166,10 +161,10 @@ public final class LostJournal {
   }
 
   /**
-   * Adds the journal lines of one store's lockspace, if this host is a member, and returns the
+   * Adds the journal lines of the store's lockspace, if this host is a member, and returns the
    * leases that this host holds there.
    */
-  private List<OwnLease> read(LeaseDirectory directory) throws IOException {
+  private List<OwnLease> readStore() throws IOException {
     Optional<KnownStore.Self> self =
         KnownStore.at(HostPorts.system(state), directory.address())
             .self(processes.bootId())
@@ -200,7 +195,7 @@ public final class LostJournal {
           LeaseLine lease = read(leases, name, reader);
           lease.holders().stream()
               .filter(holder -> isOf(member, holder))
-              .forEach(holder -> held.add(new OwnLease(directory, member, lease, holder)));
+              .forEach(holder -> held.add(new OwnLease(member, lease, holder)));
         }
       }
       return held;
@@ -230,7 +225,8 @@ public final class LostJournal {
             .findAny();
     return JournalText.lockspace(
         new Resumption.Joined(
-                LockspaceSpec.of(directory.lockspace(), member.hostId(), directory.lockspacePath()),
+                LockspaceSpec.of(
+                    LeaseDirectory.LOCKSPACE, member.hostId(), directory.lockspacePath()),
                 JoinOptions.DEFAULT.withIoTimeout(record.ioTimeout()),
                 new DeltaHold(member, record.timestamp(), renewed),
                 false,
@@ -242,8 +238,7 @@ public final class LostJournal {
   }
 
   /** A lease that this host holds, according to its file. */
-  private record OwnLease(
-      LeaseDirectory directory, Member member, LeaseLine lease, HolderLine holder) {}
+  private record OwnLease(Member member, LeaseLine lease, HolderLine holder) {}
 
   /**
    * Reads a lease. A damaged lease has no holder, so the read is repeated in case the storage only
@@ -252,7 +247,7 @@ public final class LostJournal {
   private static LeaseLine read(LeaseReader leases, String name, LockspaceAreaReader lockspace)
       throws Failure {
     LeaseLine lease = leases.read(name);
-    if (lease.fault().isEmpty() || lease.forwarded()) {
+    if (lease.fault().isEmpty()) {
       return lease;
     }
     LockspaceImage _ = lockspace.read(); // fails if the storage does not answer
@@ -327,7 +322,7 @@ public final class LostJournal {
             .map(one -> share(one.getValue(), one.getKey()))
             .toList();
     return new LeaseSnapshot(
-        held.directory().address().lease(lease.name()),
+        directory.address().lease(lease.name()),
         shares.isEmpty() ? ResourceState.ORPHAN : ResourceState.HELD,
         holder.shared() ? HoldMode.SHARED : HoldMode.EXCLUSIVE,
         held.member(),

@@ -129,7 +129,7 @@ public final class ClusterService implements Service {
     // LibvirtService calls join() once it has libvirt's socket.
   }
 
-  /** Begins to join the stores in the background, unless that has begun already. */
+  /** Begins to join the store in the background, unless that has begun already. */
   void join() {
     if (hasBegun.compareAndSet(false, true)) {
       outages.start();
@@ -143,7 +143,7 @@ public final class ClusterService implements Service {
   private void pollOutageRisks() {
     while (!closed) {
       space.poll();
-      watchdogClients.poll(cluster.outages());
+      watchdogClients.poll(cluster.outage());
       context.tasks().sleep(POLL_INTERVAL);
     }
   }

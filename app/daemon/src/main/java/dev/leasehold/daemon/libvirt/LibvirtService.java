@@ -2,13 +2,10 @@
 package dev.leasehold.daemon.libvirt;
 
 import dev.leasehold.cluster.Cluster;
-import dev.leasehold.cluster.ClusterFault;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.daemon.events.ProblemRegistry;
 import dev.leasehold.daemon.outage.OutageReporter;
@@ -181,12 +178,6 @@ public final class LibvirtService implements Service {
       Map<String, Object> facts = Map.of("file", lease.disks().getFirst().path());
       context.events().add(EventName.LEASE_RESTORED, lease.id().lockspace(), facts, message);
     }
-
-    @Override
-    public void removed(StoreAddress store) {
-      Log.super.removed(store);
-      context.recovery().removed(Name.of(store.lockspace()));
-    }
   }
 
   @Override
@@ -246,23 +237,23 @@ public final class LibvirtService implements Service {
   }
 
   /**
-   * Polls the primary store's storage for problems. While that storage hangs, this method blocks,
-   * and the last findings stay in the report.
+   * Polls the lease store's storage for problems. While that storage hangs, this method blocks, and
+   * the last findings stay in the report.
    */
   private void watch() {
     while (!closed) {
-      storage = cluster.stores().getFirst().storageFindings();
+      storage = cluster.store().storageFindings();
       exposedGuest = exposedGuest();
       context.tasks().sleep(POLL_INTERVAL);
     }
   }
 
-  /** Polls the block devices below all stores and disks, any of which may hang. */
+  /** Polls the block devices below the store and all disks, any of which may hang. */
   private void watchLayers() {
     while (!closed) {
       unsafeLayers =
           Stream.concat(
-                  cluster.stores().stream().flatMap(store -> store.layerFindings().stream()),
+                  cluster.store().layerFindings().stream(),
                   ReplicationCheck.ofRunningGuests().stream())
               .toList();
       context.tasks().sleep(POLL_INTERVAL);
@@ -310,7 +301,7 @@ public final class LibvirtService implements Service {
   @Override
   public void report(Report.Builder report) {
     config.hostName().ifPresent(report::hostName);
-    cluster.stores().forEach(store -> report.addStore(store.address()));
+    report.addStore(config.store());
     cluster.hosts().forEach(host -> report.addHost(hostOf(host)));
     outages.report(report);
     cluster.obstacle().ifPresent(report::obstacle);
@@ -320,7 +311,13 @@ public final class LibvirtService implements Service {
         .map(ProblemKind.LIBVIRT_SOCKET_LOST.problem()::because)
         .ifPresent(report::addProblem);
     leases.problems().forEach(leaseProblem -> report.addProblem(problemOf(leaseProblem)));
-    cluster.faults().forEach(fault -> report.addProblem(problemOf(fault)));
+    cluster
+        .leaseRefusal()
+        .map(ProblemKind.ADDITIONAL_STORES.problem()::because)
+        .ifPresent(report::addProblem);
+    cluster
+        .recordFaults()
+        .forEach(cause -> report.addProblem(ProblemKind.RECORD_FAILS.problem().because(cause)));
     reportUnprotectedHosts(report);
     context
         .manager()
@@ -464,22 +461,6 @@ public final class LibvirtService implements Service {
         .withSeverity(leaseProblem.urgent() ? Severity.CRITICAL : Severity.WARNING);
   }
 
-  private static Problem problemOf(ClusterFault fault) {
-    return switch (fault) {
-      case ClusterFault.StoreUnavailable(
-              StoreAddress store,
-              Obstacle obstacle,
-              boolean wasMember) ->
-          ProblemKind.STORE_UNAVAILABLE
-              .problem()
-              .with(Field.STORE, store.path())
-              .because(obstacle.message())
-              .withSeverity(wasMember ? Severity.CRITICAL : Severity.WARNING);
-      case ClusterFault.RecordFailure(String cause) ->
-          ProblemKind.RECORD_FAILS.problem().because(cause);
-    };
-  }
-
   private RebindingListener listener(int uid) throws IOException {
     Path path = socketPath(uid);
     SocketFile file =
@@ -535,7 +516,7 @@ public final class LibvirtService implements Service {
         .map(guest -> "guest " + guest + " is being started, saved or migrated");
   }
 
-  /** Leaves the stores that the daemon has joined by itself, if no guest has leases in them. */
+  /** Leaves the lease store, if no guest has leases in it. */
   @Override
   public void retire() {
     cluster.retire();

@@ -93,7 +93,7 @@ public final class UnprotectedLibvirt implements Service {
 
   /**
    * Whether libvirt is meant to ask this daemon. Without the virtlockd socket that is assumed only
-   * once the primary store is joined, as libvirt's sanlock plugin has the daemon do.
+   * once the lease store is joined, as libvirt's sanlock plugin has the daemon do.
    */
   private boolean servesLibvirt() {
     return context.environment().ownsState()

@@ -9,7 +9,6 @@ import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.linux.Mounts;
 import dev.leasehold.linux.watchdog.Wdmd;
 import dev.leasehold.ondisk.HostNames;
-import dev.leasehold.report.StoreText;
 import java.io.IOException;
 import java.net.SocketTimeoutException;
 import java.util.ArrayList;
@@ -108,13 +107,13 @@ public final class OtherWatchdogClients {
   }
 
   /**
-   * Finds the clients anew, if a store has Leasehold's format. If wdmd answers late, the last
+   * Finds the clients anew, if the store has Leasehold's format. If wdmd answers late, the last
    * result stays.
    *
-   * @param stores the stores in which this host has a delta lease
+   * @param store empty unless this host has a delta lease in the store
    */
-  public void poll(List<OutageStanding> stores) {
-    if (stores.stream().noneMatch(it -> it.view().hasLeaseholdFormat())) {
+  public void poll(Optional<OutageStanding> store) {
+    if (store.filter(it -> it.view().hasLeaseholdFormat()).isEmpty()) {
       return;
     }
     // The lockspaces are listed before and after wdmd is asked, so that a lockspace which is being
@@ -131,21 +130,13 @@ public final class OtherWatchdogClients {
     own.addAll(site.guardedLockspaces());
     List<String> ownTests = own.stream().map(LockspaceSpec::watchdogTest).toList();
     List<LockspaceSpec> unprolonged =
-        own.stream().filter(spec -> hasSanlocksFormat(spec, stores)).toList();
+        own.stream().filter(spec -> !StoreAddress.isStore(spec.name().toString())).toList();
     found =
         Optional.of(
             new Found(
                 armed.stream().filter(client -> !ownTests.contains(client.name())).toList(),
                 unprolonged,
                 unprolonged.isEmpty() ? Map.of() : nfsServersOf(own)));
-  }
-
-  /** A store that is still being joined does not count, because its format is not known yet. */
-  private static boolean hasSanlocksFormat(LockspaceSpec lockspace, List<OutageStanding> stores) {
-    return !StoreAddress.isStore(lockspace.name().toString())
-        || stores.stream()
-            .filter(it -> it.store().lockspacePath().equals(lockspace.path()))
-            .anyMatch(it -> !it.view().hasLeaseholdFormat());
   }
 
   private Map<String, String> nfsServersOf(Set<LockspaceSpec> lockspaces) {
@@ -231,10 +222,7 @@ public final class OtherWatchdogClients {
   }
 
   private static String nameOf(LockspaceSpec lockspace) {
-    String name = lockspace.name().toString();
-    return StoreAddress.isStore(name)
-        ? "the unconverted lease store " + StoreText.path(name, lockspace.path())
-        : "the lockspace %s at %s".formatted(name, lockspace.path());
+    return "the lockspace %s at %s".formatted(lockspace.name(), lockspace.path());
   }
 
   private static String nameOf(Wdmd.ArmedClient client) {

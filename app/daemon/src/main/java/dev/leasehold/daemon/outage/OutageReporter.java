@@ -5,6 +5,7 @@ import dev.leasehold.cluster.AnnouncedOutage;
 import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.OutageStanding;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.witness.WitnessSocket;
 import dev.leasehold.engine.EngineConfig;
@@ -30,9 +31,9 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Reports whether the guests of this host would survive an outage of each store, and whether they
- * are surviving one now (docs/guide/outages.md). It also reports split storage. It answers from
- * memory. Thread-safe.
+ * Reports whether the guests of this host would survive an outage of the lease store, and whether
+ * they are surviving one now (docs/guide/outages.md). It also reports split storage. It answers
+ * from memory. Thread-safe.
  */
 public final class OutageReporter implements LeaseListener {
   private final DaemonContext context;
@@ -75,34 +76,37 @@ public final class OutageReporter implements LeaseListener {
 
   @Override
   public void survivesOutage(Name lockspace) {
-    for (OutageStanding standing : cluster.outages()) {
-      if (lockspace.sameName(Name.of(standing.store().lockspace()))) {
-        Problem outage = space.full(standing).orElseGet(() -> inProgress(standing));
-        context.events().storageOutage(lockspace, ProblemText.sentence(outage));
-      }
-    }
+    standingIn(lockspace)
+        .ifPresent(
+            standing -> {
+              Problem outage = space.full(standing).orElseGet(() -> inProgress(standing));
+              context.events().storageOutage(lockspace, ProblemText.sentence(outage));
+            });
   }
 
   /** The protection is judged only after a renewal, because an outage has events of its own. */
   @Override
   public void renewed(Name lockspace, long timestamp) {
-    for (OutageStanding standing : cluster.outages()) {
-      if (lockspace.sameName(Name.of(standing.store().lockspace()))) {
-        protection.observe(
-            standing, outageOf(standing), lostProtection(standing), context.clock().bootNanos());
-      }
-    }
+    standingIn(lockspace)
+        .ifPresent(
+            standing -> {
+              protection.observe(
+                  standing,
+                  outageOf(standing),
+                  lostProtection(standing),
+                  context.clock().bootNanos());
+            });
   }
 
   @Override
   public void splitChanged(Name lockspace) {
-    for (OutageStanding standing : cluster.outages()) {
-      if (lockspace.sameName(Name.of(standing.store().lockspace()))) {
-        context
-            .events()
-            .storageSplit(lockspace, splits(standing).findFirst().map(ProblemText::sentence));
-      }
-    }
+    standingIn(lockspace)
+        .ifPresent(
+            standing -> {
+              context
+                  .events()
+                  .storageSplit(lockspace, splits(standing).findFirst().map(ProblemText::sentence));
+            });
   }
 
   /** A problem for each host whose renewals the storage lacks. */
@@ -118,9 +122,15 @@ public final class OutageReporter implements LeaseListener {
                     .with(Field.REACHABLE, peer.answers()));
   }
 
+  private Optional<OutageStanding> standingIn(Name lockspace) {
+    return cluster.outage().filter(_ -> StoreAddress.isStore(lockspace.toString()));
+  }
+
   /** Adds what this host knows of outages to the report. */
   public void report(Report.Builder report) {
-    for (OutageStanding standing : cluster.outages()) {
+    Optional<OutageStanding> outageState = cluster.outage();
+    if (outageState.isPresent()) {
+      OutageStanding standing = outageState.get();
       splits(standing).forEach(report::addProblem);
       report.addOutage(outageOf(standing));
       Optional<Problem> full = space.full(standing);
@@ -129,7 +139,7 @@ public final class OutageReporter implements LeaseListener {
       } else if (standing.view().isSurviving()) {
         report.addProblem(inProgress(standing));
       } else {
-        space.nearlyFull(standing).ifPresent(report::addProblem);
+        space.nearlyFull().ifPresent(report::addProblem);
         lostProtection(standing).ifPresent(report::addProblem);
       }
     }

@@ -2,6 +2,7 @@
 package dev.leasehold.daemon.outage;
 
 import dev.leasehold.cluster.OutageStanding;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.engine.outage.PeerView.Reachability;
 import dev.leasehold.lease.Timing;
@@ -13,9 +14,7 @@ import dev.leasehold.report.Report;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -33,7 +32,7 @@ final class ProtectionEvents {
   private final BooleanSupplier areWatchdogClientsKnown;
 
   /** Since when each lockspace has lacked its protection, in boot-time nanoseconds. */
-  private final Map<Name, Long> lostSince = new ConcurrentHashMap<>();
+  private volatile Optional<Long> lostSince = Optional.empty();
 
   /**
    * @param tolerance the setting {@code outage_tolerance}
@@ -48,20 +47,23 @@ final class ProtectionEvents {
   }
 
   /**
-   * Records the event that is due for one store, after a renewal in that store.
+   * Records the event that is due after a renewal in the lease store.
    *
    * @param loss the problem that the daemon's report has about the protection of that store
    * @param now the boot-time clock in nanoseconds
    */
   void observe(OutageStanding standing, Report.Outage outlook, Optional<Problem> loss, long now) {
-    Name lockspace = Name.of(standing.store().lockspace());
+    Name lockspace = Name.of(LeaseholdConfig.LOCKSPACE);
     if (loss.isEmpty() || standing.lacksOnlyFailingHosts()) {
-      lostSince.remove(lockspace);
-    } else if (now - lostSince.computeIfAbsent(lockspace, _ -> now) >= timeout.toNanos()) {
+      lostSince = Optional.empty();
+    } else if (lostSince.isEmpty()) {
+      lostSince = Optional.of(now);
+    }
+    if (lostSince.filter(since -> now - since >= timeout.toNanos()).isPresent()) {
       events.storageProtectionLost(
           lockspace,
           standing.namesOf(peer -> peer.reach() == Reachability.STOPPED_ANSWERING),
-          ProblemText.sentence(loss.get()));
+          ProblemText.sentence(loss.orElseThrow()));
     }
     boolean survives = standing.view().survivesOutage();
     boolean isToSurvive = toleratesOutages && standing.view().hasLeaseholdFormat();

@@ -3,6 +3,7 @@ package dev.leasehold.daemon.outage;
 
 import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.OutageStanding;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.engine.LeaseListener;
@@ -23,18 +24,18 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
-import java.util.HashMap;
-import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * Reports stores whose storage is full or nearly full. A file system that copies on write, such as
- * ZFS or Btrfs, needs free space even for a renewal, so its guests are stopped if it stays full
- * (docs/decisions/0105-a-full-storage-is-an-outage.md). Thread-safe; no caller waits for storage.
+ * Reports a lease store whose storage is full or nearly full. A file system that copies on write,
+ * such as ZFS or Btrfs, needs free space even for a renewal, so its guests are stopped if it stays
+ * full (docs/decisions/0105-a-full-storage-is-an-outage.md). Thread-safe; no caller waits for
+ * storage.
  */
 public final class StorageSpace implements LeaseListener {
+  private static final Name LOCKSPACE = Name.of(LeaseholdConfig.LOCKSPACE);
+
   /**
    * Storage is nearly full if less than this share of it is free, and less than {@link
    * #ENOUGH_FREE_BYTES}.
@@ -50,12 +51,12 @@ public final class StorageSpace implements LeaseListener {
   private final DaemonContext context;
   private final Cluster cluster;
   private final Duration alarmHold;
-  private final Set<String> renewedSincePoll = ConcurrentHashMap.newKeySet();
-  private final Set<Name> measuring = ConcurrentHashMap.newKeySet();
-  private final Map<Name, Problem> warnings = new ConcurrentHashMap<>();
+  private final AtomicBoolean hasRenewedSincePoll = new AtomicBoolean();
+  private final AtomicBoolean isMeasuring = new AtomicBoolean();
+  private volatile Optional<Problem> warning = Optional.empty();
 
   /** The boot-time nanoseconds before which no event ends an alarm. Guarded by this monitor. */
-  private final Map<Name, Long> alarmHeldUntil = new HashMap<>();
+  private long alarmHeldUntil = Long.MIN_VALUE;
 
   /**
    * Creates the reporter, which must then be added to the engine's listeners.
@@ -77,7 +78,7 @@ public final class StorageSpace implements LeaseListener {
     return context
         .manager()
         .lockspaces()
-        .find(lockspaceOf(standing))
+        .find(LOCKSPACE)
         .filter(lockspace -> !lockspace.dead())
         .flatMap(LockspaceView::lastResult)
         .filter(StorageSpace::lacksSpace)
@@ -98,83 +99,80 @@ public final class StorageSpace implements LeaseListener {
   }
 
   /** Returns the warning of a store that had little free space when it was measured last. */
-  Optional<Problem> nearlyFull(OutageStanding standing) {
-    return Optional.ofNullable(warnings.get(lockspaceOf(standing)));
+  Optional<Problem> nearlyFull() {
+    return warning;
   }
 
   @Override
   public void renewalFailed(Name lockspace, LeaseException why, Duration remaining) {
     if (lacksSpace(why.code())) {
-      for (OutageStanding standing : cluster.outages()) {
-        full(standing).ifPresent(problem -> raiseAlarm(lockspaceOf(standing), problem));
-      }
+      cluster.outage().flatMap(this::full).ifPresent(this::raiseAlarm);
     }
   }
 
-  private synchronized void raiseAlarm(Name lockspace, Problem full) {
-    alarmHeldUntil.put(lockspace, context.clock().bootNanos() + alarmHold.toNanos());
-    context.events().storageSpace(EventName.STORAGE_FULL, lockspace, ProblemText.sentence(full));
+  private synchronized void raiseAlarm(Problem full) {
+    alarmHeldUntil = context.clock().bootNanos() + alarmHold.toNanos();
+    context.events().storageSpace(EventName.STORAGE_FULL, LOCKSPACE, ProblemText.sentence(full));
   }
 
   @Override
   public void renewed(Name lockspace, long timestamp) {
-    renewedSincePoll.add(lockspace.toString());
-  }
-
-  /**
-   * Starts to measure the free space of each store that has taken a renewal since the last poll.
-   * Its storage may have begun to hang since, so each store gets a thread, and never a second one.
-   */
-  public void poll() {
-    for (OutageStanding standing : cluster.outages()) {
-      Name lockspace = lockspaceOf(standing);
-      if (renewedSincePoll.remove(lockspace.toString()) && measuring.add(lockspace)) {
-        Threads.start("leasehold-free-space", () -> measure(lockspace, standing.store().path()));
-      }
+    if (lockspace.sameName(LOCKSPACE)) {
+      hasRenewedSincePoll.set(true);
     }
   }
 
-  private void measure(Name lockspace, String store) {
+  /**
+   * Starts to measure the free space of the store, if it has taken a renewal since the last poll.
+   * Its storage may have begun to hang since, so the measurement gets a thread, and never a second
+   * one.
+   */
+  public void poll() {
+    if (cluster.outage().isPresent()
+        && hasRenewedSincePoll.getAndSet(false)
+        && isMeasuring.compareAndSet(false, true)) {
+      Threads.start("leasehold-free-space", () -> measure(cluster.store().path()));
+    }
+  }
+
+  private void measure(String store) {
     try (OpenDirectory directory = OpenDirectory.onStorage(Path.of(store))) {
       double threshold =
           Math.min((double) ENOUGH_FREE_BYTES, LOW_SHARE * (double) directory.totalSpace());
       long free = directory.usableSpace();
       if ((double) free
-          < threshold * (context.events().isShortOfSpace(lockspace) ? HYSTERESIS : 1)) {
-        warnings.put(
-            lockspace,
-            ProblemKind.STORAGE_NEARLY_FULL
-                .problem()
-                .with(Field.STORE, store)
-                .because((free >> 20) + " MiB are free"));
+          < threshold * (context.events().isShortOfSpace(LOCKSPACE) ? HYSTERESIS : 1)) {
+        warning =
+            Optional.of(
+                ProblemKind.STORAGE_NEARLY_FULL
+                    .problem()
+                    .with(Field.STORE, store)
+                    .because((free >> 20) + " MiB are free"));
       } else {
-        warnings.remove(lockspace);
+        warning = Optional.empty();
       }
     } catch (IOException e) {
       // The last result stays. A lease device and some FUSE file systems never have one.
     } finally {
-      measuring.remove(lockspace);
+      isMeasuring.set(false);
     }
-    recordResult(lockspace, store);
+    recordResult(store);
   }
 
-  private synchronized void recordResult(Name lockspace, String store) {
-    if (context.clock().bootNanos() < alarmHeldUntil.getOrDefault(lockspace, Long.MIN_VALUE)) {
+  private synchronized void recordResult(String store) {
+    if (context.clock().bootNanos() < alarmHeldUntil) {
       return;
     }
     EventLog events = context.events();
-    Problem warning = warnings.get(lockspace);
-    if (warning != null) {
-      events.storageSpace(EventName.STORAGE_NEARLY_FULL, lockspace, ProblemText.sentence(warning));
-    } else if (events.isShortOfSpace(lockspace)) {
+    Optional<Problem> found = warning;
+    if (found.isPresent()) {
+      events.storageSpace(
+          EventName.STORAGE_NEARLY_FULL, LOCKSPACE, ProblemText.sentence(found.get()));
+    } else if (events.isShortOfSpace(LOCKSPACE)) {
       events.storageSpace(
           EventName.STORAGE_HAS_SPACE,
-          lockspace,
+          LOCKSPACE,
           "the storage of " + store + " has free space again");
     }
-  }
-
-  private static Name lockspaceOf(OutageStanding standing) {
-    return Name.of(standing.store().lockspace());
   }
 }

@@ -222,8 +222,8 @@ final class RestartSite implements SelfRestart.Site {
   }
 
   /**
-   * Hosts publish their timeouts only in stores, and not in the lockspaces of clients such as
-   * lvmlockd.
+   * Hosts publish their timeouts only in the lease store, and not in the lockspaces of clients such
+   * as lvmlockd.
    */
   private boolean doAllHostsReadRecords() {
     return lockspaces().stream().allMatch(it -> StoreAddress.isStore(it.spec().name().toString()))

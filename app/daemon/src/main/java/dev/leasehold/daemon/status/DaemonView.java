@@ -28,10 +28,16 @@ import java.util.function.Predicate;
 /**
  * The daemon as the metrics, the status page and the commands see it.
  *
- * @param lockspace the path of the primary store's lockspace
+ * @param lockspace the path of the lease store's lockspace
  * @param version the version of the program
  */
 public record DaemonView(DaemonContext context, Path lockspace, String version) {
+  /**
+   * The most hosts that are listed outside the lease store. Each lockspace can have 2,000 forged
+   * hosts.
+   */
+  private static final int MAX_HOSTS = 4000;
+
   /** Returns the engine. */
   public LeaseManager manager() {
     return context.manager();
@@ -58,8 +64,8 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
 
   /**
    * Returns those hosts of a lockspace that the page and the metrics name one by one. If there are
-   * too many, this host and the unresponsive hosts are preferred. The primary store is shown in
-   * full, and the other lockspaces get equal shares of {@link ScanMode#maxHosts}.
+   * too many, this host and the unresponsive hosts are preferred. The lease store is shown in full,
+   * and the other lockspaces get equal shares of {@link ScanMode#maxHosts}.
    *
    * @param lockspaces how many lockspaces this host has joined
    */
@@ -71,7 +77,7 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
         .sorted(
             Comparator.comparing((SeenHost host) -> host.hostId() != view.spec().hostId())
                 .thenComparing(host -> !host.isUnresponsive()))
-        .limit(Math.max(1, ScanMode.DAEMON.maxHosts / lockspaces))
+        .limit(Math.max(1, MAX_HOSTS / lockspaces))
         .sorted(Comparator.comparingLong(SeenHost::hostId))
         .toList();
   }
@@ -86,7 +92,7 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
   }
 
   /**
-   * Returns the daemon's lockspaces and its watchdog, as for a query of the primary store. No I/O.
+   * Returns the daemon's lockspaces and its watchdog, as for a query of the lease store. No I/O.
    */
   DaemonReport facts(EngineSnapshot state, Report own) {
     List<DaemonSpace> spaces =
@@ -114,7 +120,7 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
   /**
    * Like {@link #standing(EngineSnapshot, Report)}.
    *
-   * @param isReadStuck whether a read of the primary store has got no answer for some seconds
+   * @param isReadStuck whether a read of the lease store has got no answer for some seconds
    */
   DaemonStanding standing(EngineSnapshot state, DaemonReport facts, boolean isReadStuck) {
     return DaemonStanding.of(

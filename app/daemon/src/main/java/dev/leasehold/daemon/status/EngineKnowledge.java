@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.status;
 
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.area.HolderLine;
@@ -25,7 +26,6 @@ import dev.leasehold.report.verdict.SeenHost;
 import dev.leasehold.report.verdict.StatusVerdict;
 import dev.leasehold.report.verdict.StopOutcomes;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -39,7 +39,7 @@ final class EngineKnowledge implements HostKnowledge {
   private final EngineSnapshot state;
   private final DaemonReport facts;
   private final List<LossReport> losses;
-  private final List<LeaseDirectory> stores = new ArrayList<>();
+  private final LeaseDirectory store;
 
   EngineKnowledge(DaemonView daemon) {
     Report report = daemon.context().report().get();
@@ -47,29 +47,32 @@ final class EngineKnowledge implements HostKnowledge {
     this.state = daemon.manager().state();
     this.facts = daemon.facts(state, report);
     this.losses = daemon.context().recovery().losses();
-    // A client may join other lockspaces, but root does not list a directory that a client names.
-    LeaseDirectory primary =
-        new LeaseDirectory(
-            String.valueOf(daemon.lockspace().getParent()), LeaseDirectory.Origin.DAEMON);
-    stores.add(primary);
-    report.stores().stream().skip(1).map(primary::at).forEach(stores::add);
+    this.store = storeOf(daemon);
+  }
+
+  /**
+   * Returns the configured store. A client may join other lockspaces, but root does not list a
+   * directory that a client names.
+   */
+  static LeaseDirectory storeOf(DaemonView daemon) {
+    return new LeaseDirectory(
+        String.valueOf(daemon.lockspace().getParent()), LeaseDirectory.Origin.DAEMON);
   }
 
   /** Whether the daemon uses the store at this path, or tries to. */
   boolean uses(String path) {
-    return stores.stream().anyMatch(it -> it.path().equals(path))
-        && (stores.size() > 1
-            || !daemon.standing(state, facts, /* isReadStuck= */ false).disks().isElsewhere());
+    return store.path().equals(path)
+        && !daemon.standing(state, facts, /* isReadStuck= */ false).disks().isElsewhere();
   }
 
   @Override
-  public List<LeaseDirectory> stores() {
-    return stores;
+  public LeaseDirectory store() {
+    return store;
   }
 
   @Override
-  public Optional<DaemonReport> facts(LeaseDirectory store) {
-    return Optional.of(about(store));
+  public Optional<DaemonReport> facts() {
+    return Optional.of(about());
   }
 
   @Override
@@ -78,22 +81,22 @@ final class EngineKnowledge implements HostKnowledge {
   }
 
   @Override
-  public boolean mayRead(LeaseDirectory store) {
-    return !about(store).storageHangs();
+  public boolean mayRead() {
+    return !about().storageHangs();
   }
 
   @Override
-  public boolean hasWritten(LeaseDirectory store, Member member, String ownerName) {
+  public boolean hasWritten(Member member, String ownerName) {
     // In a recreated lockspace, another host may have the id and generation that this host lost.
-    return about(store).isOwn(member)
+    return about().isOwn(member)
         || (ownerName.equals(facts.hostName())
             && LossReport.wasMember(member, store.lockspacePath(), losses));
   }
 
   @Override
-  public List<LeaseLine> leases(LeaseDirectory store, List<LeaseLine> read) {
+  public List<LeaseLine> leases(List<LeaseLine> read) {
     Map<String, LeaseLine> leases = byName(read);
-    for (LeaseLine line : held(store, read)) {
+    for (LeaseLine line : held(read)) {
       // Only the storage knows the other holders of a shared lease.
       leases.merge(
           line.name(), line, (file, own) -> own.holders().getFirst().shared() ? file : own);
@@ -102,9 +105,9 @@ final class EngineKnowledge implements HostKnowledge {
   }
 
   @Override
-  public List<LeaseLine> held(LeaseDirectory store, List<LeaseLine> read) {
+  public List<LeaseLine> held(List<LeaseLine> read) {
     Map<String, LeaseLine> files = byName(read);
-    return viewOf(store).map(this::leasesHeldIn).orElse(List.of()).stream()
+    return lockspaceView().map(this::leasesHeldIn).orElse(List.of()).stream()
         .map(
             held ->
                 Optional.ofNullable(files.get(held.name()))
@@ -115,11 +118,12 @@ final class EngineKnowledge implements HostKnowledge {
 
   /** The leases that this host holds exclusively, and whose disks the engine knows. */
   @Override
-  public Set<String> knownInFull(LeaseDirectory store) {
+  public Set<String> knownInFull() {
     return daemon.manager().leases().snapshot().leases().stream()
         .filter(lease -> lease.granted() && lease.mode() == HoldMode.EXCLUSIVE)
         .filter(lease -> lease.diskPath().isPresent())
-        .filter(lease -> lease.where().id().lockspace().sameName(Name.of(store.lockspace())))
+        .filter(
+            lease -> lease.where().id().lockspace().sameName(Name.of(LeaseholdConfig.LOCKSPACE)))
         .map(lease -> lease.where().id().resource().toString())
         .collect(Collectors.toSet());
   }
@@ -140,15 +144,15 @@ final class EngineKnowledge implements HostKnowledge {
   }
 
   @Override
-  public StatusVerdict verdict(StoreReport primary, Instant now) {
-    return daemon.standing(state, facts, primary.hangs()).verdict(now);
+  public StatusVerdict verdict(StoreReport store, Instant now) {
+    return daemon.standing(state, facts, store.hangs()).verdict(now);
   }
 
-  private DaemonReport about(LeaseDirectory store) {
+  private DaemonReport about() {
     return facts.about(store.lockspacePath());
   }
 
-  private Optional<LockspaceView> viewOf(LeaseDirectory store) {
+  private Optional<LockspaceView> lockspaceView() {
     return state.lockspaces().stream()
         .filter(it -> it.spec().path().equals(store.lockspacePath()))
         .findFirst();
@@ -183,9 +187,9 @@ final class EngineKnowledge implements HostKnowledge {
    * the scan adds what has happened since, and the records that are damaged.
    */
   @Override
-  public List<SeenHost> hosts(LeaseDirectory store, List<SeenHost> scanned) {
-    Optional<LockspaceView> view = viewOf(store);
-    DaemonReport about = about(store);
+  public List<SeenHost> hosts(List<SeenHost> scanned) {
+    Optional<LockspaceView> view = lockspaceView();
+    DaemonReport about = about();
     Map<Long, SeenHost> hosts = new TreeMap<>();
     if (view.isPresent()) {
       List<SeenHost> all = daemon.hosts(view.get());
@@ -260,7 +264,6 @@ final class EngineKnowledge implements HostKnowledge {
             new HolderLine(
                 member.hostId(), member.generation(), shared, acquired, Optional.of(note))),
         /* cleared= */ false,
-        Optional.empty(),
-        /* forwarded= */ false);
+        Optional.empty());
   }
 }

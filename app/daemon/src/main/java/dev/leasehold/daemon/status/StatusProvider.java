@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.status;
 
-import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.status.FullReport;
 import dev.leasehold.report.status.GuestSource;
@@ -30,7 +30,11 @@ public final class StatusProvider {
     this.daemon = daemon;
     this.guests = guests;
     this.maker =
-        new ReportMaker(ScanMode.DAEMON, daemon.context().ports().storage(), daemon.clock());
+        new ReportMaker(
+            EngineKnowledge.storeOf(daemon),
+            ScanMode.DAEMON,
+            daemon.context().ports().storage(),
+            daemon.clock());
   }
 
   /** Returns the daemon that this maker reports on. */
@@ -45,15 +49,15 @@ public final class StatusProvider {
 
   /** Returns the present status for the page, and starts the reads for the page's next refresh. */
   public HostStatus current() {
-    return maker.current(new EngineKnowledge(daemon), this::renewsInTime);
+    return maker.current(new EngineKnowledge(daemon), renewsInTime());
   }
 
   /** Whether no renewal of this host is overdue, so that the storage can bear reads for a page. */
-  private boolean renewsInTime(LeaseDirectory store) {
+  private boolean renewsInTime() {
     return daemon
         .manager()
         .outages()
-        .view(Name.of(store.lockspace()))
+        .view(Name.of(LeaseholdConfig.LOCKSPACE))
         .filter(view -> !view.isOverdue())
         .isPresent();
   }

@@ -69,11 +69,11 @@ public final class HostWatchdog implements Watchdog {
     void opened(String test);
   }
 
-  /** The port to this host's records in the stores. */
+  /** The port to this host's record in the lease store. */
   public interface Publication {
     /**
-     * Returns when every joined store has a record of this host with at least this timeout. No
-     * later record of this daemon has a shorter one, unless {@link #retract} is called.
+     * Returns when the store, if it is joined, has a record of this host with at least this
+     * timeout. No later record of this daemon has a shorter one, unless {@link #retract} is called.
      */
     void publish(int seconds) throws LeaseFailure;
 

@@ -76,36 +76,6 @@ class FenceVetoTest {
     assertThat(doubt("10.0.0.2", host(6, "10.0.0.3", 3, HostState.LIVE))).isEmpty();
   }
 
-  /** With fast failover, a host is shown as unresponsive before a renewal of it is overdue. */
-  @Test
-  void notOneThatIsOnlyShownAsUnresponsiveInAnotherStore() {
-    Name signed = Name.of("0123456789abcdef.kvm2");
-    Respite fast = new Respite(Duration.ofSeconds(16 - 80), Duration.ZERO, false, false);
-    HostView there =
-        new HostView(
-            2, 2, 1, signed, 99, 10, 1, NOW, NOW, 0, HostState.LIVE, false, false, 15, fast);
-    assertThat(FenceVeto.elsewhere(signed, List.of(there), Duration.ofSeconds(NOW + 12).toNanos()))
-        .isPresent();
-    assertThat(FenceVeto.elsewhere(signed, List.of(there), Duration.ofSeconds(NOW + 40).toNanos()))
-        .isEmpty();
-  }
-
-  @Test
-  void inAnotherStoreOnlyTheOneRecordWithItsSignatureIsFreed() {
-    String signed = "0123456789abcdef.kvm2";
-    HostView own = host(3, signed, 40, HostState.LIVE);
-    List<HostView> hosts =
-        List.of(
-            host(2, "fedcba9876543210.kvm2", 40, HostState.LIVE),
-            own,
-            host(4, signed, 5000, HostState.DEAD));
-    assertThat(FenceVeto.onlyRecordOf(Name.of(signed), hosts)).contains(own);
-    assertThat(
-            FenceVeto.onlyRecordOf(
-                Name.of(signed), List.of(own, host(5, signed, 40, HostState.LIVE))))
-        .isEmpty();
-  }
-
   @Test
   void notThisHost() {
     assertThat(doubt("0123456789abcdef.kvm1")).contains("its name may refer to this host");

@@ -89,14 +89,12 @@ class StatusProviderTest {
     Waiting.until(
         "a read",
         TIMEOUT,
-        () ->
-            answers.add(ask(daemon, detail, query))
-                && !answers.getLast().stores().getFirst().hangs());
+        () -> answers.add(ask(daemon, detail, query)) && !answers.getLast().store().hangs());
     return answers.getLast();
   }
 
   private static List<String> holders(FullReport answer) {
-    return answer.stores().getFirst().leases().stream()
+    return answer.store().leases().stream()
         .flatMap(
             lease ->
                 lease.holders().stream()
@@ -136,7 +134,7 @@ class StatusProviderTest {
     LeaseQuery ofWeb = new LeaseQuery(List.of(LeaseName.ofPath("/root/web")), Optional.of("web"));
     FullReport found = askUntilRead(daemon, Detail.QUERY, ofWeb);
     assertThat(holders(found)).contains("/srv/web 2 web");
-    assertThat(found.stores().getFirst().hosts().getLast())
+    assertThat(found.store().hosts().getLast())
         .matches(host -> host.isUnresponsive() && host.age().known() == HostAge.Known.SEEN);
 
     // The first answer to the page waits for the leases, though not for long on a busy machine.
@@ -178,15 +176,14 @@ class StatusProviderTest {
     here.freeze(true);
     FullReport status = ask(here.statusProvider(), Detail.STATUS);
     here.freeze(false);
-    assertThat(status.stores().getFirst().hangs()).isTrue();
+    assertThat(status.store().hangs()).isTrue();
     assertThat(status.guests()).extracting(Report.Guest::name).containsExactly("own");
     assertThat(status.guestsLeftOut()).isEqualTo(201);
   }
 
   private List<LeaseLine> search(StatusProvider daemon, String lease, Optional<String> guest) {
     return askUntilRead(daemon, Detail.QUERY, new LeaseQuery(List.of(lease), guest))
-        .stores()
-        .getFirst()
+        .store()
         .leases();
   }
 
@@ -216,9 +213,7 @@ class StatusProviderTest {
     // The storage hangs after the hosts were read. The lease must not seem absent, and so free.
     here.slowDown(Duration.ofSeconds(10));
     StoreReport stuck =
-        ask(daemon, Detail.QUERY, new LeaseQuery(List.of(web), Optional.empty()))
-            .stores()
-            .getFirst();
+        ask(daemon, Detail.QUERY, new LeaseQuery(List.of(web), Optional.empty())).store();
     assertThat(stuck.hangs()).isTrue();
   }
 
@@ -232,7 +227,7 @@ class StatusProviderTest {
     createLeaseFiles(110);
     here.slowDown(Duration.ofMillis(100));
 
-    StoreReport store = askUntilRead(here.statusProvider(), Detail.ALL_LEASES).stores().getFirst();
+    StoreReport store = askUntilRead(here.statusProvider(), Detail.ALL_LEASES).store();
 
     assertThat(store.hosts()).extracting(SeenHost::name).containsExactly("kvm2");
   }
@@ -273,7 +268,7 @@ class StatusProviderTest {
   private Set<Long> ownHostIds(String name, LossReport loss) throws Exception {
     TestHost here = new TestHost(dir, 1, EngineConfig.of(Name.of(name)), true, loss);
     hosts.add(here);
-    return askUntilRead(here.statusProvider(), Detail.HOSTS).stores().getFirst().own();
+    return askUntilRead(here.statusProvider(), Detail.HOSTS).store().own();
   }
 
   private void createLeaseFiles(int count) throws IOException {
@@ -299,7 +294,7 @@ class StatusProviderTest {
     // The first answer comes before the engine has missed a renewal.
     FullReport answer = ask(daemon, Detail.STATUS);
 
-    StoreReport store = answer.stores().getFirst();
+    StoreReport store = answer.store();
     assertThat(store.staleness(store.readAt(), Instant.now()).orElseThrow())
         .matches("the storage of .* does not answer; last read at .*, [0-9]+ s ago");
     assertThat(store.readAt().orElseThrow())

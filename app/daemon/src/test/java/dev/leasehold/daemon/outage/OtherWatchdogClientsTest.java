@@ -4,6 +4,7 @@ package dev.leasehold.daemon.outage;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.OutageStanding;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.outage.OutageView;
@@ -27,7 +28,7 @@ class OtherWatchdogClientsTest {
 
   private final FakeSite site = new FakeSite();
   private final OtherWatchdogClients clients = new OtherWatchdogClients(site);
-  private final List<OutageStanding> stores = new ArrayList<>();
+  private Optional<OutageStanding> standing = Optional.empty();
 
   private static final class FakeSite implements OtherWatchdogClients.Site {
     final List<LockspaceSpec> joined = new ArrayList<>();
@@ -61,11 +62,11 @@ class OtherWatchdogClientsTest {
   }
 
   /** Joins a store, and returns the path of its lockspace. */
-  private String joinStore(String path, boolean isConverted) {
-    StoreAddress store = StoreAddress.primary(path);
+  private String joinStore(String path) {
+    StoreAddress store = new StoreAddress(path);
     OutageView view =
         new OutageView(
-            isConverted,
+            true,
             List.of(),
             Optional.empty(),
             Duration.ZERO,
@@ -76,19 +77,19 @@ class OtherWatchdogClientsTest {
             Duration.ZERO,
             List.of(),
             Optional.empty());
-    stores.add(new OutageStanding(store, view, List.of(), Map.of(), Optional.empty()));
-    site.joined.add(LockspaceSpec.of(store.lockspace(), 1, store.lockspacePath()));
+    standing = Optional.of(new OutageStanding(store, view, List.of(), Map.of(), Optional.empty()));
+    site.joined.add(LockspaceSpec.of(LeaseholdConfig.LOCKSPACE, 1, store.lockspacePath()));
     return store.lockspacePath();
   }
 
   private Optional<String> obstacleAfterPoll(String store) {
-    clients.poll(stores);
+    clients.poll(standing);
     return clients.obstacleTo(store);
   }
 
   @Test
   void theDaemonItselfIsNoOtherClient() {
-    String store = joinStore("/mnt/share/leases", true);
+    String store = joinStore("/mnt/share/leases");
     site.armed.add(new ArmedClient(site.joined.getFirst().watchdogTest(), 7, false, 100));
 
     assertThat(obstacleAfterPoll(store)).isEmpty();
@@ -97,7 +98,7 @@ class OtherWatchdogClientsTest {
 
   @Test
   void aRunWithItsOwnEngineAndAnyOtherClientOfWdmdAreNamed() {
-    String store = joinStore("/mnt/share/leases", true);
+    String store = joinStore("/mnt/share/leases");
     site.armed.add(new ArmedClient("leasehold_kvm1.0123456789ab", 41, false, 100));
     site.armed.add(new ArmedClient("fence", 42, false, 100));
 
@@ -107,7 +108,7 @@ class OtherWatchdogClientsTest {
 
   @Test
   void aLockspaceOnTheSameNfsServerIsAnObstacleAndAnyOtherOneIsWorthANote() {
-    String store = joinStore("/mnt/share/leases", true);
+    String store = joinStore("/mnt/share/leases");
     site.joined.addAll(List.of(LockspaceSpec.of("other", 1, "/mnt/far/ids"), OF_LVM));
     assertThat(obstacleAfterPoll(store)).isEmpty();
     assertThat(clients.noteOn(store).orElseThrow()).contains("other at /mnt/far/ids", "lvm_guests");
@@ -120,7 +121,7 @@ class OtherWatchdogClientsTest {
   @ParameterizedTest
   @ValueSource(strings = {"/dev/leases/store", "/mnt/gfs/leases"})
   void anotherVolumeGroupMayBeOnTheSameSan(String path) {
-    String store = joinStore(path, true);
+    String store = joinStore(path);
     site.joined.add(OF_LVM);
 
     assertThat(obstacleAfterPoll(store).orElseThrow())
@@ -128,26 +129,15 @@ class OtherWatchdogClientsTest {
   }
 
   @Test
-  void anotherStoreCountsOnceItIsKnownToHaveSanlocksFormat() {
-    String store = joinStore("/dev/leases/store", true);
-    String _ = joinStore("/mnt/gfs/leases", false);
-    assertThat(obstacleAfterPoll(store).orElseThrow())
-        .contains("guards the unconverted lease store /mnt/gfs/leases, whose");
-
-    stores.removeLast(); // This host is joining that store again.
-    assertThat(obstacleAfterPoll(store)).isEmpty();
-  }
-
-  @Test
   void aLateAnswerOfWdmdChangesNothing() {
-    String store = joinStore("/mnt/share/leases", true);
+    String store = joinStore("/mnt/share/leases");
     site.armed.add(new ArmedClient("fence", 42, false, 100));
     site.faultOfWdmd = Optional.of(new SocketTimeoutException());
-    clients.poll(stores);
+    clients.poll(standing);
     assertThat(clients.areKnown()).isFalse();
 
     site.faultOfWdmd = Optional.empty();
-    clients.poll(stores);
+    clients.poll(standing);
     site.faultOfWdmd = Optional.of(new SocketTimeoutException());
     assertThat(obstacleAfterPoll(store)).isPresent();
 

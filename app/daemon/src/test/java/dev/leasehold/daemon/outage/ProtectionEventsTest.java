@@ -55,7 +55,7 @@ class ProtectionEventsTest {
             hasTerms ? List.of(new OutageView.WitnessView(2, answer)) : List.of(),
             Optional.empty());
     return new OutageStanding(
-        StoreAddress.primary("/leases"),
+        new StoreAddress("/leases"),
         view,
         List.of(new PeerView(2, reach, false)),
         Map.of(2L, "kvm2"),

@@ -3,6 +3,7 @@ package dev.leasehold.daemon.restart;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
@@ -21,12 +22,12 @@ import org.junit.jupiter.api.Test;
 
 class RestartSiteTest {
   private static final long NOW = 100;
-  private static final StoreAddress STORE = StoreAddress.primary("/leases");
+  private static final StoreAddress STORE = new StoreAddress("/leases");
 
   /** A lockspace that was resumed, and whose lease was renewed a moment ago. */
   private static final LockspaceView RESUMED =
       new LockspaceView(
-          LockspaceSpec.of(STORE.lockspace(), 1, STORE.lockspacePath()),
+          LockspaceSpec.of(LeaseholdConfig.LOCKSPACE, 1, STORE.lockspacePath()),
           LockspaceState.JOINED,
           1,
           10,

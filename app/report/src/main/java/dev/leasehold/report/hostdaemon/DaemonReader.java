@@ -116,7 +116,7 @@ public final class DaemonReader {
         new StatusReplyParser(status, Duration.ofNanos(bootNanos).toSeconds());
     Optional<WireState> here =
         of(directory, parser).filter(one -> !one.property("list").equals("add"));
-    Name name = Name.of(directory.lockspace());
+    Name name = Name.of(LeaseDirectory.LOCKSPACE);
     return new DaemonReport(
         parser.hostName(),
         parser.watchdog(),
@@ -158,7 +158,7 @@ public final class DaemonReader {
 
   private static Optional<WireState> of(LeaseDirectory directory, StatusReplyParser parser) {
     return parser.lockspaces().stream()
-        .filter(one -> one.name().sameName(Name.of(directory.lockspace())))
+        .filter(one -> one.name().sameName(Name.of(LeaseDirectory.LOCKSPACE)))
         .filter(one -> isSame(one, directory.lockspacePath()))
         .findFirst();
   }
@@ -201,7 +201,7 @@ public final class DaemonReader {
   }
 
   private static boolean isSameFile(Path theirs, Path ours) throws IOException {
-    StoreAddress store = StoreAddress.primary(String.valueOf(ours.getParent()));
+    StoreAddress store = new StoreAddress(String.valueOf(ours.getParent()));
     // On a lease device the lockspace is no file, so the stores are compared instead.
     return Files.exists(ours)
         ? Files.isSameFile(theirs, ours)

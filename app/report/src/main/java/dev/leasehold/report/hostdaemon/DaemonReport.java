@@ -104,9 +104,7 @@ public record DaemonReport(
         .filter(problem -> problem.kind().stopsRenewals())
         .filter(
             outage ->
-                StoreAddress.primary(outage.get(Problem.Field.STORE))
-                    .lockspacePath()
-                    .equals(askedPath))
+                new StoreAddress(outage.get(Problem.Field.STORE)).lockspacePath().equals(askedPath))
         .findFirst();
   }
 
@@ -125,7 +123,7 @@ public record DaemonReport(
    * about. A daemon that cannot start knows no store, and its obstacle applies to every store.
    */
   private Optional<Report.ThisHost> inAskedStore() {
-    return report.filter(it -> it.stores().isEmpty() || it.isPrimary(askedPath)).map(Report::host);
+    return report.filter(it -> it.stores().isEmpty() || it.hasStoreAt(askedPath)).map(Report::host);
   }
 
   /** The problems that the daemon reports, the worst first. */

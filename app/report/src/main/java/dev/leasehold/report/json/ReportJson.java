@@ -5,6 +5,7 @@ import com.fasterxml.jackson.annotation.JsonEnumDefaultValue;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.lease.Timing;
@@ -90,10 +91,7 @@ public final class ReportJson {
           report.hosts(),
           report.offline(),
           report.stores().stream()
-              .map(
-                  it ->
-                      new StoreForm(
-                          it.path(), it.lockspace(), report.isPrimary(it.lockspacePath())))
+              .map(it -> new StoreForm(it.path(), LeaseholdConfig.LOCKSPACE, true))
               .toList(),
           report.outages(),
           report.guests(),
@@ -103,12 +101,18 @@ public final class ReportJson {
 
     Report report() {
       List<StoreAddress> addresses =
-          stores.stream().map(it -> new StoreAddress(it.path(), it.lockspace())).toList();
+          stores.stream()
+              .filter(StoreForm::primary)
+              .map(it -> new StoreAddress(it.path()))
+              .toList();
       return new Report(
           host, hosts, offlineHosts, addresses, outages, guests, deletedGuests, problems);
     }
   }
 
+  /**
+   * @param primary is false only for an additional store in the report of version 0.4.0
+   */
   record StoreForm(String path, String lockspace, boolean primary) {}
 
   record ObstacleForm(String cause, boolean storageHangs) {}

@@ -2,8 +2,8 @@
 package dev.leasehold.report.status;
 
 /**
- * Says what a command is going to show, which decides what is read for its report. The hosts of
- * each store are read for every report.
+ * Says what a command is going to show, which decides what is read for its report. The hosts are
+ * read for every report.
  */
 public enum Detail {
   /** Only the hosts. The verdict may lack guests that are down on other hosts. */

@@ -13,20 +13,19 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * All that a command shows of this host and of its stores. The tree is the same whether the daemon
- * or the command has made it.
+ * All that a command shows of this host and of its lease store. The tree is the same whether the
+ * daemon or the command has made it.
  *
  * @param report the guests and the problems; empty unless a daemon of Leasehold has answered
  * @param own the verdict on this host, without regard to the guests of other hosts
  * @param verdict the first line of {@code status} and of the status page. It adds to {@code own}
- *     the guests that are down, and the stores that cannot be read
- * @param stores the primary store first
+ *     the guests that are down, and a store that cannot be read
  * @param losses the losses of leases in this boot of the host, in any lockspace, oldest first
  * @param guestsHere the names of the guests that have leases on this host
  * @param guestsReadAt when the records of the guests were read; empty if they were not
  * @param histories empty unless the command has asked for {@link Detail#GUESTS}
  * @param guestsLeftOut how many guests of other hosts are missing in the report, because they run
- *     well, or because their states are unknown while the primary store cannot be read. Guests are
+ *     well, or because their states are unknown while the lease store cannot be read. Guests are
  *     left out only for {@link Detail#STATUS} in a large cluster
  */
 public record FullReport(
@@ -34,7 +33,7 @@ public record FullReport(
     Optional<Report> report,
     StatusVerdict own,
     StatusVerdict verdict,
-    List<StoreReport> stores,
+    StoreReport store,
     List<Loss> losses,
     Set<String> guestsHere,
     Optional<Instant> guestsReadAt,
@@ -79,10 +78,5 @@ public record FullReport(
   /** Returns the guests that the daemon knows. */
   public List<Report.Guest> guests() {
     return report.map(Report::guests).orElse(List.of());
-  }
-
-  /** Returns what is known of the store at a path. */
-  public Optional<StoreReport> store(String path) {
-    return stores.stream().filter(store -> store.address().path().equals(path)).findFirst();
   }
 }

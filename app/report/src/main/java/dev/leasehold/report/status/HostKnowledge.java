@@ -22,39 +22,40 @@ import java.util.Set;
  * for the storage.
  */
 public interface HostKnowledge {
-  /** Returns the stores to report on, the primary store first. */
-  List<LeaseDirectory> stores();
+  /** Returns the store to report on. */
+  LeaseDirectory store();
 
-  /** Returns the daemon's state with regard to a store; empty if no daemon answers. */
-  Optional<DaemonReport> facts(LeaseDirectory store);
+  /** Returns the daemon's state with regard to the store; empty if no daemon answers. */
+  Optional<DaemonReport> facts();
 
   /** Says why the daemon has not answered although its socket exists. */
   Optional<String> whyMute();
 
-  /** Whether a store may be read. Otherwise the store is reported as hanging. */
-  boolean mayRead(LeaseDirectory store);
+  /** Whether the store may be read. Otherwise the store is reported as hanging. */
+  boolean mayRead();
 
   /**
    * Whether this host has written a delta lease in this boot, so that its timestamp is of our
    * clock.
    */
-  boolean hasWritten(LeaseDirectory store, Member member, String ownerName);
+  boolean hasWritten(Member member, String ownerName);
 
-  /** Completes the hosts that were read from a store with those that this host knows better. */
-  List<SeenHost> hosts(LeaseDirectory store, List<SeenHost> read);
+  /** Completes the hosts that were read from the store with those that this host knows better. */
+  List<SeenHost> hosts(List<SeenHost> read);
 
-  /** Completes the leases that were read from a store with those that this host knows better. */
-  default List<LeaseLine> leases(LeaseDirectory store, List<LeaseLine> read) {
+  /** Completes the leases that were read from the store with those that this host knows better. */
+  default List<LeaseLine> leases(List<LeaseLine> read) {
     return read;
   }
 
   /**
-   * Returns the leases that the daemon holds in a store. Those that were read may name their disks.
+   * Returns the leases that the daemon holds in the store. Those that were read may name their
+   * disks.
    */
-  List<LeaseLine> held(LeaseDirectory store, List<LeaseLine> read);
+  List<LeaseLine> held(List<LeaseLine> read);
 
   /** Returns the names of the leases that need no read, as they are at the time of this call. */
-  default Set<String> knownInFull(LeaseDirectory store) {
+  default Set<String> knownInFull() {
     return Set.of();
   }
 
@@ -73,15 +74,15 @@ public interface HostKnowledge {
   List<HolderSnapshot> holders();
 
   /** Returns the verdict on the daemon and its guests, without regard to other hosts. */
-  StatusVerdict verdict(StoreReport primary, Instant now);
+  StatusVerdict verdict(StoreReport store, Instant now);
 
   /** Replaces that verdict by one on {@code leasehold run}, if no daemon uses the store. */
-  default StatusVerdict withRuns(StatusVerdict verdict, StoreReport primary) {
+  default StatusVerdict withRuns(StatusVerdict verdict, StoreReport store) {
     return verdict;
   }
 
   /** Returns the daemon's guests and problems; empty unless a daemon of Leasehold answers. */
   default Optional<Report> report() {
-    return facts(stores().getFirst()).flatMap(DaemonReport::report);
+    return facts().flatMap(DaemonReport::report);
   }
 }

@@ -26,7 +26,6 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
@@ -34,7 +33,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Combines what this host knows with what was read from its stores, and gives the verdict that
+ * Combines what this host knows with what was read from its lease store, and gives the verdict that
  * follows. Creating this snapshot touches no storage.
  */
 public final class HostStatus {
@@ -42,25 +41,16 @@ public final class HostStatus {
   private final RecordedGuests recorded;
   private final long bootNanos;
   private final Instant now;
-  private final List<Scanned> scanned = new ArrayList<>();
+  private final Scan scan;
+  private final StoreReport store;
 
-  /** One store, with the scan from which its report was made. */
-  private record Scanned(LeaseDirectory directory, Scan scan, StoreReport report) {}
-
-  /**
-   * @param scanners the primary store first
-   */
-  HostStatus(
-      HostKnowledge host, Map<LeaseDirectory, StoreScanner> scanners, ScanMode mode, Clock clock) {
+  HostStatus(HostKnowledge host, StoreScanner scanner, ScanMode mode, Clock clock) {
     this.host = host;
     this.recorded = new RecordedGuests(host.report());
     this.bootNanos = clock.bootNanos();
     this.now = clock.wallTime();
-    scanners.forEach(
-        (store, scanner) -> {
-          Scan scan = scanner.scan();
-          scanned.add(new Scanned(store, scan, reportOf(store, scan, mode)));
-        });
+    this.scan = scanner.scan();
+    this.store = reportOf(host.store(), mode);
   }
 
   /** Returns the daemon's guests and problems; empty unless a daemon of Leasehold answers. */
@@ -73,54 +63,47 @@ public final class HostStatus {
     return now;
   }
 
-  /** Returns what is known of each store, the primary store first. */
-  public List<StoreReport> stores() {
-    return scanned.stream().map(Scanned::report).toList();
+  /** Returns what is known of the lease store. */
+  public StoreReport store() {
+    return store;
   }
 
   /**
-   * Returns how many leases are missing in {@link #stores}, because a scan keeps only a limited
+   * Returns how many leases are missing in {@link #store}, because a scan keeps only a limited
    * number.
    */
   public int leftOut() {
-    return scanned.stream().mapToInt(it -> it.scan().leftOut()).sum();
+    return scan.leftOut();
   }
 
-  /** Returns the names of all leases in the store at this path. */
-  List<String> leaseNames(String path) {
-    return scanned.stream()
-        .filter(it -> it.report().address().path().equals(path))
-        .findFirst()
-        .flatMap(it -> it.scan().head())
-        .map(Head::names)
-        .orElse(List.of());
+  /** Returns the names of all leases in the store. */
+  List<String> leaseNames() {
+    return scan.head().map(Head::names).orElse(List.of());
   }
 
-  private StoreReport reportOf(LeaseDirectory store, Scan scan, ScanMode mode) {
-    Optional<DaemonSpace> here = host.facts(store).flatMap(DaemonReport::here);
-    List<SeenHost> hosts = host.hosts(store, scan.hosts());
+  private StoreReport reportOf(LeaseDirectory directory, ScanMode mode) {
+    Optional<DaemonSpace> here = host.facts().flatMap(DaemonReport::here);
+    List<SeenHost> hosts = host.hosts(scan.hosts());
     Optional<Fault> fault =
-        host.mayRead(store) ? scan.fault() : Optional.of(Fault.hanging(store.path()));
+        host.mayRead() ? scan.fault() : Optional.of(Fault.hanging(directory.path()));
     Optional<Instant> readAt =
         Stream.concat(
                 scan.lastSuccess().map(this::wallTime).stream(),
                 here.map(space -> now.minus(space.unrenewed())).stream())
             .max(Comparator.naturalOrder());
     List<String> names = scan.head().map(Head::names).orElse(List.of());
-    String path = here.map(DaemonSpace::path).orElse(store.lockspacePath());
+    String path = here.map(DaemonSpace::path).orElse(directory.lockspacePath());
     return new StoreReport(
-        store.address(),
+        directory.address(),
         here,
         scan.head().flatMap(Head::lockspace),
         hosts,
-        ids(
-            hosts,
-            it -> host.hasWritten(store, it.member(), it.signed()) || wasLostHere(it, store, path)),
+        ids(hosts, it -> host.hasWritten(it.member(), it.signed()) || wasLostHere(it, path)),
         // A host id that is renewed again belongs to a new member, which is not retired.
         ids(hosts, it -> scan.retired().contains(it.hostId()) && it.liveness() != Liveness.ALIVE),
         readAt.filter(_ -> mode == ScanMode.DAEMON || fault.isPresent()),
         names.size(),
-        host.leases(store, scan.leases()),
+        host.leases(scan.leases()),
         fault);
   }
 
@@ -128,10 +111,10 @@ public final class HostStatus {
    * Whether this host has lost that delta lease. In a lockspace that was created anew, only the
    * name tells another host with the same id and generation apart. Fencing replaces that name.
    */
-  private boolean wasLostHere(SeenHost seen, LeaseDirectory store, String lockspacePath) {
+  private boolean wasLostHere(SeenHost seen, String lockspacePath) {
     return LossReport.wasMember(seen.member(), lockspacePath, host.losses())
         && (seen.age().heartbeat().mark() == Heartbeat.Mark.FENCED
-            || host.facts(store).stream()
+            || host.facts().stream()
                 .allMatch(it -> HostNames.displayName(it.hostName()).equals(seen.name())));
   }
 
@@ -144,7 +127,7 @@ public final class HostStatus {
   }
 
   private FullReport.DaemonState daemon() {
-    Optional<DaemonReport> facts = host.facts(scanned.getFirst().directory());
+    Optional<DaemonReport> facts = host.facts();
     return new FullReport.DaemonState(
         host.whyMute(),
         facts.map(DaemonReport::watchdog),
@@ -154,18 +137,14 @@ public final class HostStatus {
 
   // ---- the verdict ----
 
-  /** Whether every lease of every store was read lately. */
+  /** Whether every lease was read lately. */
   boolean isComplete() {
-    return scanned.stream().allMatch(it -> it.scan().isComplete());
+    return scan.isComplete();
   }
 
   /** Whether the verdict depends on the leases of other hosts. */
   boolean mayGuestsBeDown() {
-    return scanned.stream().anyMatch(this::mayGuestsBeDown);
-  }
-
-  private boolean mayGuestsBeDown(Scanned store) {
-    return StoreLeases.mayGuestsBeDown(store.report().hosts(), host.judgedLosses(), now);
+    return StoreLeases.mayGuestsBeDown(store.hosts(), host.judgedLosses(), now);
   }
 
   /** Returns the guests that were stopped here, and that nobody has started since. */
@@ -183,7 +162,7 @@ public final class HostStatus {
             !isKnown
                 || isLeftOut.test(guest)
                 || recorded.isDeleted(guest)
-                || stores().stream().anyMatch(it -> it.content().hasAcquiredLease(guest, at)),
+                || store.content().hasAcquiredLease(guest, at),
         now);
   }
 
@@ -201,29 +180,18 @@ public final class HostStatus {
 
   /** Returns the first line of {@code status}, and the headline of the status page. */
   public StatusVerdict verdict() {
-    StoreReport primary = stores().getFirst();
-    StatusVerdict own = host.withRuns(host.verdict(primary, now), primary);
+    StatusVerdict own = host.withRuns(host.verdict(store, now), store);
     if (own.isAlarming()) {
       return own;
     }
-    if (primary.fault().isPresent()
-        && (own.claim() == StatusVerdict.Claim.PROTECTED ? !primary.hangs() : own.isOk())) {
-      return StatusVerdict.unreadable(primary.fault().get().failure());
+    if (store.fault().isPresent()
+        && (own.claim() == StatusVerdict.Claim.PROTECTED ? !store.hangs() : own.isOk())) {
+      return StatusVerdict.unreadable(store.fault().get().failure());
     }
-    List<StatusVerdict> matters = new ArrayList<>();
-    stores().stream()
-        .skip(1)
-        .flatMap(store -> store.fault().stream())
-        .map(fault -> StatusVerdict.warning(fault.failure().firstLine(), "check that storage"))
-        .forEach(matters::add);
-    for (StoreReport store : stores()) {
-      matters.addAll(store.content().ofGoneHosts(it -> isOwn(store, it), recorded, now));
-    }
+    List<StatusVerdict> matters =
+        new ArrayList<>(store.content().ofGoneHosts(this::isOwn, recorded, now));
     matters.addAll(HostStanding.stopped(missing(recorded::hasHa), host.outcomes(), now));
-    if (scanned.stream()
-        .anyMatch(
-            it ->
-                it.report().fault().isEmpty() && !it.scan().isComplete() && mayGuestsBeDown(it))) {
+    if (store.fault().isEmpty() && !scan.isComplete() && mayGuestsBeDown()) {
       matters.add(
           StatusVerdict.warning(
               "guests may be down: not all leases have been read yet",
@@ -236,7 +204,7 @@ public final class HostStatus {
    * Whether a delta lease is this host's, or is just being taken by it. Names are not compared,
    * because two hosts may share a name.
    */
-  private boolean isOwn(StoreReport store, SeenHost seen) {
+  private boolean isOwn(SeenHost seen) {
     return store.own().contains(seen.hostId())
         || daemon().lockspaces().stream()
             .anyMatch(
@@ -247,14 +215,14 @@ public final class HostStatus {
 
   // ---- the answer to a command ----
 
-  /** Whether a command lists the leases of all hosts in a store. */
-  boolean listsAllLeases(Detail detail, StoreReport store) {
+  /** Whether a command lists the leases of all hosts. */
+  boolean listsAllLeases(Detail detail) {
     return switch (detail) {
       case HOSTS, GUESTS, VERDICT, QUERY -> false;
       case ALL_LEASES -> true;
       case STATUS ->
           report()
-              .filter(it -> it.isPrimary(store.address().lockspacePath()))
+              .filter(it -> it.hasStoreAt(store.address().lockspacePath()))
               .filter(it -> StoreReport.isShortened(store.leaseCount(), it.guests()))
               .isEmpty();
     };
@@ -264,30 +232,25 @@ public final class HostStatus {
    * Returns the answer to a command. It has the leases of other hosts only if they were read for
    * this command, so that no table shows a holder that may have changed.
    *
-   * @param found the results of the searches for {@link Detail#QUERY}
-   * @return empty if a store has neither a fault nor the result of its search, because the command
-   *     would take the missing leases for free ones
+   * @param found the result of the search for {@link Detail#QUERY}
+   * @return empty if the store has neither a fault nor the result of its search, because the
+   *     command would take the missing leases for free ones
    */
   Optional<FullReport> answer(
-      Detail detail, Map<LeaseDirectory, List<LeaseLine>> found, Optional<GuestSource> guests) {
-    List<StoreReport> shown = new ArrayList<>();
-    for (Scanned each : scanned) {
-      StoreReport store = shown(each, detail);
-      if (detail == Detail.QUERY && store.fault().isEmpty()) {
-        List<LeaseLine> leases = found.get(each.directory());
-        if (leases == null) {
-          return Optional.empty();
-        }
-        store = store.with(leases);
+      Detail detail, Optional<List<LeaseLine>> found, Optional<GuestSource> guests) {
+    StoreReport shown = shown(detail);
+    if (detail == Detail.QUERY && shown.fault().isEmpty()) {
+      if (found.isEmpty()) {
+        return Optional.empty();
       }
-      shown.add(store);
+      shown = shown.with(found.get());
     }
     Optional<Report> listed = report().map(it -> detail == Detail.STATUS ? shortened(it) : it);
     return Optional.of(
         new FullReport(
             daemon(),
             listed,
-            host.verdict(shown.getFirst(), now),
+            host.verdict(shown, now),
             verdict(),
             shown,
             host.losses().stream().map(this::withOutcomes).toList(),
@@ -304,12 +267,11 @@ public final class HostStatus {
             guestsIn(report()).size() - guestsIn(listed).size()));
   }
 
-  private StoreReport shown(Scanned each, Detail detail) {
-    StoreReport store = each.report();
+  private StoreReport shown(Detail detail) {
     return store.withOnly(
-        store.fault().isEmpty() && listsAllLeases(detail, store)
+        store.fault().isEmpty() && listsAllLeases(detail)
             ? store.leases()
-            : host.held(each.directory(), each.scan().leases()));
+            : host.held(scan.leases()));
   }
 
   private static List<Report.Guest> guestsIn(Optional<Report> report) {
@@ -321,11 +283,10 @@ public final class HostStatus {
    * attention. Thousands of rows would push the verdict off the screen, and take long to print.
    */
   private Report shortened(Report report) {
-    StoreReport primary = stores().getFirst();
-    boolean isUnread = primary.fault().isPresent();
+    boolean isUnread = store.fault().isPresent();
     // The leases of an unreadable store cannot be counted, so the number of guests decides whether
     // the report omits the guests of other hosts.
-    int leases = isUnread ? report.guests().size() : primary.leaseCount();
+    int leases = isUnread ? report.guests().size() : store.leaseCount();
     if (!StoreReport.isShortened(leases, report.guests())) {
       return report;
     }

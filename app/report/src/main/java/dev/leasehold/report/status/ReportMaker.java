@@ -13,26 +13,21 @@ import dev.leasehold.storage.Storage;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Collection;
-import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
- * Reads the stores as far as a question needs it, and makes the report. The daemon has one maker
- * for the status page and for all commands. A command that gets no report from the daemon has a
- * maker of its own. Thread-safe.
+ * Reads the lease store as far as a question needs it, and makes the report. The daemon has one
+ * maker for the status page and for all commands. A command that gets no report from the daemon has
+ * a maker of its own. Thread-safe.
  */
 public final class ReportMaker {
   /** How many leases are read for each refresh of the status page. */
   private static final int LEASES_PER_REFRESH = 64;
 
-  /** How often the stores are read for the status page, however many people watch it. */
+  /** How often the store is read for the status page, however many people watch it. */
   private static final Duration PAGE_REFRESH = Duration.ofSeconds(3);
 
   /** How long an answer of the status page waits for leases that were not read yet. */
@@ -50,11 +45,10 @@ public final class ReportMaker {
   private static final Duration POLL_INTERVAL = Duration.ofMillis(10);
 
   private final ScanMode mode;
-  private final Storage storage;
+  private final StoreScanner scanner;
   private final Clock clock;
 
-  // This object's monitor guards the following fields.
-  private final Map<LeaseDirectory, StoreScanner> scanners = new HashMap<>();
+  /** This object's monitor guards this field. */
   private long pageRefreshedAt;
 
   /** The command that waits for an answer. */
@@ -69,48 +63,43 @@ public final class ReportMaker {
   }
 
   /** Creates a maker, which reads nothing until it is asked. */
-  public ReportMaker(ScanMode mode, Storage storage, Clock clock) {
+  public ReportMaker(LeaseDirectory store, ScanMode mode, Storage storage, Clock clock) {
     this.mode = mode;
-    this.storage = storage;
+    this.scanner = new StoreScanner(store, mode, storage, clock);
     this.clock = clock;
   }
 
   /**
    * Returns the present status for the page, and starts the reads for the page's next refresh.
    *
-   * @param bearsReads whether the storage of a store is fast enough to have its leases read
+   * @param bearsReads whether the storage is fast enough to have the leases read
    */
-  public HostStatus current(HostKnowledge host, Predicate<LeaseDirectory> bearsReads) {
-    Map<LeaseDirectory, StoreScanner> stores = scannersOf(host);
+  public HostStatus current(HostKnowledge host, boolean bearsReads) {
     long now = clock.bootNanos();
-    if (!isPageDue(now)) {
-      return new HostStatus(host, stores, mode, clock);
+    if (!isPageDue(now) || !host.mayRead()) {
+      return new HostStatus(host, scanner, mode, clock);
     }
-    List<StoreScanner> reading =
-        readHosts(stores, host, now).entrySet().stream()
-            .filter(store -> bearsReads.test(store.getKey()))
-            .map(Map.Entry::getValue)
-            .toList();
-    reading.forEach(scanner -> scanner.wantLeases(LEASES_PER_REFRESH));
-    HostStatus known = new HostStatus(host, stores, mode, clock);
-    if (known.isComplete() || reading.isEmpty()) {
+    readHosts(host, now);
+    if (bearsReads) {
+      scanner.wantLeases(LEASES_PER_REFRESH);
+    }
+    HostStatus known = new HostStatus(host, scanner, mode, clock);
+    if (known.isComplete() || !bearsReads) {
       return known;
     }
     // Without the leases, the first answer would call a host healthy whose status says GUESTS DOWN.
     if (known.mayGuestsBeDown()) {
-      reading.forEach(scanner -> scanner.wantAllLeases(now));
+      scanner.wantAllLeases(now);
     }
-    awaitBriefly(reading, now);
-    return new HostStatus(host, stores, mode, clock);
+    awaitBriefly(now);
+    return new HostStatus(host, scanner, mode, clock);
   }
 
-  private void awaitBriefly(List<StoreScanner> reading, long askedAt) {
+  private void awaitBriefly(long askedAt) {
     try {
-      for (StoreScanner scanner : reading) {
-        Duration left = PAGE_TIMEOUT.minusNanos(clock.bootNanos() - askedAt);
-        if (left.toMillis() > 0) {
-          boolean _ = scanner.await(askedAt, /* withLeases= */ true, left);
-        }
+      Duration left = PAGE_TIMEOUT.minusNanos(clock.bootNanos() - askedAt);
+      if (left.toMillis() > 0) {
+        boolean _ = scanner.await(askedAt, /* withLeases= */ true, left);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -126,8 +115,8 @@ public final class ReportMaker {
   }
 
   /**
-   * Answers a question from reads that begin now, and waits for them while the storage answers. For
-   * a store whose storage does not answer, the result has the last known state.
+   * Answers a question from reads that begin now, and waits for them while the storage answers. If
+   * the storage does not answer, the result has the last known state.
    *
    * @param host must have the store of the question
    * @param later gives what this host knows after reads that have taken long
@@ -144,86 +133,60 @@ public final class ReportMaker {
       throws IOException {
     Detail detail = question.detail();
     long askedAt = clock.bootNanos();
-    Map<LeaseDirectory, StoreScanner> stores = scannersOf(host);
-    Map<LeaseDirectory, StoreScanner> reading = readHosts(stores, host, askedAt);
+    boolean mayRead = host.mayRead();
+    if (mayRead) {
+      readHosts(host, askedAt);
+    }
     if (detail == Detail.GUESTS || question.query().guest().isPresent()) {
       guests.ifPresent(GuestSource::readGuestsSoon);
     }
-    Wait wait = new Wait(client, askedAt, stores.values());
-    wait.awaitReads(reading.values(), /* withLeases= */ false);
-    HostStatus first = new HostStatus(host, stores, mode, clock);
+    Wait wait = new Wait(client, askedAt);
+    if (mayRead) {
+      wait.awaitReads(/* withLeases= */ false);
+    }
+    HostStatus first = new HostStatus(host, scanner, mode, clock);
 
-    LeaseQuery query = question.query().given(first.leaseNames(question.store()));
-    List<StoreScanner> withLeases = readLeases(reading, first, detail, askedAt);
-    wait.awaitReads(withLeases, /* withLeases= */ true);
-    Map<LeaseDirectory, List<LeaseLine>> found =
-        detail == Detail.QUERY ? wait.search(query, reading) : Map.of();
-    boolean hasRead = !withLeases.isEmpty() || detail == Detail.QUERY;
+    LeaseQuery query = question.query().given(first.leaseNames());
+    boolean readsLeases = readLeases(first, detail, askedAt);
+    if (readsLeases) {
+      wait.awaitReads(/* withLeases= */ true);
+    }
+    boolean searches = mayRead && detail == Detail.QUERY;
+    Optional<List<LeaseLine>> found = searches ? wait.search(query) : Optional.empty();
+    boolean hasRead = readsLeases || searches;
     if (hasRead && hasPassed(LONG_SCAN, askedAt)) {
       // Hosts that were read long ago are not listed, and their leases would then seem free.
       long now = clock.bootNanos();
-      reading.values().forEach(scanner -> scanner.wantHostsAgain(now));
-      new Wait(client, now, stores.values()).awaitReads(reading.values(), /* withLeases= */ false);
+      scanner.wantHostsAgain(now);
+      new Wait(client, now).awaitReads(/* withLeases= */ false);
     }
     boolean readsGuests =
         (detail == Detail.GUESTS || query.guest().isPresent())
             && guests.isPresent()
-            && first.stores().getFirst().fault().isEmpty();
+            && first.store().fault().isEmpty();
     if (readsGuests) {
       wait.awaitGuests(guests.get());
     }
     // In a large cluster a snapshot is costly, so it is made again only if it may have changed.
     boolean isOld = readsGuests || hasPassed(KEEP_ALIVE, askedAt);
     HostStatus status =
-        isOld || hasRead ? new HostStatus(isOld ? later.get() : host, stores, mode, clock) : first;
+        isOld || hasRead ? new HostStatus(isOld ? later.get() : host, scanner, mode, clock) : first;
     return status.answer(detail, found, guests);
   }
 
-  private static StoreReport storeAt(String path, HostStatus status) {
-    return status.stores().stream()
-        .filter(it -> it.address().path().equals(path))
-        .findFirst()
-        .orElseThrow();
+  /** Starts a read of the hosts. */
+  private void readHosts(HostKnowledge host, long since) {
+    scanner.wantHosts(
+        since, new StoreScanner.Limits(mode.maxRecords, host::knownInFull), judgeOf(host));
   }
 
-  /** Returns the scanner of each store, the primary store first. */
-  private synchronized Map<LeaseDirectory, StoreScanner> scannersOf(HostKnowledge host) {
-    Map<LeaseDirectory, StoreScanner> current = new LinkedHashMap<>();
-    for (LeaseDirectory store : host.stores()) {
-      current.put(
-          store,
-          scanners.computeIfAbsent(store, _ -> new StoreScanner(store, mode, storage, clock)));
-    }
-    scanners.keySet().retainAll(current.keySet());
-    return current;
-  }
-
-  /** Starts a read of the hosts in each store that may be read, and returns those stores. */
-  private Map<LeaseDirectory, StoreScanner> readHosts(
-      Map<LeaseDirectory, StoreScanner> stores, HostKnowledge host, long since) {
-    Map<LeaseDirectory, StoreScanner> reading = new LinkedHashMap<>(stores);
-    reading.keySet().removeIf(store -> !host.mayRead(store));
-    reading.forEach(
-        (store, scanner) -> {
-          boolean isPrimary = store.equals(host.stores().getFirst());
-          StoreScanner.Limits limits =
-              new StoreScanner.Limits(
-                  isPrimary ? Integer.MAX_VALUE : mode.maxHosts / (stores.size() - 1),
-                  mode.maxRecords / stores.size(),
-                  () -> host.knownInFull(store));
-          scanner.wantHosts(since, limits, judgeOf(store, host));
-        });
-    return reading;
-  }
-
-  private static StoreScanner.Judge judgeOf(LeaseDirectory store, HostKnowledge host) {
-    Optional<DaemonReport> facts = host.facts(store);
+  private static StoreScanner.Judge judgeOf(HostKnowledge host) {
+    Optional<DaemonReport> facts = host.facts();
     int fireTimeout =
         facts.map(it -> it.watchdog().fireTimeout()).orElse(DaemonWatchdog.DEFAULT_FIRE_TIMEOUT);
     Predicate<Slot> isOwn =
         slot ->
             host.hasWritten(
-                store,
                 new Member(slot.hostId(), slot.record().ownerGeneration()),
                 slot.record().resourceName().toString());
     return (slots, watch) ->
@@ -233,22 +196,17 @@ public final class ReportMaker {
   }
 
   /**
-   * Starts the reads of the leases that a table or the verdict needs, and returns their scanners.
+   * Starts the reads of the leases that a table or the verdict needs, and returns whether any is
+   * needed.
    */
-  private static List<StoreScanner> readLeases(
-      Map<LeaseDirectory, StoreScanner> reading, HostStatus status, Detail detail, long since) {
+  private boolean readLeases(HostStatus status, Detail detail, long since) {
     boolean isVerdictOpen =
         (detail == Detail.VERDICT || detail == Detail.STATUS) && status.mayGuestsBeDown();
-    List<StoreScanner> started = new ArrayList<>();
-    reading.forEach(
-        (directory, scanner) -> {
-          StoreReport store = storeAt(directory.path(), status);
-          if (store.fault().isEmpty() && (isVerdictOpen || status.listsAllLeases(detail, store))) {
-            scanner.wantAllLeases(since);
-            started.add(scanner);
-          }
-        });
-    return started;
+    if (status.store().fault().isPresent() || !(isVerdictOpen || status.listsAllLeases(detail))) {
+      return false;
+    }
+    scanner.wantAllLeases(since);
+    return true;
   }
 
   /** A wait for a condition, which returns false if its limit has passed. */
@@ -261,41 +219,30 @@ public final class ReportMaker {
   private final class Wait {
     private final Client client;
     private final long askedAt;
-    private final Collection<StoreScanner> all;
     private long reportedAt;
 
-    Wait(Client client, long askedAt, Collection<StoreScanner> all) {
+    Wait(Client client, long askedAt) {
       this.client = client;
       this.askedAt = askedAt;
-      this.all = all;
       this.reportedAt = askedAt;
     }
 
-    void awaitReads(Collection<StoreScanner> reading, boolean withLeases) throws IOException {
-      for (StoreScanner scanner : reading) {
-        await(limit -> scanner.await(askedAt, withLeases, limit));
-      }
+    void awaitReads(boolean withLeases) throws IOException {
+      await(limit -> scanner.await(askedAt, withLeases, limit));
     }
 
-    /**
-     * Returns the leases that the query has found, for each store in which the search has come to
-     * its end.
-     */
-    Map<LeaseDirectory, List<LeaseLine>> search(
-        LeaseQuery query, Map<LeaseDirectory, StoreScanner> reading) throws IOException {
-      Map<LeaseDirectory, List<LeaseLine>> found = new HashMap<>();
-      for (Map.Entry<LeaseDirectory, StoreScanner> store : reading.entrySet()) {
-        Optional<LeaseSearch> search = store.getValue().search(query);
-        if (search.isPresent()) {
-          try {
-            await(limit -> store.getValue().await(search.get(), limit));
-            search.get().result().ifPresent(leases -> found.put(store.getKey(), leases));
-          } finally {
-            search.get().giveUp();
-          }
-        }
+    /** Returns the leases that the query has found; empty unless the search has come to its end. */
+    Optional<List<LeaseLine>> search(LeaseQuery query) throws IOException {
+      Optional<LeaseSearch> search = scanner.search(query);
+      if (search.isEmpty()) {
+        return Optional.empty();
       }
-      return found;
+      try {
+        await(limit -> scanner.await(search.get(), limit));
+        return search.get().result();
+      } finally {
+        search.get().giveUp();
+      }
     }
 
     /** Waits briefly until the guests' states are derived from records read after the request. */
@@ -321,7 +268,7 @@ public final class ReportMaker {
     }
 
     private void continueWaiting() throws IOException {
-      all.forEach(StoreScanner::keepResults);
+      scanner.keepResults();
       if (hasPassed(KEEP_ALIVE, reportedAt)) {
         client.keepWaiting();
         reportedAt = clock.bootNanos();

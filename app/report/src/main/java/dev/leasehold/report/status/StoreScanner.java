@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.status;
 
-import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
-import dev.leasehold.console.Printable;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.area.LeaseReader;
 import dev.leasehold.console.area.LockspaceAreaReader;
@@ -15,7 +13,6 @@ import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.linux.Threads;
-import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.status.StoreReport.Fault;
 import dev.leasehold.report.verdict.HostWatch;
 import dev.leasehold.report.verdict.SeenHost;
@@ -80,7 +77,7 @@ final class StoreScanner {
   private HostWatch watch;
   private Judge judge = (_, _) -> List.of();
   private List<SeenHost> judged = List.of();
-  private Limits limits = new Limits(0, 0, Set::of);
+  private Limits limits = new Limits(0, Set::of);
   private int kept;
 
   private Optional<Thread> reader = Optional.empty();
@@ -94,14 +91,13 @@ final class StoreScanner {
   private int furtherLeases;
 
   /**
-   * The limits of a scan. Whoever can write to the storage can forge thousands of hosts in each
-   * store, and thousands of holders in each lease.
+   * The limits of a scan. Whoever can write to the storage can forge thousands of holders in each
+   * lease.
    *
-   * @param hosts the most hosts that are kept
    * @param records the most leases, holders and notes that are kept, all counted together
    * @param own gives the leases of this host that need no read
    */
-  record Limits(int hosts, int records, Supplier<Set<String>> own) {}
+  record Limits(int records, Supplier<Set<String>> own) {}
 
   /** Judges the records of hosts at the present time, with a watch that remembers earlier reads. */
   @FunctionalInterface
@@ -386,40 +382,27 @@ final class StoreScanner {
 
   private void readHead(long began, Limits bounds) {
     try {
-      keep(readHead(bounds), bounds.own().get(), began);
+      keep(readHead(), bounds.own().get(), began);
     } catch (Failure e) {
       failed(e, began);
     }
   }
 
-  private Head readHead(Limits bounds) throws Failure {
+  private Head readHead() throws Failure {
     List<String> files = list();
     List<String> names =
         files.stream().filter(LeaseName::is).limit(mode.maxRecords).sorted().toList();
     boolean isWhole = files.size() < mode.maxRecords;
     if (!files.contains(LeaseDirectory.LOCKSPACE) && isWhole) {
-      if (StoreAddress.isAdditional(directory.lockspace())) {
-        throw LeaseDirectories.notMounted(directory);
-      }
       return new Head(names, isWhole, Optional.empty(), List.of(), Set.of());
     }
     try (LockspaceAreaReader area = LockspaceAreaReader.open(directory, storage)) {
-      return area.inspect(image -> headOf(image, names, isWhole, bounds));
+      return area.inspect(image -> headOf(image, names, isWhole));
     }
   }
 
-  private Head headOf(LockspaceImage image, List<String> names, boolean hasAllNames, Limits bounds)
-      throws Failure {
+  private Head headOf(LockspaceImage image, List<String> names, boolean hasAllNames) {
     List<Slot> used = image.used();
-    if (used.size() > bounds.hosts()) {
-      throw new Failure(
-          ExitCode.BAD_DATA,
-          "%s has %d hosts, which are too many to be shown; to see them: leasehold dump %s"
-              .formatted(
-                  directory.displayPath(),
-                  used.size(),
-                  ShellWord.of(Printable.line(directory.lockspacePath()))));
-    }
     List<Slot> shown = image.notRetired(directory.store().records());
     Set<Long> gone = used.stream().map(Slot::hostId).collect(Collectors.toCollection(HashSet::new));
     shown.forEach(slot -> gone.remove(slot.hostId()));

@@ -111,13 +111,11 @@ public record DaemonStanding(
             && disks.joinedBy().isPresent()
             && problems.stream().anyMatch(it -> it.kind().stopsRenewals());
     if (!resumesInOutage && !isReportedFull(disks) && (others.isEmpty() || !disks.isElsewhere())) {
-      all.add(ofDisks(now));
+      all.add(disks.verdict(now));
     }
-    boolean isFurther =
-        disks.here().filter(space -> StoreAddress.isAdditional(space.name())).isPresent();
     others.stream()
         .filter(other -> !isReportedFull(other))
-        .forEach(other -> all.add(other.verdictByName(now, isFurther)));
+        .forEach(other -> all.add(other.verdictByName(now)));
     List<StatusVerdict> matters = new ArrayList<>();
     List<StatusVerdict> alarms = new ArrayList<>();
     // An incident that is under way comes before warnings about faults that have not happened.
@@ -150,30 +148,6 @@ public record DaemonStanding(
         .combinedWith(matters);
   }
 
-  /**
-   * The verdict on the lease directory. If that is OK, it also names the guests of healthy
-   * additional stores.
-   */
-  private StatusVerdict ofDisks(Instant now) {
-
-    HolderNames all = new HolderNames();
-    boolean isAnyHealthy = false;
-    for (HostStanding other : others) {
-      if (other.here().filter(space -> StoreAddress.isAdditional(space.name())).isPresent()
-          && other.verdict(now).isOk()) {
-        all.addAll(other.holders());
-        isAnyHealthy = true;
-      }
-    }
-    StatusVerdict first = isAnyHealthy ? disks.verdictBesideWorkingStore(now) : disks.verdict(now);
-    if (all.isEmpty() || !first.isOk()) {
-      return first;
-    }
-    all.addAll(disks.holders());
-    return StatusVerdict.ok(StatusVerdict.PROTECTED + ": " + all.describe(), "")
-        .claiming(StatusVerdict.Claim.PROTECTED);
-  }
-
   /** Whether the alarm of a full storage already says all that a lockspace's verdict would say. */
   private boolean isReportedFull(HostStanding standing) {
     Optional<String> failing =
@@ -184,7 +158,7 @@ public record DaemonStanding(
     return failing.isPresent()
         && problems.stream()
             .filter(it -> it.kind() == ProblemKind.STORAGE_FULL)
-            .map(it -> StoreAddress.primary(it.get(Problem.Field.STORE)).lockspacePath())
+            .map(it -> new StoreAddress(it.get(Problem.Field.STORE)).lockspacePath())
             .anyMatch(failing.get()::equals);
   }
 }

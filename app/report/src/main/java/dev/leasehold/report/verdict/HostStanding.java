@@ -63,18 +63,6 @@ public record HostStanding(
 
   /** Returns the verdict on this lockspace, which names its most urgent problem. */
   public StatusVerdict verdict(Instant now) {
-    return verdict(now, "no guest can be started: ");
-  }
-
-  /** The verdict of the primary store while guests can still be started in an additional store. */
-  StatusVerdict verdictBesideWorkingStore(Instant now) {
-    return verdict(now, "no guest that needs the primary store can be started: ");
-  }
-
-  /**
-   * @param noStart says which guests cannot be started if the store is not usable
-   */
-  private StatusVerdict verdict(Instant now, String noStart) {
     if (watchdog.resetIn().isPresent()) {
       return StatusVerdict.critical(watchdog.description(), "");
     }
@@ -83,7 +71,7 @@ public record HostStanding(
       return lost(loss.get(), now);
     }
     if (here.isEmpty()) {
-      return notJoined(now, noStart);
+      return notJoined(now);
     }
     return switch (here.get().health()) {
       case JOINING, LEAVING ->
@@ -94,7 +82,7 @@ public record HostStanding(
                   + (holders.isEmpty() ? "" : "; " + holders.describe() + " must end"),
               "check the storage now");
       case FAILING, AT_RISK -> atRisk(here.get(), now);
-      case MISSING -> missing(here.get(), noStart);
+      case MISSING -> missing(here.get());
       case OUTAGE -> // DaemonStanding adds the alarm
           StatusVerdict.ok(
                   StatusVerdict.PROTECTED + (holders.isEmpty() ? "" : ": " + holders.describe()),
@@ -122,13 +110,8 @@ public record HostStanding(
         StatusVerdict.PROTECTED + (holders.isEmpty() ? "" : ": " + holders.describe()), "");
   }
 
-  /**
-   * The verdict on a lockspace other than the lease directory's, with its name or path.
-   *
-   * @param besideFurther whether the command is about an additional store, so that this lockspace
-   *     may be the primary store's
-   */
-  StatusVerdict verdictByName(Instant now, boolean besideFurther) {
+  /** The verdict on a lockspace other than the lease directory's, with its name or path. */
+  StatusVerdict verdictByName(Instant now) {
     StatusVerdict verdict = verdict(now);
     if (verdict.isOk()) {
       return verdict;
@@ -143,10 +126,6 @@ public record HostStanding(
             ? " (in " + store + ")"
             : " (lockspace " + Printable.line(name) + ")";
     String again = "the program that joined this lockspace must join it again";
-    if (StoreAddress.isAdditional(name) || (besideFurther && StoreAddress.isStore(name))) {
-      where = " (in " + store + " only)";
-      again = "check that storage: this host joins again by itself";
-    }
     return new StatusVerdict(
         verdict.level(),
         verdict.message() + where,
@@ -192,10 +171,13 @@ public record HostStanding(
         : StoreText.reworded(obstacle.get().message());
   }
 
-  private StatusVerdict notJoined(Instant now, String noStart) {
+  private StatusVerdict notJoined(Instant now) {
     if (obstacle.isPresent()) {
       return StatusVerdict.critical(
-          ProblemText.NOT_PROTECTED + noStart + StoreText.reworded(obstacle.get().message()), "");
+          ProblemText.NOT_PROTECTED
+              + "no guest can be started: "
+              + StoreText.reworded(obstacle.get().message()),
+          "");
     }
     if (joinedBy.isPresent()) {
       return joining(joinedBy.get(), now);
@@ -221,12 +203,12 @@ public record HostStanding(
             : "guests that are started wait for that");
   }
 
-  private StatusVerdict missing(DaemonSpace space, String noStart) {
+  private StatusVerdict missing(DaemonSpace space) {
     String others =
         holders.isEmpty() ? "" : "; " + holders.describe("keeps running", "keep running");
     return StatusVerdict.critical(
         ProblemText.NOT_PROTECTED
-            + noStart
+            + "no guest can be started: "
             + StoreText.reworded(space.path())
             + " is not there any more (removed, or its directory unmounted)"
             + others,

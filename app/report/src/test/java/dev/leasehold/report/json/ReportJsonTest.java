@@ -36,8 +36,7 @@ class ReportJsonTest {
         new Obstacle("a \"quote\", a \\, a <tag>,\na tab\t and \u65e5\ud83d\ude00", true));
     report.joinedBy(Instant.parse("2026-11-22T13:35:22Z"));
     report.addHost(new Report.Host(2, -1, "kvm2", "0.2.0", true, 60, -512));
-    report.addStore(StoreAddress.primary("/mnt/leases"));
-    report.addStore(StoreAddress.additional("/dev/san", new UUID(1, 2)));
+    report.addStore(new StoreAddress("/mnt/leases"));
     report.addActiveGuest("db1");
     report.addGuest(
         new Report.Guest(

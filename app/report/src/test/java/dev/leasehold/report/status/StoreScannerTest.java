@@ -5,9 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.area.LeaseLine;
+import dev.leasehold.console.area.LeaseReader;
 import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.ondisk.AreaImages;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.Name;
 import dev.leasehold.testkit.Waiting;
 import java.io.IOException;
+import java.lang.foreign.MemorySegment;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -49,13 +54,26 @@ class StoreScannerTest {
   @Test
   void aDirectoryThatIsFilledDoesNotFillTheMemory() throws Exception {
     StoreScanner scanner =
-        scannerOf(ScanMode.DAEMON.maxRecords + 10, new StoreScanner.Limits(1, 1, Set::of));
+        scannerOf(ScanMode.DAEMON.maxRecords + 10, new StoreScanner.Limits(1, Set::of));
     assertThat(scanner.list()).hasSize(ScanMode.DAEMON.maxRecords);
   }
 
   @Test
+  void aForwardingRecordIsNotShownAsFree() throws Exception {
+    byte[] area = new byte[Geometry.SECTOR_512.alignSize()];
+    AreaImages.resource(
+            Name.of("__LEASEHOLD__" + name(1)), Name.of(name(2)), Geometry.SECTOR_512, 2000)
+        .writeTo(MemorySegment.ofArray(area), 0);
+    Files.write(dir.resolve(name(2)), area);
+    LeaseReader reader =
+        new LeaseReader(new LeaseDirectory(dir.toString(), false), HostPorts.storage());
+
+    assertThat(reader.read(name(2)).fault().orElseThrow()).contains("lies in an additional store");
+  }
+
+  @Test
   void leasesBeyondTheLimitAreCountedAndNotKept() throws Exception {
-    StoreScanner scanner = scannerOf(5, new StoreScanner.Limits(1, 3, Set::of));
+    StoreScanner scanner = scannerOf(5, new StoreScanner.Limits(3, Set::of));
     scanner.wantAllLeases(HostPorts.clock().bootNanos());
     StoreScanner.Scan scan = await(scanner, StoreScanner.Scan::isComplete);
     assertThat(scan.leases()).hasSize(3);
@@ -64,7 +82,7 @@ class StoreScannerTest {
 
   @Test
   void aSearchThatFindsTooMuchHasNoResult() throws Exception {
-    StoreScanner scanner = scannerOf(3, new StoreScanner.Limits(1, 16, Set::of));
+    StoreScanner scanner = scannerOf(3, new StoreScanner.Limits(16, Set::of));
     var _ = await(scanner, scan -> scan.head().isPresent());
 
     assertThat(search(scanner, name(0), name(2)).orElseThrow()).hasSize(2);
@@ -80,7 +98,7 @@ class StoreScannerTest {
 
   @Test
   void aLiveScreenReadsTheLeasesInTurnButNotThoseOfThisHost() throws Exception {
-    StoreScanner scanner = scannerOf(5, new StoreScanner.Limits(1, 100, () -> Set.of(name(1))));
+    StoreScanner scanner = scannerOf(5, new StoreScanner.Limits(100, () -> Set.of(name(1))));
     scanner.wantLeases(2);
     StoreScanner.Scan first = await(scanner, scan -> scan.leases().size() >= 2);
     assertThat(first.leases()).extracting(LeaseLine::name).containsExactly(name(0), name(2));

@@ -4,6 +4,7 @@ package dev.leasehold.report.verdict;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.Liveness;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.engine.HostState;
@@ -61,37 +62,35 @@ class SeenHostTest {
   /** The present promise ends in 20 s, and the tolerance in 15 minutes. */
   @Test
   void aHostThatSurvivesAnOutageIsAliveUntilTheToleranceEnds() {
-    for (StoreAddress store :
-        List.of(StoreAddress.primary("/leases"), new StoreAddress("/far", "ADDITIONAL"))) {
-      Report.Builder report = new Report.Builder("kvm1");
-      report.addProblem(
-          ProblemKind.STORAGE_OUTAGE
-              .problem()
-              .with(Problem.Field.STORE, store.path())
-              .with(Problem.Field.UNTIL, HostPorts.clock().wallTime().plusSeconds(900)));
-      DaemonSpace space =
-          new DaemonSpace(
-              store.lockspace(),
-              store.lockspacePath(),
-              1,
-              1,
-              10,
-              DaemonSpace.Health.OUTAGE,
-              /* hangs= */ true,
-              Duration.ofSeconds(100),
-              Optional.of(Duration.ofSeconds(20)));
-      DaemonWatchdog watchdog =
-          new DaemonWatchdog(Optional.empty(), true, Optional.empty(), 1, 60, Optional.empty());
-      SeenHost own =
-          SeenHost.ofDaemon(
-              DaemonReport.of(
-                  "kvm1", watchdog, List.of(space), "", store.lockspacePath(), report.build()),
-              HostPorts.clock());
+    StoreAddress store = new StoreAddress("/leases");
+    Report.Builder report = new Report.Builder("kvm1");
+    report.addProblem(
+        ProblemKind.STORAGE_OUTAGE
+            .problem()
+            .with(Problem.Field.STORE, store.path())
+            .with(Problem.Field.UNTIL, HostPorts.clock().wallTime().plusSeconds(900)));
+    DaemonSpace space =
+        new DaemonSpace(
+            LeaseholdConfig.LOCKSPACE,
+            store.lockspacePath(),
+            1,
+            1,
+            10,
+            DaemonSpace.Health.OUTAGE,
+            /* hangs= */ true,
+            Duration.ofSeconds(100),
+            Optional.of(Duration.ofSeconds(20)));
+    DaemonWatchdog watchdog =
+        new DaemonWatchdog(Optional.empty(), true, Optional.empty(), 1, 60, Optional.empty());
+    SeenHost own =
+        SeenHost.ofDaemon(
+            DaemonReport.of(
+                "kvm1", watchdog, List.of(space), "", store.lockspacePath(), report.build()),
+            HostPorts.clock());
 
-      assertThat(own.stateLabel()).isEqualTo("alive");
-      assertThat(own.free(NOW)).isEmpty();
-      assertThat(own.age().lostAfter()).isBetween(500L, 1000L);
-    }
+    assertThat(own.stateLabel()).isEqualTo("alive");
+    assertThat(own.free(NOW)).isEmpty();
+    assertThat(own.age().lostAfter()).isBetween(500L, 1000L);
   }
 
   @Test

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.engine.resource;
 
+import dev.leasehold.engine.Leases;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.resource.LeaseAcquirer.Failed;
@@ -16,6 +17,7 @@ import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
@@ -29,7 +31,8 @@ record AcquireCommand(
     LeaseFiles files,
     Releaser releaser,
     LeaseHolders holders,
-    HolderNotes notes) {
+    HolderNotes notes,
+    Map<String, Leases.Admission> admissions) {
 
   /** Runs the command. The caller has already begun a command for this holder. */
   AcquireResult run(HolderId id, AcquireRequest request) {
@@ -155,6 +158,11 @@ record AcquireCommand(
             : Optional.empty();
       }
 
+      /** Whether the holder neither has this lease already nor adopts it. */
+      boolean isNew() {
+        return place instanceof LocalDecision.Fresh || place instanceof LocalDecision.Joined;
+      }
+
       Optional<Token> token() {
         return place instanceof LocalDecision.Admitted admitted
             ? Optional.of(admitted.token())
@@ -184,7 +192,7 @@ record AcquireCommand(
       boolean granted = false;
       try {
         placeAll();
-        Optional<Refusal> refusal = unrecorded();
+        Optional<Refusal> refusal = unadmitted().or(this::unrecorded);
         if (refusal.isEmpty()) {
           acquireAll(doubtful);
           refusal = firstRefusal().or(this::grant).or(this::unrecorded);
@@ -223,6 +231,23 @@ record AcquireCommand(
           return;
         }
       }
+    }
+
+    /**
+     * Returns a refusal if a lease is new to the holder, and its lockspace admits no new leases.
+     */
+    private Optional<Refusal> unadmitted() {
+      for (Part part : parts) {
+        Leases.Admission admission = admissions.get(part.lease.where().id().lockspace().toString());
+        try {
+          if (admission != null && part.isNew()) {
+            admission.admit();
+          }
+        } catch (LeaseException e) {
+          return Optional.of(Refusal.of(part.index, part.lease, e));
+        }
+      }
+      return Optional.empty();
     }
 
     /**
@@ -351,8 +376,7 @@ record AcquireCommand(
         try {
           members.get(part.index).ensureValid();
           // A holder that asks again for its own lease keeps it, also on split storage.
-          if (part.place instanceof LocalDecision.Fresh
-              || part.place instanceof LocalDecision.Joined) {
+          if (part.isNew()) {
             members.get(part.index).ensureNotSplit();
           }
         } catch (LeaseException e) {

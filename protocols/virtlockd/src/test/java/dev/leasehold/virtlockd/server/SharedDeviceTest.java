@@ -17,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.Arrays;
+import java.util.OptionalInt;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -92,12 +93,17 @@ class SharedDeviceTest {
     Path device = Files.write(directory.resolve(name + ".img"), new byte[8 << 20]);
     HostSystem system = new LinuxHost(new LinuxStorage(), new LinuxClock(), directory);
     LeaseholdConfig config = TestHost.config(device, TestHost.Setting.PLAIN);
-    LeaseStore.at(system, config.primary()).prepare(UUID.randomUUID(), config, _ -> {});
+    LeaseStore.at(system, config.store())
+        .initialize(
+            new LeaseStore.FirstLockspace(
+                UUID.randomUUID(), config.ioTimeout(), false, OptionalInt.empty()),
+            config,
+            _ -> {});
     return device;
   }
 
   private static boolean isLeft(TestHost host, Path device) throws IOException {
-    LeaseStore store = LeaseStore.at(host.system, StoreAddress.primary(device.toString()));
+    LeaseStore store = LeaseStore.at(host.system, new StoreAddress(device.toString()));
     return store.records().read("successor").isPresent();
   }
 

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.KnownStore;
-import dev.leasehold.cluster.PrimaryChange;
+import dev.leasehold.cluster.StoreSwitch;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
@@ -249,8 +249,8 @@ class SharedDirectoryTest {
   @Test
   void noHostChangesOverWhenTheScanIsBrokenOff() throws IOException {
     Path next = Files.createDirectory(directory.resolve("next"));
-    KnownStore known = KnownStore.at(two.system, StoreAddress.primary(next.toString()));
-    PrimaryChange change = new PrimaryChange(two.system, known, new Timing(3, 60), _ -> false);
+    KnownStore known = KnownStore.at(two.system, new StoreAddress(next.toString()));
+    StoreSwitch change = new StoreSwitch(two.system, known, new Timing(3, 60), _ -> false);
     assertThatThrownBy(change::requireFormerVacated)
         .isInstanceOf(LeaseFailure.class)
         .hasMessageContaining("it is not known whether another host has its leases");

@@ -215,7 +215,6 @@ final class TestHost implements AutoCloseable {
         List.of(),
         RestartPolicy.DEFAULT,
         List.of(),
-        List.of(),
         OutageSettings.DEFAULT,
         MaintenanceSettings.DEFAULT);
   }

@@ -5,6 +5,7 @@ import static dev.leasehold.interop.libvirt.LibvirtLab.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.store.LeaseStore;
@@ -21,6 +22,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalInt;
 import java.util.UUID;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
@@ -61,12 +63,14 @@ class FailoverStorageRuns {
     String device = losetup("--find", "--show", image.toString());
     try {
       Path conf = Files.writeString(directory.resolve("conf"), CONF);
+      LeaseholdConfig config = ConfigFiles.read(conf, directory.resolve("none")).config();
       LeaseStore.at(
               new LinuxHost(new LinuxStorage(), new LinuxClock(), directory),
-              StoreAddress.primary(device))
-          .prepare(
-              UUID.randomUUID(),
-              ConfigFiles.read(conf, directory.resolve("none")).config(),
+              new StoreAddress(device))
+          .initialize(
+              new LeaseStore.FirstLockspace(
+                  UUID.randomUUID(), config.ioTimeout(), false, OptionalInt.empty()),
+              config,
               _ -> {});
       try (LibvirtLab lab = up(true, "disk_lease_dir = \"" + device + "\"")) {
         lab.explained(() -> onDevice(lab, image, device));

@@ -64,4 +64,11 @@ public final class Dice {
   public long any() {
     return random.nextLong();
   }
+
+  /** Discards draws, so that the seeds which tests name stay valid when a choice is removed. */
+  public void skip(int draws) {
+    for (int i = 0; i < draws; i++) {
+      long _ = any();
+    }
+  }
 }

@@ -547,7 +547,7 @@ public enum Scenes {
     }
   },
 
-  /** A random {@link Site}, whose hosts have several stores. */
+  /** A random {@link Site}, whose hosts have a lease store and a client's lockspace. */
   SITE {
     @Override
     Optional<String> play(long seed) {

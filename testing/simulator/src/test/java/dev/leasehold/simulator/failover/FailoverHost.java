@@ -71,7 +71,7 @@ final class FailoverHost {
     hostId = world.hosts().size() + id;
   }
 
-  /** The last membership of the primary store under each of the host's ids. */
+  /** The last membership of the lease store under each of the host's ids. */
   Map<Long, Member> selves() {
     return selves;
   }
@@ -120,9 +120,7 @@ final class FailoverHost {
   /** Whether the host is, or has been since a time, in a state in which it may count as dead. */
   boolean mayHaveDiedSince(long time) {
     return lastDeath >= time
-        || daemon
-            .filter(it -> !it.group().paused() && !it.watch().isPrimaryUnavailable())
-            .isEmpty();
+        || daemon.filter(it -> !it.group().paused() && !it.watch().isUnavailable()).isEmpty();
   }
 
   void boot() {

@@ -2,7 +2,6 @@
 package dev.leasehold.simulator.failover;
 
 import dev.leasehold.cluster.config.RestartPolicy;
-import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.guests.record.FirmwareKind;
 import dev.leasehold.guests.record.GuestRecord.End;
 import dev.leasehold.guests.record.GuestStore.RecordWithArchive;
@@ -19,7 +18,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.stream.Stream;
 
 /**
  * A {@link World} of two to four hosts that a seed drives. An administrator starts, stops,
@@ -42,7 +40,6 @@ public final class FailoverRun implements World.Driver {
   private final Timing timing;
   private final World world;
   private final Scheduler scheduler;
-  private final List<StoreAddress> stores;
   private final List<FailoverHost> hosts;
   private final List<Vm> guests;
   private final Map<Vm, SimDefinition> definitions = new HashMap<>();
@@ -66,14 +63,10 @@ public final class FailoverRun implements World.Driver {
     RestartPolicy restarts =
         new RestartPolicy(
             RestartPolicy.Scope.ALL, dice.chance(0.3) ? List.of("g2", "g1") : List.of(), 0, false);
+    dice.skip(1);
     this.world =
-        new World(
-            seed,
-            isRecorded,
-            new World.Settings(timing, POLL, restarts, dice.chance(0.4), false),
-            this);
+        new World(seed, isRecorded, new World.Settings(timing, POLL, restarts, false), this);
     this.scheduler = world.scheduler();
-    this.stores = world.stores();
     this.hosts = world.hosts();
     this.guests = world.guests();
   }
@@ -101,8 +94,8 @@ public final class FailoverRun implements World.Driver {
     }
     int guestCount = 2 + dice.below(2 * hostCount - 1);
     for (int number = 1; number <= guestCount; number++) {
-      List<StoreAddress> disks =
-          Stream.generate(() -> dice.pick(stores)).limit(1 + dice.below(2)).toList();
+      int disks = 1 + dice.below(2);
+      dice.skip(disks);
       Vm guest = world.addGuest("g" + number, Optional.empty(), disks, dice.chance(0.6));
       definitions.put(
           guest, new SimDefinition(guest, guest.toString(), dice.pick(List.of(1, 1, 2)), ""));
@@ -139,7 +132,7 @@ public final class FailoverRun implements World.Driver {
   private void strikeSomewhere() {
     switch (dice.below(10)) {
       case 0 -> hosts.forEach(host -> host.reset("power cut"));
-      case 1 -> hosts.forEach(this::cutPaths);
+      case 1 -> hosts.forEach(this::cutPath);
       default -> inject(dice.pick(hosts));
     }
   }
@@ -147,27 +140,20 @@ public final class FailoverRun implements World.Driver {
   private void inject(FailoverHost host) {
     switch (dice.below(8)) {
       case 0, 1, 2 -> host.reset("power cut");
-      case 3, 4 -> cutPaths(host);
+      case 3, 4 -> cutPath(host);
       case 5 -> host.daemon().ifPresent(SimDaemon::shutDown);
       case 6 -> host.daemon().ifPresent(it -> it.restartControllers(dice.between(0, 3 * SECOND)));
       default -> host.freeze(dice.between(1, 300) * SECOND);
     }
   }
 
-  private void cutPaths(FailoverHost host) {
-    if (dice.chance(0.3)) {
-      stores.forEach(store -> cutPath(host, store));
-    } else {
-      cutPath(host, dice.pick(stores));
-    }
-  }
-
-  private void cutPath(FailoverHost host, StoreAddress store) {
-    int lane = world.lane(host, store);
+  private void cutPath(FailoverHost host) {
+    dice.skip(dice.chance(0.3) ? 0 : 1);
+    int lane = host.id();
     if (!world.disk().pathDown(lane)) {
       DiskFaults.Outage kind = dice.pick(List.of(DiskFaults.Outage.values()));
       long seconds = dice.between(1, dice.pick(List.of(30, 300)));
-      world.log(host, "its path to " + store.path() + " " + kind + " for " + seconds + " s");
+      world.log(host, "its path to the storage " + kind + " for " + seconds + " s");
       world.disk().takeDown(lane, kind);
       scheduler.after(seconds * SECOND, () -> world.disk().bringUp(lane));
     }

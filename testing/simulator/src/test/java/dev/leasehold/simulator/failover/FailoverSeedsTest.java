@@ -50,7 +50,6 @@ class FailoverSeedsTest {
               "restart after CRASHED elsewhere",
               "restart after HOST_SHUTDOWN at home",
               "restart after HOST_SHUTDOWN elsewhere",
-              "restart after STORE_LOST elsewhere",
               "stop on purpose",
               "migration",
               "forget",
@@ -68,7 +67,6 @@ class FailoverSeedsTest {
 
   @Test
   void oneFreeLeaseOfTwoDoesNotCountAsAStop() {
-    assertThat(FailoverRun.play(6341, false).violation()).as("after a lost store").isEmpty();
     assertThat(FailoverRun.play(6601, false).violation()).as("after a failed start").isEmpty();
   }
 

@@ -164,8 +164,7 @@ final class Qemu {
   void startCpus(Vm.Start how) {
     hasStartedUnrecorded =
         guest().stored().filter(this::isOf).isEmpty()
-            && (leases.stream().allMatch(it -> it.additional().isPresent())
-                || guest().stored().flatMap(it -> it.guest().unfit()).isPresent());
+            && (leases.isEmpty() || guest().stored().flatMap(it -> it.guest().unfit()).isPresent());
     inMemoryOnly = Optional.empty();
     phase = Phase.STARTING;
     guest().beginsToRun(this, how);
@@ -184,13 +183,6 @@ final class Qemu {
       }
     }
     process.end();
-  }
-
-  /** The daemon stops the process, because it has lost a store other than the primary one. */
-  void losesAdditionalStore() {
-    if (process.alive()) {
-      end = End.STORE_LOST;
-    }
   }
 
   /** How the process has ended; {@code NONE} if it runs, or was lost. */

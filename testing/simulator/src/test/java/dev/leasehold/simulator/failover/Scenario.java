@@ -2,7 +2,6 @@
 package dev.leasehold.simulator.failover;
 
 import dev.leasehold.cluster.config.RestartPolicy;
-import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.guests.control.FirmwareChoice;
 import dev.leasehold.guests.control.GuestReason;
 import dev.leasehold.guests.control.GuestScheduler;
@@ -77,11 +76,7 @@ public final class Scenario implements World.Driver {
             RestartPolicy.Scope.ALL, setting("restart_first").orElse(List.of()), 0, false);
     World.Settings settings =
         new World.Settings(
-            new Timing(10, 60),
-            Duration.ofMillis(500),
-            restarts,
-            setting("second-store").isPresent(),
-            setting("outages").isPresent());
+            new Timing(10, 60), Duration.ofMillis(500), restarts, setting("outages").isPresent());
     this.world = new World(1, false, settings, this);
   }
 
@@ -174,13 +169,7 @@ public final class Scenario implements World.Driver {
       world.pass(
           90 * World.SECOND); // A host that has just joined leaves guests to their own hosts.
     }
-    List<StoreAddress> disks =
-        options.contains("both-stores")
-            ? world.stores()
-            : List.of(
-                options.contains("second-store")
-                    ? world.stores().getLast()
-                    : world.stores().getFirst());
+    int disks = options.contains("two-disks") ? 2 : 1;
     String name = value(options, "named").orElse(options.getFirst());
     Vm guest =
         world.addGuest(
@@ -312,6 +301,8 @@ public final class Scenario implements World.Driver {
       case "disk answers" -> guest.traits().remove(Vm.Trait.HANGING_DISK);
       case "firmware files become unreadable" -> guest.traits().add(Vm.Trait.UNREADABLE_FIRMWARE);
       case "lease files are removed" -> guest.losesLeaseFiles();
+      case "record is unreadable" -> guest.traits().add(Vm.Trait.UNREADABLE_RECORD);
+      case "record is readable" -> guest.traits().remove(Vm.Trait.UNREADABLE_RECORD);
       case "record is damaged" -> world.records().damage(guest.uuid());
       case "record is removed" -> world.records().remove(guest.uuid());
       default -> throw new IllegalArgumentException("a guest cannot: " + what);
@@ -319,21 +310,18 @@ public final class Scenario implements World.Driver {
   }
 
   private void happenTo(FailoverHost host, String what) {
-    StoreAddress store =
-        what.contains("second store") ? world.stores().getLast() : world.stores().getFirst();
     Supplier<Set<SimLibvirt.Fault>> faults = () -> host.daemon().orElseThrow().libvirt().faults();
     switch (what) {
       case "power off" -> host.reset("power cut");
       case "power on" -> host.boot();
       case "shuts down" -> host.daemon().orElseThrow().shutDown();
       case "freezes" -> host.freeze(3600 * World.SECOND);
-      case "loses the storage", "loses the second store" ->
-          world.disk().takeDown(world.lane(host, store), DiskFaults.Outage.FAILS);
-      case "has the storage again", "has the second store again" ->
-          world.disk().bringUp(world.lane(host, store));
+      case "loses the storage" -> world.disk().takeDown(host.id(), DiskFaults.Outage.FAILS);
+      case "has the storage again" -> world.disk().bringUp(host.id());
       case "daemon restarts" -> host.daemon().orElseThrow().restartControllers(2 * World.SECOND);
       case "daemon stops for a minute" ->
           host.daemon().orElseThrow().restartControllers(60 * World.SECOND);
+      case "loses the key" -> host.traits().add(FailoverHost.Trait.NO_KEY);
       case "gets the key" -> host.traits().remove(FailoverHost.Trait.NO_KEY);
       case "reads records slowly" -> host.traits().add(FailoverHost.Trait.SLOW_READS);
       case "caches records" -> host.traits().add(FailoverHost.Trait.CACHED_READS);

@@ -32,7 +32,7 @@ import java.util.function.UnaryOperator;
 
 /**
  * The records of the guests as one daemon reaches them, in place of a {@link GuestStore}. Each call
- * goes over the host's path to the primary store. So it may hang, land long after other hosts have
+ * goes over the host's path to the lease store. So it may hang, land long after other hosts have
  * written, fail, or fail and take effect all the same.
  */
 final class SharedRecords implements GuestRecords {
@@ -167,6 +167,9 @@ final class SharedRecords implements GuestRecords {
   public Optional<RecordWithArchive> kept(UUID guest) throws IOException {
     if (host.traits().contains(FailoverHost.Trait.SLOW_READS)) {
       world.scheduler().waitUntil(world.scheduler().now() + 8 * World.SECOND);
+    }
+    if (world.guest(guest).has(Vm.Trait.UNREADABLE_RECORD)) {
+      throw new IOException("its record cannot be read");
     }
     Optional<RecordWithArchive> stored = callWithKey(() -> throughCache(guest));
     seen.put(guest, stored.map(RecordWithArchive::record));

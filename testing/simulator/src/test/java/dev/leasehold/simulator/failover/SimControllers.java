@@ -11,7 +11,6 @@ import dev.leasehold.engine.resource.AcquireRequest;
 import dev.leasehold.engine.resource.AcquireResult;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
-import dev.leasehold.guests.control.ClusterSnapshot;
 import dev.leasehold.guests.control.GuestEvent;
 import dev.leasehold.guests.control.GuestNotes;
 import dev.leasehold.guests.control.GuestScheduler;
@@ -60,17 +59,17 @@ final class SimControllers implements Ports.Site {
    * @param untilBoot the notes that a boot removes
    */
   SimControllers(
-      World world, SimDaemon daemon, SimStorage primary, LocalDisk untilBoot, Dice dice) {
+      World world, SimDaemon daemon, SimStorage storage, LocalDisk untilBoot, Dice dice) {
     this.world = world;
     this.daemon = daemon;
     this.host = daemon.host();
-    this.records = new SharedRecords(world, host, primary, dice, () -> hasEnded);
+    this.records = new SharedRecords(world, host, storage, dice, () -> hasEnded);
     Ports ports =
         new Ports(
             new Ports.Settings(
                 host.machine(),
                 host.toString(),
-                world.stores().getFirst().path(),
+                world.store().path(),
                 daemon.hasHa() ? world.settings().restarts() : RestartPolicy.DEFAULT,
                 Duration.ofMinutes(3),
                 Duration.ofMinutes(host.traits().contains(FailoverHost.Trait.START_DELAY) ? 1 : 0),
@@ -146,7 +145,7 @@ final class SimControllers implements Ports.Site {
 
   private void readCluster() throws IOException {
     scheduler.readCluster();
-    Optional<Member> me = daemon.watch().primary().member();
+    Optional<Member> me = daemon.watch().member();
     if (daemon.hasHa()
         && me.isPresent()
         && (world.scheduler().now() >= offerAt || !me.equals(offeredAs))) {
@@ -219,8 +218,7 @@ final class SimControllers implements Ports.Site {
       HolderId holder =
           leases.register(process.id().pid(), Lifetime.PROCESS, HolderLabel.command("restart"));
       LeaseRequest request =
-          LeaseRequest.of(
-                  world.stores().getFirst().lease("restart-" + guest.number()), HoldMode.EXCLUSIVE)
+          LeaseRequest.of(world.store().lease("restart-" + guest.number()), HoldMode.EXCLUSIVE)
               .creating(SimLibvirt.CREATION);
       AcquireResult result =
           leases.acquire(
@@ -241,8 +239,8 @@ final class SimControllers implements Ports.Site {
   }
 
   @Override
-  public void wantFencing(ClusterSnapshot.StoreMember member, long until) {
-    FailoverHost other = world.hosts().get((int) member.member().hostId() - 1);
+  public void wantFencing(Member member, long until) {
+    FailoverHost other = world.hosts().get((int) member.hostId() - 1);
     if (host.traits().contains(FailoverHost.Trait.FENCE_COMMAND) && !hasEnded) {
       daemon.runFenceCommand(other);
     }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
-import dev.leasehold.cluster.ClusterWatch;
-import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.StoreWatch;
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.engine.Engine;
 import dev.leasehold.engine.EngineConfig;
@@ -42,18 +42,13 @@ import dev.leasehold.simulator.host.SimWdmd;
 import dev.leasehold.simulator.kernel.Dice;
 import dev.leasehold.simulator.kernel.Scheduler;
 import dev.leasehold.simulator.kernel.TaskGroup;
-import dev.leasehold.simulator.stores.Mounts;
-import dev.leasehold.simulator.stores.Volume;
 import dev.leasehold.storage.BlockStore;
 import dev.leasehold.storage.StorageException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.EnumMap;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SplittableRandom;
@@ -74,20 +69,20 @@ final class SimDaemon {
   private final Dice dice;
   private final TaskGroup group;
   private final SimClock clock;
-  private final Mounts storage;
+  private final SimStorage storage;
   private final SimTasks tasks;
   private final ProcessTable processes;
   private final SimWdmd watchdog;
   private final LeaseManager manager;
-  private final ClusterWatch watch;
+  private final StoreWatch watch;
   private final SimLibvirt libvirt;
   private final LocalDisk untilBoot = new LocalDisk();
   private final List<StoreLoss> losses = new ArrayList<>();
   private final Set<FailoverHost> fenced = new HashSet<>();
   private SimControllers controllers;
 
-  /** Each join names the previous membership in its store, as {@code StoreMembership} does. */
-  private final Map<StoreAddress, JoinOptions> nextJoin = new HashMap<>();
+  /** Each join names the previous membership, as {@code StoreMembership} does. */
+  private JoinOptions nextJoin = JoinOptions.DEFAULT;
 
   private boolean isShuttingDown;
 
@@ -100,13 +95,10 @@ final class SimDaemon {
     this.group = scheduler.newGroup(host.toString());
     this.clock = new SimClock(scheduler, dice.between(20, 100), 0);
     SimContext context = new SimContext(scheduler, host.id(), group, clock, dice);
-    Map<Volume, SimStorage> paths = new EnumMap<>(Volume.class);
-    for (Volume volume : List.of(Volume.NAS1, Volume.NAS2)) {
-      SimContext path =
-          new SimContext(scheduler, volume.lane(host.id()), group, clock, new Dice(dice.any()));
-      paths.put(volume, new SimStorage(world.disk(), path));
-    }
-    this.storage = new Mounts(paths);
+    this.storage =
+        new SimStorage(
+            world.disk(), new SimContext(scheduler, host.id(), group, clock, new Dice(dice.any())));
+    dice.skip(1);
     this.tasks = new SimTasks(context);
     this.processes = new ProcessTable(scheduler);
     this.watchdog =
@@ -126,30 +118,25 @@ final class SimDaemon {
                 .withIoTimeout(timing.ioTimeout())
                 .withWatchdog(timing.watchdogFire(), GRACE_SECONDS),
             LeaseJournal.NONE);
-    this.watch =
-        new ClusterWatch(
-            manager, clock, world.stores().getFirst(), world::stores, timing.ioTimeout());
+    this.watch = new StoreWatch(manager, clock, world.store(), timing.ioTimeout());
     this.libvirt = new SimLibvirt(world, this);
     this.controllers = newControllers();
   }
 
   private SimControllers newControllers() {
-    return new SimControllers(
-        world, this, storage.of(world.stores().getFirst().lockspacePath()), untilBoot, dice);
+    return new SimControllers(world, this, storage, untilBoot, dice);
   }
 
   void start() {
     manager.addListener(new LossListener());
-    for (StoreAddress store : world.stores()) {
-      spawn(
-          "join",
-          () -> {
-            while (!group.dead()) {
-              attempt("join", () -> join(store));
-              tasks.sleep(Duration.ofSeconds(5));
-            }
-          });
-    }
+    spawn(
+        "join",
+        () -> {
+          while (!group.dead()) {
+            attempt("join", this::join);
+            tasks.sleep(Duration.ofSeconds(5));
+          }
+        });
     controllers.start();
     manager.leases().guardCreation(lease -> controllers.scheduler().objectionToCreating(lease));
     spawn("lease files", this::watchLeaseFiles);
@@ -172,14 +159,14 @@ final class SimDaemon {
     }
   }
 
-  /** Keeps the losses of stores as the daemon's journal does. */
+  /** Keeps the losses of the store as the daemon's journal does. */
   private final class LossListener implements LeaseListener {
     @Override
     public void lost(Name lockspace, LossReason reason, String message) {
       host.mayCountAsDead();
       losses.add(new StoreLoss(lockspace.toString(), Optional.empty(), Set.of(), false));
       if (reason == LossReason.EXPIRED && world.settings().restartsAfterOutage()) {
-        controllers.scheduler().outageStopsGuests(lockspace.toString());
+        controllers.scheduler().outageStopsGuests();
       }
     }
 
@@ -192,9 +179,6 @@ final class SimDaemon {
             pids.add(holder.process().pid());
             return new StoreLoss(it.lockspace(), it.member(), pids, false);
           });
-      if (StoreAddress.isAdditional(lockspace.toString())) {
-        libvirt.processOf(holder.id()).ifPresent(Qemu::losesAdditionalStore);
-      }
     }
 
     @Override
@@ -275,18 +259,15 @@ final class SimDaemon {
     }
   }
 
-  private void join(StoreAddress store) throws LeaseException {
-    Name name = Name.of(store.lockspace());
+  private void join() throws LeaseException {
+    Name name = Name.of(LeaseholdConfig.LOCKSPACE);
     if (!isShuttingDown && manager.lockspaces().find(name).isEmpty()) {
-      LockspaceSpec spec = new LockspaceSpec(name, host.hostId(), store.lockspacePath(), 0);
-      JoinOptions options = nextJoin.getOrDefault(store, JoinOptions.DEFAULT);
-      LockspaceView joined = manager.lockspaces().addLockspace(spec, options);
-      if (store.identity().isEmpty()) {
-        host.selves().put(spec.hostId(), new Member(spec.hostId(), joined.generation()));
-      }
+      LockspaceSpec spec = new LockspaceSpec(name, host.hostId(), world.store().lockspacePath(), 0);
+      LockspaceView joined = manager.lockspaces().addLockspace(spec, nextJoin);
+      host.selves().put(spec.hostId(), new Member(spec.hostId(), joined.generation()));
       Predecessor self = Predecessor.unproven(manager.config().hostName(), joined.generation());
-      nextJoin.put(store, JoinOptions.DEFAULT.withPredecessor(self));
-      host.log("has joined " + store.path() + " in generation " + joined.generation());
+      nextJoin = JoinOptions.DEFAULT.withPredecessor(self);
+      host.log("has joined " + world.store().path() + " in generation " + joined.generation());
     }
   }
 
@@ -305,18 +286,18 @@ final class SimDaemon {
   }
 
   private void fence(FailoverHost other, boolean isKnownOff) {
-    world.stores().forEach(store -> spawn("fenced", () -> fence(other, store, isKnownOff)));
+    spawn("fenced", () -> confirmFenced(other, isKnownOff));
   }
 
-  private void fence(FailoverHost other, StoreAddress store, boolean isKnownOff)
+  private void confirmFenced(FailoverHost other, boolean isKnownOff)
       throws IOException, LeaseException {
     Duration timeout = world.settings().timing().io();
-    Name lockspace = Name.of(store.lockspace());
-    try (BlockStore file = storage.open(store.lockspacePath(), timeout)) {
+    Name lockspace = Name.of(LeaseholdConfig.LOCKSPACE);
+    try (BlockStore file = storage.open(world.store().lockspacePath(), timeout)) {
       LeaseArea area = new LeaseArea(file, 0, Geometry.SECTOR_512);
       LeaderRecord shown = DeltaRecords.read(area, lockspace, other.hostId(), timeout);
       if (other.daemon().isEmpty() && !shown.isFree()) {
-        host.log("confirms " + other + " as fenced in " + store.path());
+        host.log("confirms " + other + " as fenced in " + world.store().path());
         FencedHost fencing =
             new FencedHost(
                 area, lockspace, Optional.empty(), "admin", timeout, clock, new SimPause(tasks));
@@ -390,7 +371,7 @@ final class SimDaemon {
     group.kill();
     watchdog.retire();
     processes.endAll();
-    world.stores().forEach(store -> world.disk().orphan(world.lane(host, store), World.SECOND));
+    world.disk().orphan(host.id(), World.SECOND);
   }
 
   FailoverHost host() {
@@ -417,7 +398,7 @@ final class SimDaemon {
     return manager;
   }
 
-  ClusterWatch watch() {
+  StoreWatch watch() {
     return watch;
   }
 

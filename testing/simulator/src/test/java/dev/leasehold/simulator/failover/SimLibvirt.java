@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.Lifetime;
@@ -143,9 +144,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
    * @param isPersistent whether the guest is defined here, too
    */
   void receive(Qemu source, boolean isPersistent) throws IOException, LeaseException {
-    if (!source.runs()
-        || source.host().equals(host)
-        || daemon.watch().primary().member().isEmpty()) {
+    if (!source.runs() || source.host().equals(host) || daemon.watch().member().isEmpty()) {
       throw new IOException("the migration cannot begin");
     }
     byHand(source.guest(), () -> migrate(source, isPersistent));
@@ -375,9 +374,7 @@ final class SimLibvirt implements LocalProcesses, GuestStarts {
     Vm guest = qemu.guest();
     daemon.gateWithHa(qemu, gate -> gate.onAcquired(qemu.named(), guest.diskNames().getFirst()));
     daemon.tasks().sleep(Duration.ofMillis(guest.has(Vm.Trait.SLOW_START) ? 20_000 : 300));
-    for (Vm.Disk disk : guest.disks()) {
-      daemon.manager().lockspaces().ensureValid(Name.of(disk.store().lockspace()));
-    }
+    daemon.manager().lockspaces().ensureValid(Name.of(LeaseholdConfig.LOCKSPACE));
     if (!qemu.process().alive()
         || daemon.isShuttingDown()
         || faults.contains(Fault.FAILS_STARTS_LATE)

@@ -76,6 +76,7 @@ final class Vm {
     HANGING_DISK,
     UNMOUNTED_DISK,
     UNREADABLE_FIRMWARE,
+    UNREADABLE_RECORD,
     SLOW_START
   }
 
@@ -147,20 +148,15 @@ final class Vm {
 
   private final Set<Qemu> namedAsWriter = new HashSet<>();
 
-  Vm(
-      World world,
-      String name,
-      UUID uuid,
-      int number,
-      List<StoreAddress> stores,
-      boolean hasFirmware) {
+  Vm(World world, String name, UUID uuid, int number, int diskCount, boolean hasFirmware) {
     this.world = world;
     this.name = name;
     this.uuid = uuid;
     this.number = number;
     this.firmwareKinds = hasFirmware ? List.of(FirmwareKind.values()) : List.of();
-    stores.forEach(
-        store -> disks.add(new Disk(store, "disk%d%c".formatted(number + 1, 'a' + disks.size()))));
+    for (int i = 0; i < diskCount; i++) {
+      disks.add(new Disk(world.store(), "disk%d%c".formatted(number + 1, 'a' + i)));
+    }
     firmwareKinds.forEach(kind -> newest.put(kind, 0));
   }
 
@@ -582,12 +578,9 @@ final class Vm {
     if (!qemu.isRecorded()) {
       return disks.stream().allMatch(disk -> isFree(disk));
     }
-    // Beside a lease that is held in the primary store, a free one elsewhere looks like a loss.
-    List<Disk> inPrimary = disks.stream().filter(it -> it.store().identity().isEmpty()).toList();
     Optional<GuestRecord> record = stored().filter(it -> qemu.isOf(it) && !it.tried());
     return record.isPresent()
-        && (record.get().run().end() == End.ON_PURPOSE
-            || (inPrimary.isEmpty() ? disks : inPrimary).stream().anyMatch(this::isFree));
+        && (record.get().run().end() == End.ON_PURPOSE || disks.stream().anyMatch(this::isFree));
   }
 
   private boolean isFree(Disk disk) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.guests.control.GuestScheduler;
@@ -14,7 +15,6 @@ import dev.leasehold.simulator.disk.SimDisk;
 import dev.leasehold.simulator.kernel.Dice;
 import dev.leasehold.simulator.kernel.Scheduler;
 import dev.leasehold.simulator.kernel.Trace;
-import dev.leasehold.simulator.stores.Volume;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -26,9 +26,9 @@ import java.util.UUID;
 
 /**
  * One simulated cluster with high availability. Its hosts run the real engine and the real
- * controllers of guests, with one lease store or two. Only libvirt, the hosts' files and the
- * storage are models. A {@link FailoverRun} drives it by a seed, and a {@link Scenario} by a file.
- * {@link Vm} has what must hold in both.
+ * controllers of guests. Only libvirt, the hosts' files and the storage are models. A {@link
+ * FailoverRun} drives it by a seed, and a {@link Scenario} by a file. {@link Vm} has what must hold
+ * in both.
  */
 final class World implements AutoCloseable {
   static final long MILLI = 1_000_000L;
@@ -65,14 +65,10 @@ final class World implements AutoCloseable {
    * The settings of all hosts.
    *
    * @param poll the pause between two rounds of the controllers
-   * @param restartsAfterOutage whether the stores count as having Leasehold's format
+   * @param restartsAfterOutage whether the store counts as having Leasehold's format
    */
   record Settings(
-      Timing timing,
-      Duration poll,
-      RestartPolicy restarts,
-      boolean hasSecondStore,
-      boolean restartsAfterOutage) {}
+      Timing timing, Duration poll, RestartPolicy restarts, boolean restartsAfterOutage) {}
 
   private final long seed;
   private final Settings settings;
@@ -80,7 +76,7 @@ final class World implements AutoCloseable {
   private final Scheduler scheduler;
   private final DiskFaults faults;
   private final SimDisk disk;
-  private final List<StoreAddress> stores = new ArrayList<>();
+  private final StoreAddress store = new StoreAddress("/nas1/leases");
   private final SharedRecords.Content records = new SharedRecords.Content();
   private final List<FailoverHost> hosts = new ArrayList<>();
   private final List<Vm> guests = new ArrayList<>();
@@ -93,16 +89,10 @@ final class World implements AutoCloseable {
     this.scheduler = new Scheduler(seed, new Trace(isRecorded));
     this.faults = new DiskFaults(seed);
     this.disk = new SimDisk(scheduler, faults, Geometry.SECTOR_512.sectorSize());
-    stores.add(StoreAddress.primary(Volume.NAS1.store()));
-    if (settings.hasSecondStore()) {
-      stores.add(StoreAddress.additional(Volume.NAS2.store(), new UUID(2, 2)));
-    }
-    for (StoreAddress store : stores) {
-      LeaderRecord slot =
-          LeaderRecord.freshDelta(
-              Name.of(store.lockspace()), Geometry.SECTOR_512, settings.timing().ioTimeout());
-      disk.make(store.lockspacePath(), AreaImages.lockspace(Geometry.SECTOR_512, slot));
-    }
+    LeaderRecord slot =
+        LeaderRecord.freshDelta(
+            Name.of(LeaseholdConfig.LOCKSPACE), Geometry.SECTOR_512, settings.timing().ioTimeout());
+    disk.make(store.lockspacePath(), AreaImages.lockspace(Geometry.SECTOR_512, slot));
   }
 
   /** Adds a host, which is still off. */
@@ -113,8 +103,8 @@ final class World implements AutoCloseable {
     return hosts.getLast();
   }
 
-  /** Adds a guest with a disk in each of these stores. No host has its definition yet. */
-  Vm addGuest(String name, Optional<Vm> copyOf, List<StoreAddress> disks, boolean hasFirmware) {
+  /** Adds a guest with this many disks. No host has its definition yet. */
+  Vm addGuest(String name, Optional<Vm> copyOf, int disks, boolean hasFirmware) {
     guests.add(
         new Vm(
             this,
@@ -158,9 +148,8 @@ final class World implements AutoCloseable {
     return disk;
   }
 
-  /** The lease stores, the primary store first. */
-  List<StoreAddress> stores() {
-    return stores;
+  StoreAddress store() {
+    return store;
   }
 
   List<FailoverHost> hosts() {
@@ -169,11 +158,6 @@ final class World implements AutoCloseable {
 
   List<Vm> guests() {
     return guests;
-  }
-
-  /** The number under which the simulated disk knows the path from a host to a store. */
-  int lane(FailoverHost host, StoreAddress store) {
-    return Volume.of(store.lockspacePath()).orElseThrow().lane(host.id());
   }
 
   SharedRecords.Content records() {

@@ -557,7 +557,7 @@ final class Mutants {
                 "HostBitmap sharers = HostBitmap.EMPTY;")
             .with(COMPARE_AND_WRITE)
             .causing("two-holders"),
-        Mutant.of("the loss of one store stops the guests of all")
+        Mutant.of("the loss of one lockspace stops the guests of all")
             .from(65)
             .patch(
                 "engine",
@@ -566,7 +566,7 @@ final class Mutants {
                 "new TreeSet<>(); for (Resource resource : resources(_ -> true)) {")
             .inScene(Scenes.SITE)
             .causing("stopped"),
-        Mutant.of("a lease is guarded by the lockspace of another store")
+        Mutant.of("a lease is guarded by another lockspace")
             .from(2)
             .patch(
                 "engine",
@@ -576,53 +576,6 @@ final class Mutants {
                     + " joined(any.spec().name()).stream()).findFirst();")
             .inScene(Scenes.SITE)
             .causing("liveness"),
-        Mutant.of("a host goes by its own view of the disk, not by the forwarding record")
-            .from(6)
-            .patch(
-                "cluster",
-                "LeaseLocator",
-                "-> follow(search, lockspace);",
-                "-> preferredStore(search).or(() -> Optional.of(primary));")
-            .inScene(Scenes.SITE)
-            .causing("two-holders"),
-        Mutant.of("a lease moves to another store while it is held")
-            .from(3)
-            .patch(
-                "cluster",
-                "LeaseLocator",
-                "if (other.isEmpty()) { return Optional.of(primary); }",
-                "if (other.isEmpty()) { return preferredStore(search).or(() ->"
-                    + " Optional.of(primary)); }")
-            .inScene(Scenes.SITE)
-            .causing("two-holders"),
-        Mutant.of("a host guesses the store while the primary store is away")
-            .from(4)
-            .patch(
-                "cluster",
-                "LeaseLocator",
-                "found = holding(search).orElseThrow(() -> e);",
-                "found = holding(search).or(() -> preferredStore(search)).orElseThrow(() -> e);")
-            .inScene(Scenes.SITE)
-            .causing("two-holders"),
-        Mutant.of("a store is removed without waiting for its hosts")
-            .from(8)
-            .patch("cluster", "StoreChange", "yield Step.DRAIN;", "yield Step.SEAL;")
-            .inScene(Scenes.SITE)
-            .causing(""),
-        Mutant.of("nobody reopens a store whose removal was interrupted")
-            .from(25)
-            .patch("cluster", "StoreChange", "if (isAbandoned) {", "if (false) {")
-            .inScene(Scenes.SITE)
-            .causing("liveness"),
-        Mutant.of("a host counts as dead when it has lost its leases, before its watchdog fires")
-            .from(213)
-            .patch(
-                "cluster",
-                "Heartbeat",
-                "Optional.of(deadAfter(timing, respite));",
-                "Optional.of(lostAfter());")
-            .inScene(Scenes.SITE)
-            .causing("two-holders"),
         Mutant.of("the engine waits by the fire timeout of its own host")
             .patch(
                 "cluster",

@@ -36,7 +36,7 @@ class RestartObstacleTest {
   }
 
   private void cutOff(SiteHost host) {
-    site.disk().takeDown(site.primary().lane(host.number()), DiskFaults.Outage.FAILS);
+    site.disk().takeDown(site.storeVolume().lane(host.number()), DiskFaults.Outage.FAILS);
   }
 
   @Test
@@ -45,7 +45,7 @@ class RestartObstacleTest {
 
     cutOff(one);
 
-    assertThat(on(one, Cluster::isPrimaryHealthy)).isTrue();
+    assertThat(on(one, Cluster::isHealthy)).isTrue();
     assertThat(on(one, Cluster::restartObstacle).orElseThrow()).contains("does not answer");
   }
 

@@ -26,7 +26,6 @@ import java.util.UUID;
  * disk with all its faults. What the kernel answers from its caches is answered at once.
  *
  * @param storage the mounts, with the leases on devices as if they were files
- * @param beforeCall runs before each call for a shared record, and may end the caller's command
  */
 record SimHostSystem(
     Site site,
@@ -34,14 +33,8 @@ record SimHostSystem(
     SimContext context,
     ProcessTable processes,
     Mounts mounts,
-    Storage storage,
-    Runnable beforeCall)
+    Storage storage)
     implements HostSystem {
-
-  /** The same host for a command that may be interrupted. */
-  SimHostSystem interruptedBy(Runnable interruption) {
-    return new SimHostSystem(site, host, context, processes, mounts, storage, interruption);
-  }
 
   @Override
   public Clock clock() {
@@ -74,13 +67,11 @@ record SimHostSystem(
         directory,
         site.directory(directory),
         effect -> {
-          beforeCall.run();
           try {
             mounts.of(directory).callWithoutDeadline(directory, effect);
           } catch (StorageException e) {
             throw new IOException(e.getMessage(), e);
           }
-          beforeCall.run();
         });
   }
 
@@ -99,9 +90,6 @@ record SimHostSystem(
   }
 
   @Override
-  public void removeIfEmpty(String directory) {}
-
-  @Override
   public long sizeOf(String path) {
     return site.disk().find(path).orElseThrow().size();
   }
@@ -109,11 +97,6 @@ record SimHostSystem(
   @Override
   public boolean isSameDevice(String one, String other) {
     return one.equals(other);
-  }
-
-  @Override
-  public Optional<String> storageOf(String path) {
-    return host.storageOf(path).map(Volume::name);
   }
 
   @Override

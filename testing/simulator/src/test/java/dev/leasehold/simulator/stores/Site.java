@@ -4,9 +4,12 @@ package dev.leasehold.simulator.stores;
 import dev.leasehold.cluster.PromiseNetwork;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
-import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.engine.outage.PromiseMessage;
+import dev.leasehold.ondisk.AreaImages;
+import dev.leasehold.ondisk.Geometry;
+import dev.leasehold.ondisk.LeaderRecord;
+import dev.leasehold.ondisk.Name;
 import dev.leasehold.simulator.disk.DiskFaults;
 import dev.leasehold.simulator.disk.SimDisk;
 import dev.leasehold.simulator.host.SimProcess;
@@ -19,6 +22,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.UUID;
@@ -26,23 +30,27 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * A simulated site: three hosts, two shared file systems and two volume groups. The hosts run the
- * real engine and the real code of the module {@code cluster}. While guests come and go, an
- * administrator adds and removes stores and changes the cluster's settings, paths to the storages
- * fail, a storage may be lost for good, and hosts lose their power. The seed decides all of it.
+ * A simulated site: three hosts, a lease store that is a directory or a device, and on another
+ * storage a lockspace that a client of sanlock's socket has joined. The hosts run the real engine
+ * and the real code of the module {@code cluster}. While guests come and go, an administrator
+ * changes the cluster's settings, paths to the storages fail, and hosts lose their power. The seed
+ * decides all of it.
  *
  * <p>Three things must hold:
  *
  * <ul>
- *   <li>{@code two-holders}: no two guests that live have been granted the same disk, in whatever
- *       stores their leases lie.
- *   <li>{@code stopped}: a guest is stopped only if its host has had trouble with the store of its
- *       lease.
+ *   <li>{@code two-holders}: no two guests that live have been granted the same disk.
+ *   <li>{@code stopped}: a guest is stopped only if its host has had trouble with the storage of
+ *       its lease.
  *   <li>{@code liveness}: when all faults have ended, every host can start a guest on every disk.
  * </ul>
  */
 public final class Site implements AutoCloseable {
   static final long SECOND = 1_000_000_000L;
+
+  static final Volume CLIENT_VOLUME = Volume.NAS2;
+  static final String CLIENT_LOCKSPACE = "client";
+  static final String CLIENT_LOCKSPACE_PATH = CLIENT_VOLUME.store() + "/ids";
 
   private static final int HOSTS = 3;
   private static final int BUSY_SECONDS = 400;
@@ -59,7 +67,7 @@ public final class Site implements AutoCloseable {
   private final SimDisk disk;
   private final Dice dice;
   private final boolean hasNetwork;
-  private final Volume primary;
+  private final Volume storeVolume;
   private final List<String> guestDisks;
   private final List<SiteHost> hosts;
   private final SiteAdministrator administrator;
@@ -70,7 +78,6 @@ public final class Site implements AutoCloseable {
   /** Until when a host's path to a storage was or is down, by its lane. */
   private final Map<Integer, Long> outages = new HashMap<>();
 
-  private Optional<Volume> permanentlyLost = Optional.empty();
   private boolean isBusy = true;
 
   /** The last guest that was granted a disk, and the store of its lease. */
@@ -92,10 +99,8 @@ public final class Site implements AutoCloseable {
     this.faults = new DiskFaults(seed);
     this.disk = new SimDisk(scheduler, faults, 512);
     this.dice = Dice.named(seed, "site");
-    // A device can be the primary store only of a cluster that has no other.
-    this.primary = dice.chance(0.1) ? Volume.SAN1 : Volume.NAS1;
-    this.guestDisks =
-        IntStream.range(0, 3).mapToObj(i -> dice.pick(additionalVolumes()).disk("d" + i)).toList();
+    this.storeVolume = dice.chance(0.3) ? Volume.SAN1 : Volume.NAS1;
+    this.guestDisks = IntStream.range(0, 3).mapToObj(i -> storeVolume.disk("d" + i)).toList();
     this.hosts =
         IntStream.rangeClosed(1, HOSTS)
             .mapToObj(number -> new SiteHost(this, number, Dice.named(seed, "host" + number)))
@@ -171,22 +176,25 @@ public final class Site implements AutoCloseable {
   // ---- the course of a run ----
 
   private void setUp() {
-    for (Volume volume : Volume.values()) {
-      if (volume.isVolumeGroup()) {
-        disk.make(volume.store(), DEVICE_BYTES);
-      }
-    }
+    disk.make(Volume.SAN1.store(), DEVICE_BYTES);
+    LeaderRecord slot = LeaderRecord.freshDelta(Name.of(CLIENT_LOCKSPACE), Geometry.SECTOR_512, 10);
+    disk.make(CLIENT_LOCKSPACE_PATH, AreaImages.lockspace(Geometry.SECTOR_512, slot));
     hosts.forEach(SiteHost::boot);
-    if (primary.isVolumeGroup()) {
+    if (storeVolume.isVolumeGroup()) {
       SiteHost.Daemon first = hosts.getFirst().daemon().orElseThrow();
-      first.start("setup", () -> formatPrimary(first.system(), first.config()));
+      first.start("setup", () -> formatDevice(first.system(), first.config()));
     }
     pass(30);
   }
 
-  private void formatPrimary(SimHostSystem system, LeaseholdConfig config) {
+  private void formatDevice(SimHostSystem system, LeaseholdConfig config) {
     try {
-      LeaseStore.at(system, config.primary()).prepare(system.randomId(), config, _ -> {});
+      LeaseStore.at(system, config.store())
+          .initialize(
+              new LeaseStore.FirstLockspace(
+                  system.randomId(), config.ioTimeout(), false, OptionalInt.empty()),
+              config,
+              _ -> {});
     } catch (LeaseFailure e) {
       scheduler.fail("setup", e.message());
     }
@@ -198,9 +206,8 @@ public final class Site implements AutoCloseable {
     }
     double outageChance = dice.pick(List.of(0.0, 0.1, 0.25));
     double powerCutChance = dice.pick(List.of(0.0, 0.03, 0.08));
-    double lossChance = dice.pick(List.of(0.0, 0.0, 0.04));
     for (int second = 0; second < BUSY_SECONDS; second += 10) {
-      if (dice.chance(0.5)) {
+      if (dice.chance(0.05)) {
         dice.pick(hosts).daemon().ifPresent(administrator::act);
       }
       if (dice.chance(outageChance)) {
@@ -210,9 +217,6 @@ public final class Site implements AutoCloseable {
         SiteHost victim = dice.pick(hosts);
         scheduler.after(dice.between(0, 10 * SECOND), () -> victim.reset("power cut"));
       }
-      if (permanentlyLost.isEmpty() && dice.chance(lossChance)) {
-        lose(dice.pick(additionalVolumes().stream().filter(it -> it != primary).toList()));
-      }
       pass(10);
     }
   }
@@ -221,16 +225,13 @@ public final class Site implements AutoCloseable {
   private void beginOutage() {
     List<Grant> running = grants.values().stream().filter(it -> it.guest().alive()).toList();
     if (running.isEmpty() || dice.chance(0.5)) {
-      Volume volume = dice.chance(0.4) ? primary : dice.pick(additionalVolumes());
+      Volume volume = dice.chance(0.7) ? storeVolume : CLIENT_VOLUME;
       takeDown(dice.chance(0.3) ? hosts : List.of(dice.pick(hosts)), volume, dice.between(1, 300));
       return;
     }
-    // The hardest case for the others: a guest runs on, and somebody removes its failing store.
+    // The hardest case for the others: a guest runs on without its storage.
     Grant victim = dice.pick(running);
     takeDown(List.of(victim.host()), victim.store(), dice.between(100, 300));
-    if (victim.store() != primary && dice.chance(0.7)) {
-      dice.pick(hosts).daemon().ifPresent(it -> administrator.remove(it, victim.store()));
-    }
   }
 
   private void takeDown(List<SiteHost> victims, Volume volume, long seconds) {
@@ -242,29 +243,12 @@ public final class Site implements AutoCloseable {
         log(host.number(), "its path to " + volume + " " + kind + " for " + seconds + " s");
         outages.put(lane, scheduler.now() + nanos);
         disk.takeDown(lane, kind);
-        scheduler.after(nanos, () -> endOutage(volume, lane));
+        scheduler.after(nanos, () -> disk.bringUp(lane));
       }
     }
   }
 
-  private void endOutage(Volume volume, int lane) {
-    if (!isPermanentlyLost(volume)) {
-      disk.bringUp(lane);
-    }
-  }
-
-  private void lose(Volume volume) {
-    log(0, volume + " is lost for good");
-    permanentlyLost = Optional.of(volume);
-    for (SiteHost host : hosts) {
-      int lane = volume.lane(host.number());
-      outages.put(lane, Long.MAX_VALUE - AFTERMATH);
-      disk.bringUp(lane);
-      disk.takeDown(lane, DiskFaults.Outage.FAILS);
-    }
-  }
-
-  /** Ends all faults. Nobody repeats an interrupted command, but a lost store must be removed. */
+  /** Ends all faults. */
   private void recover() {
     isBusy = false;
     faults.rates(DiskFaults.Rates.HEALTHY);
@@ -272,9 +256,6 @@ public final class Site implements AutoCloseable {
     List<String> refusals;
     do {
       pass(30);
-      permanentlyLost.ifPresent(
-          volume ->
-              dice.pick(hosts).daemon().ifPresent(it -> administrator.removeLost(it, volume)));
       refusals = startEverythingOnce();
     } while (!refusals.isEmpty() && scheduler.now() < end && scheduler.violation().isEmpty());
     if (!refusals.isEmpty()) {
@@ -285,23 +266,14 @@ public final class Site implements AutoCloseable {
   /** Starts a guest on each disk on each host, one after the other, up to the first refusal. */
   private List<String> startEverythingOnce() {
     for (SiteHost host : hosts) {
-      for (String guestDisk : guestDisks) {
+      for (String guestDisk : guestDisksOf(host)) {
         Optional<String> refusal = startOnce(host, guestDisk);
         if (refusal.isPresent()) {
-          followAdvice(refusal.get(), guestDisk);
           return List.of(host + " is refused " + guestDisk + ": " + refusal.get());
         }
       }
     }
     return List.of();
-  }
-
-  /** A host that has failed in the middle of moving a lease leaves a file that a person removes. */
-  private void followAdvice(String refusal, String guestDisk) {
-    if (refusal.contains("was given up for removal but is still there")) {
-      count("file removed by hand");
-      disk.remove(primary.store() + "/" + LeaseName.ofPath(guestDisk));
-    }
   }
 
   private Optional<String> startOnce(SiteHost host, String guestDisk) {
@@ -340,7 +312,7 @@ public final class Site implements AutoCloseable {
       return;
     }
     log(host.number(), "has " + guestDisk + " by a lease in " + store);
-    count("grant in " + (store == primary ? "primary " : "additional ") + kindOf(store));
+    count("grant in " + (store == storeVolume ? kindOf(store) : "the client's lockspace"));
     Grant before = grants.put(guestDisk, new Grant(host, guest, store));
     if (before != null && before.guest().alive()) {
       scheduler.fail(
@@ -376,30 +348,22 @@ public final class Site implements AutoCloseable {
     return disk;
   }
 
-  Volume primary() {
-    return primary;
+  Volume storeVolume() {
+    return storeVolume;
   }
 
-  /** The storages that can get an additional store. The guests' disks lie there. */
-  List<Volume> additionalVolumes() {
-    return Stream.of(Volume.values()).filter(it -> it != Volume.NAS1).toList();
-  }
-
-  List<String> guestDisks() {
-    return guestDisks;
+  /**
+   * The shared disks, and one of the host's own with a lease in the client's lockspace. Hosts
+   * publish no timeouts there, so hosts whose timeouts differ must not compete there.
+   */
+  List<String> guestDisksOf(SiteHost host) {
+    return Stream.concat(guestDisks.stream(), Stream.of(CLIENT_VOLUME.disk(host.toString())))
+        .toList();
   }
 
   /** Whether guests are still started, and faults still happen. */
   boolean isBusy() {
     return isBusy;
-  }
-
-  boolean isPermanentlyLost(Volume volume) {
-    return permanentlyLost.equals(Optional.of(volume));
-  }
-
-  boolean hasGuestsWithLeasesIn(Volume store) {
-    return grants.values().stream().anyMatch(it -> it.store() == store && it.guest().alive());
   }
 
   /** The small files in a shared directory. */

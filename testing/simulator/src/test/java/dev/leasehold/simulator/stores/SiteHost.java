@@ -9,16 +9,17 @@ import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.engine.Engine;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.EnginePorts;
+import dev.leasehold.engine.JoinOptions;
 import dev.leasehold.engine.LeaseJournal;
 import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.Lifetime;
@@ -26,11 +27,13 @@ import dev.leasehold.engine.outage.PeerView;
 import dev.leasehold.engine.resource.AcquireOptions;
 import dev.leasehold.engine.resource.AcquireRequest;
 import dev.leasehold.engine.resource.AcquireResult;
+import dev.leasehold.engine.resource.DiskLocation;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
+import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.engine.resource.ResourceLocation;
 import dev.leasehold.lease.DeviceStorage;
 import dev.leasehold.lease.HoldMode;
-import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.simulator.disk.SimStorage;
@@ -69,9 +72,6 @@ final class SiteHost {
   /** Hosts differ in their timeouts until the cluster has settings. */
   private final ConfigFiles files;
 
-  /** Whether this host takes disks to lie on another storage than the other hosts do. */
-  private final boolean seesDisksElsewhere;
-
   /** The records on the host's own disk, by their directory. */
   private final Map<String, SortedMap<String, byte[]>> ownDisk = new HashMap<>();
 
@@ -97,11 +97,10 @@ final class SiteHost {
     this.scheduler = site.scheduler();
     this.number = number;
     this.dice = dice;
-    this.seesDisksElsewhere = dice.chance(0.3);
     String text =
         "disk_lease_dir = \"%s\"\nio_timeout = %s\nwatchdog_fire_timeout = %s\n"
             .formatted(
-                site.primary().store(),
+                site.storeVolume().store(),
                 dice.pick(List.of(5, 10, 10)),
                 dice.pick(List.of(60, 60, 150)));
     try {
@@ -128,14 +127,6 @@ final class SiteHost {
         topic, ownDisk.computeIfAbsent(topic, _ -> new TreeMap<>()), Runnable::run);
   }
 
-  /** The storage on which this host believes a path to lie. */
-  Optional<Volume> storageOf(String path) {
-    Optional<Volume> real = Volume.of(path);
-    return seesDisksElsewhere && real.filter(it -> !it.store().equals(path)).isPresent()
-        ? real.map(it -> Volume.values()[(it.ordinal() + 1) % Volume.values().length])
-        : real;
-  }
-
   // ---- on and off ----
 
   void boot() {
@@ -157,8 +148,7 @@ final class SiteHost {
     Mounts mounts = new Mounts(paths);
     ProcessTable processes = new ProcessTable(scheduler);
     SimHostSystem system =
-        new SimHostSystem(
-            site, this, context, processes, mounts, new DeviceStorage(mounts), () -> {});
+        new SimHostSystem(site, this, context, processes, mounts, new DeviceStorage(mounts));
     SimWdmd watchdog =
         new SimWdmd(
             scheduler, clock, config.watchdogFireTimeout(), () -> 1, () -> reset("watchdog"));
@@ -205,6 +195,7 @@ final class SiteHost {
     Daemon started = new Daemon(system, tasks, watchdog, config, manager, cluster);
     daemon = Optional.of(started);
     started.start("cluster", cluster::start);
+    started.start("client", () -> keepClientLockspaceJoined(started));
     started.start("guests", () -> runGuests(started));
     started.start("more guests", () -> runGuests(started));
   }
@@ -226,6 +217,21 @@ final class SiteHost {
         });
   }
 
+  private void keepClientLockspaceJoined(Daemon running) {
+    LockspaceSpec spec =
+        LockspaceSpec.of(Site.CLIENT_LOCKSPACE, number, Site.CLIENT_LOCKSPACE_PATH);
+    while (!running.system().context().group().dead()) {
+      try {
+        if (running.manager().lockspaces().find(spec.name()).isEmpty()) {
+          running.manager().lockspaces().addLockspace(spec, JoinOptions.DEFAULT);
+        }
+      } catch (LeaseException e) {
+        site.log(number, "the client cannot join: " + e.getMessage());
+      }
+      running.tasks().sleep(Duration.ofSeconds(5));
+    }
+  }
+
   // ---- guests ----
 
   private void runGuests(Daemon running) {
@@ -236,7 +242,7 @@ final class SiteHost {
               ? new SimProcess.SignalBehavior(true, true, 0)
               : SimProcess.SignalBehavior.COOPERATIVE;
       SimProcess guest = running.system().processes().start("a guest of " + this, signalBehavior);
-      if (tryToStart(running, guest, dice.pick(site.guestDisks())).isEmpty()) {
+      if (tryToStart(running, guest, dice.pick(site.guestDisksOf(this))).isEmpty()) {
         long end = scheduler.now() + dice.between(1, dice.pick(List.of(20, 20, 300))) * Site.SECOND;
         while (guest.alive() && ((scheduler.now() < end && site.isBusy()) || hangs(guest))) {
           running.tasks().sleep(Duration.ofSeconds(5));
@@ -249,8 +255,7 @@ final class SiteHost {
   /** A guest that hangs in the kernel does so for as long as a path of its host is down. */
   private boolean hangs(SimProcess guest) {
     return guest.unkillable()
-        && Stream.of(Volume.values())
-            .anyMatch(it -> !site.isPermanentlyLost(it) && site.disk().pathDown(it.lane(number)));
+        && Stream.of(Volume.values()).anyMatch(it -> site.disk().pathDown(it.lane(number)));
   }
 
   /** Gets a guest the lease of a disk, as a start does. Returns why it was refused, if it was. */
@@ -261,12 +266,7 @@ final class SiteHost {
               .manager()
               .leases()
               .register(guest.id().pid(), Lifetime.PROCESS, HolderLabel.command("guest"));
-      Optional<Refusal> refusal = acquire(running, holder, guest, disk);
-      if (refusal.filter(why -> why.code() == ErrorCode.LEADER_LOCKSPACE).isPresent()
-          && running.cluster().mayBeStoredElsewhere()) {
-        refusal = acquire(running, holder, guest, disk);
-      }
-      return refusal.map(Refusal::message);
+      return acquire(running, holder, guest, disk).map(Refusal::message);
     } catch (LeaseException | LeaseFailure e) {
       site.log(number, disk + " is refused: " + e.getMessage());
       return Optional.of(String.valueOf(e.getMessage()));
@@ -276,10 +276,19 @@ final class SiteHost {
   private Optional<Refusal> acquire(Daemon running, HolderId holder, SimProcess guest, String disk)
       throws LeaseFailure {
     String lease = LeaseName.ofPath(disk);
-    StoreAddress store = running.cluster().locate(lease, disk, () -> dice.chance(0.8));
+    Volume volume = Volume.of(disk).orElseThrow();
+    ResourceLocation where;
+    if (volume == Site.CLIENT_VOLUME) {
+      where =
+          ResourceLocation.of(
+              ResourceId.of(Site.CLIENT_LOCKSPACE, lease),
+              DiskLocation.of(volume.store() + "/" + lease));
+    } else {
+      running.cluster().awaitJoin();
+      where = running.config().store().lease(lease);
+    }
     LeaseRequest request =
-        LeaseRequest.of(store.lease(lease), HoldMode.EXCLUSIVE)
-            .creating(running.config().creation());
+        LeaseRequest.of(where, HoldMode.EXCLUSIVE).creating(running.config().creation());
     AcquireResult result =
         running
             .manager()
@@ -289,7 +298,7 @@ final class SiteHost {
       site.log(number, disk + " is refused: " + why.message());
       return Optional.of(why);
     }
-    site.granted(this, guest, disk, Volume.of(store.path()).orElseThrow());
+    site.granted(this, guest, disk, volume);
     return Optional.empty();
   }
 

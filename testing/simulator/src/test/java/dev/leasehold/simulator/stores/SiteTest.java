@@ -37,14 +37,9 @@ class SiteTest {
       assertThat(counts)
           .as("the seeds reach what they are meant to test")
           .containsKeys(
-              "grant in primary directory",
-              "grant in primary device",
-              "grant in additional directory",
-              "grant in additional device",
-              "remove directory",
-              "remove device",
-              "remove --gone device",
-              "interrupted command",
+              "grant in directory",
+              "grant in device",
+              "grant in the client's lockspace",
               "change of settings",
               "reset: watchdog");
     }
@@ -60,7 +55,7 @@ class SiteTest {
   }
 
   @Test
-  void noFaultOfSeveralStoresIsTakenForASplit() {
+  void noFaultIsTakenForASplit() {
     for (long seed = 1; seed <= Long.getLong("leasehold.simulate.networks", 1); seed++) {
       Site.Result result = Site.playWithNetwork(seed);
       assertThat(result.violation()).as("seed %d", seed).isEmpty();

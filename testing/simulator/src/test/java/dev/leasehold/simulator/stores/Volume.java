@@ -8,8 +8,7 @@ import java.util.stream.Stream;
 public enum Volume {
   NAS1("/nas1"),
   NAS2("/nas2"),
-  SAN1("/dev/san1"),
-  SAN2("/dev/san2");
+  SAN1("/dev/san1");
 
   private final String root;
 
@@ -26,7 +25,7 @@ public enum Volume {
     return root.startsWith("/dev/");
   }
 
-  /** The path of the directory or the logical volume that can be a lease store. */
+  /** The path of the directory or the logical volume that has the leases on this storage. */
   public String store() {
     return root + "/leases";
   }

@@ -25,8 +25,8 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * Moves this host to another primary store, after {@code disk_lease_dir} was edited. Hosts with
- * different primary stores could start the same guest twice, even if one store is a copy of the
+ * Moves this host to another lease store, after {@code disk_lease_dir} was edited. Hosts with
+ * different lease stores could start the same guest twice, even if one store is a copy of the
  * other. So a host switches only when no other live host is left in the old store. It leaves a
  * record there that names the new store, for hosts that were powered off meanwhile.
  *
@@ -36,7 +36,7 @@ import java.util.function.Predicate;
  * @param timing the timeouts of this host
  * @param sleep waits, and returns false if the wait is cancelled
  */
-public record PrimaryChange(
+public record StoreSwitch(
     HostSystem host, KnownStore next, Timing timing, Predicate<Duration> sleep) {
   private static final Duration POLL = Duration.ofSeconds(1);
   static final String SUCCESSOR = "successor";
@@ -66,7 +66,7 @@ public record PrimaryChange(
   }
 
   /**
-   * Checks that no other host is left in the primary store that this host has joined last. Blocks
+   * Checks that no other host is left in the lease store that this host has joined last. Blocks
    * until a host is seen to renew there, which fails the check, or until all other hosts there
    * count as dead.
    */

@@ -20,14 +20,14 @@ import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-class PrimaryChangeTest {
+class StoreSwitchTest {
   private static final int ENOENT = 2;
 
   @TempDir Path state;
   @TempDir Path root;
 
   /** Where the old directory was. */
-  private PrimaryChange change(int errno) {
+  private StoreSwitch change(int errno) {
     Storage fails =
         (Storage)
             Proxy.newProxyInstance(
@@ -37,14 +37,14 @@ class PrimaryChangeTest {
                   throw new StorageException(errno, "/mnt/old", "it fails");
                 });
     HostSystem host = new LinuxHost(fails, new LinuxClock(), state, root);
-    KnownStore next = KnownStore.at(host, StoreAddress.primary("/mnt/new"));
-    return new PrimaryChange(host, next, new Timing(10, 60), _ -> true);
+    KnownStore next = KnownStore.at(host, new StoreAddress("/mnt/new"));
+    return new StoreSwitch(host, next, new Timing(10, 60), _ -> true);
   }
 
   private KnownStore of(String directory) {
     return KnownStore.at(
         new LinuxHost(new LinuxStorage(), new LinuxClock(), state, root),
-        StoreAddress.primary(directory));
+        new StoreAddress(directory));
   }
 
   /** Whoever has leases there still is not seen then. */
