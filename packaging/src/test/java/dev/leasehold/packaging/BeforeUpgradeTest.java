@@ -163,7 +163,7 @@ class BeforeUpgradeTest {
         "SANLOCK_RUN_DIR=" + directory,
         "LEASEHOLD_STATE_DIR=" + directory,
         "LEASEHOLD_CONF=" + configuration,
-        "LEASEHOLD_SANLOCK_CONF=" + directory.resolve("qemu-sanlock.conf"),
+        "LEASEHOLD_LIBVIRT_DIR=" + directory,
         "timeout",
         "60",
         "sh",
