@@ -24,16 +24,16 @@
     <module>core/linux</module>
     <module>cluster</module>
     <module>guests</module>
-    <module>protocols/sanlock</module>
+    <module>sanlock/protocol</module>
     <module>protocols/virtlockd</module>
-    <module>app/console</module>
-    <module>app/report</module>
-    <module>app/daemon</module>
+    <module>console</module>
+    <module>report</module>
+    <module>daemon</module>
     <module>testing/simulator</module>
-    <module>app/run</module>
-    <module>app/library</module>
-    <module>app/sanlock-command</module>
-    <module>app/cli</module>
+    <module>run/command</module>
+    <module>run/library</module>
+    <module>sanlock/command</module>
+    <module>cli</module>
     <!-- Of the next three modules, interop has the longest tests, so it begins first. -->
     <module>testing/interop</module>
     <module>testing/e2e</module>

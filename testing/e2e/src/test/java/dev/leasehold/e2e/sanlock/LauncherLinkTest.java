@@ -28,10 +28,10 @@ class LauncherLinkTest {
     Path root = root();
     Path tree = dir.resolve("tree");
     Files.createDirectories(tree.resolve("build"));
-    Path library = Files.createDirectories(tree.resolve("app/cli/target/dist/b/lib"));
+    Path library = Files.createDirectories(tree.resolve("cli/target/dist/b/lib"));
     Files.copy(root.resolve("leasehold"), tree.resolve("leasehold"));
     Files.copy(root.resolve("build/find-jdk"), tree.resolve("build/find-jdk"));
-    Files.writeString(tree.resolve("app/cli/target/dist/current"), "b\n");
+    Files.writeString(tree.resolve("cli/target/dist/current"), "b\n");
     Manifest manifest = new Manifest();
     manifest.getMainAttributes().put(Attributes.Name.MANIFEST_VERSION, "1.0");
     manifest.getMainAttributes().put(Attributes.Name.CLASS_PATH, classes());

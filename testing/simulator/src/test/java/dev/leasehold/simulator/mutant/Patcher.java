@@ -62,8 +62,7 @@ final class Patcher {
 
   private static String directoryOf(String module) {
     return switch (module) {
-      case "cluster", "guests" -> module;
-      case "daemon" -> "app/" + module;
+      case "cluster", "guests", "daemon" -> module;
       case "simulator" -> "testing/" + module;
       default -> "core/" + module;
     };

@@ -22,11 +22,11 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The library as its users get it. What it does is tested by {@code LibraryTest} in app/cli. */
+/** The library as its users get it. What it does is tested by {@code LibraryTest} in cli. */
 class PublishedJarsTest {
   private static final Path ROOT = Path.of(System.getProperty("leasehold.root"));
-  private static final Path EXAMPLE = ROOT.resolve("app/library/example");
-  private static final Path TARGET = ROOT.resolve("app/library/target");
+  private static final Path EXAMPLE = ROOT.resolve("run/library/example");
+  private static final Path TARGET = ROOT.resolve("run/library/target");
   private static final String VERSION = System.getProperty("leasehold.version", "");
   private static final String JDK = System.getProperty("java.home");
   private static final String MODULE = "dev.leasehold.library";

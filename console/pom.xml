@@ -5,7 +5,6 @@
     <groupId>dev.leasehold</groupId>
     <artifactId>leasehold-parent</artifactId>
     <version>0.4.0</version>
-    <relativePath>../../pom.xml</relativePath>
   </parent>
   <artifactId>leasehold-console</artifactId>
   <name>Leasehold: console</name>

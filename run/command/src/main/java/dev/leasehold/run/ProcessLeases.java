@@ -33,7 +33,7 @@ import java.util.concurrent.locks.ReentrantReadWriteLock;
 
 /**
  * The named leases that this process holds for itself in one lease directory. The module {@code
- * app/library} presents this class to applications, and states its contract. Like a run, it uses
+ * run/library} presents this class to applications, and states its contract. Like a run, it uses
  * this host's daemon if that has joined the directory, and otherwise joins by itself. Thread-safe.
  */
 public final class ProcessLeases {
