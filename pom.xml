@@ -23,9 +23,9 @@
     <module>core/engine</module>
     <module>core/linux</module>
     <module>cluster</module>
-    <module>guests</module>
+    <module>libvirt</module>
+    <module>ha</module>
     <module>sanlock/protocol</module>
-    <module>protocols/virtlockd</module>
     <module>console</module>
     <module>report</module>
     <module>daemon</module>
@@ -143,12 +143,12 @@
       </dependency>
       <dependency>
         <groupId>dev.leasehold</groupId>
-        <artifactId>leasehold-guests</artifactId>
+        <artifactId>leasehold-libvirt</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>
         <groupId>dev.leasehold</groupId>
-        <artifactId>leasehold-virtlockd</artifactId>
+        <artifactId>leasehold-ha</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

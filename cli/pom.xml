@@ -31,7 +31,7 @@
     </dependency>
     <dependency>
       <groupId>dev.leasehold</groupId>
-      <artifactId>leasehold-guests</artifactId>
+      <artifactId>leasehold-ha</artifactId>
     </dependency>
     <dependency>
       <groupId>dev.leasehold</groupId>

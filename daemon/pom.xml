@@ -43,11 +43,11 @@
     </dependency>
     <dependency>
       <groupId>dev.leasehold</groupId>
-      <artifactId>leasehold-guests</artifactId>
+      <artifactId>leasehold-libvirt</artifactId>
     </dependency>
     <dependency>
       <groupId>dev.leasehold</groupId>
-      <artifactId>leasehold-virtlockd</artifactId>
+      <artifactId>leasehold-ha</artifactId>
     </dependency>
     <dependency>
       <groupId>dev.leasehold</groupId>

@@ -21,7 +21,7 @@
     </dependency>
     <dependency>
       <groupId>dev.leasehold</groupId>
-      <artifactId>leasehold-guests</artifactId>
+      <artifactId>leasehold-ha</artifactId>
     </dependency>
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>

@@ -37,7 +37,7 @@
     </dependency>
     <dependency>
       <groupId>dev.leasehold</groupId>
-      <artifactId>leasehold-guests</artifactId>
+      <artifactId>leasehold-ha</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>

@@ -31,7 +31,7 @@ import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.CommandLines;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
-import dev.leasehold.guests.RunningGuest;
+import dev.leasehold.libvirt.RunningGuest;
 import dev.leasehold.run.OtherWriters;
 import dev.leasehold.run.RunCommand;
 import dev.leasehold.sanlockcommand.SanlockCommand;

@@ -2,8 +2,8 @@
 package dev.leasehold.cli;
 
 import dev.leasehold.cluster.state.RecordDirectory;
-import dev.leasehold.guests.record.GuestRecord;
-import dev.leasehold.guests.record.GuestStore;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.lease.Member;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;

@@ -37,7 +37,7 @@ import dev.leasehold.daemon.watchdog.WatchdogPorts;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.LeaseSnapshot;
-import dev.leasehold.guests.leases.DiskLeases;
+import dev.leasehold.libvirt.leases.DiskLeases;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.FileCredentials;
 import dev.leasehold.linux.HostLimits;

@@ -17,7 +17,7 @@ import dev.leasehold.daemon.service.OpenServices;
 import dev.leasehold.daemon.startup.Settings;
 import dev.leasehold.daemon.status.DaemonView;
 import dev.leasehold.daemon.status.StatusProvider;
-import dev.leasehold.guests.host.ThisMachine;
+import dev.leasehold.ha.host.ThisMachine;
 import dev.leasehold.report.status.GuestSource;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -12,7 +12,7 @@ import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
-import dev.leasehold.guests.GuestDisks;
+import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.ondisk.LeaseException;
 import java.util.List;
 import java.util.Optional;

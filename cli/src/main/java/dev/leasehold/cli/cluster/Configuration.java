@@ -7,7 +7,7 @@ import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.disk.StateDirectory;
-import dev.leasehold.guests.check.HostEnvironment;
+import dev.leasehold.libvirt.check.HostEnvironment;
 import dev.leasehold.linux.HostName;
 import java.nio.file.Path;
 import java.util.Optional;

@@ -3,7 +3,7 @@ package dev.leasehold.cli.cluster;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
 import dev.leasehold.cluster.HostRecord;
-import dev.leasehold.guests.record.GuestStore.Offer;
+import dev.leasehold.ha.record.GuestStore.Offer;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;

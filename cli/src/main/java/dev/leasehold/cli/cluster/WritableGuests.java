@@ -7,7 +7,7 @@ import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.disk.StateDirectory;
-import dev.leasehold.guests.record.GuestStore;
+import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.report.hostdaemon.DaemonSocket;
 import dev.leasehold.sanlock.client.SanlockClient;
 import dev.leasehold.storage.Reason;

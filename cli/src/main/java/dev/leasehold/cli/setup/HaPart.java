@@ -7,7 +7,7 @@ import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
-import dev.leasehold.guests.check.SymbolicLinkCheck;
+import dev.leasehold.libvirt.check.SymbolicLinkCheck;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

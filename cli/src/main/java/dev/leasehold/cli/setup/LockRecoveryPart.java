@@ -2,7 +2,7 @@
 package dev.leasehold.cli.setup;
 
 import dev.leasehold.cluster.state.AtomicFile;
-import dev.leasehold.guests.check.OutageCheck;
+import dev.leasehold.libvirt.check.OutageCheck;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;

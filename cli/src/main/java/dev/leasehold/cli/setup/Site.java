@@ -19,7 +19,7 @@ import dev.leasehold.cluster.store.LockspaceSnapshot;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
-import dev.leasehold.guests.record.GuestStore;
+import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.LockspaceIdentity;

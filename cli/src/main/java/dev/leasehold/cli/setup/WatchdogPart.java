@@ -6,7 +6,7 @@ import dev.leasehold.cluster.config.WatchdogChoice;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Terminal;
-import dev.leasehold.guests.check.HostEnvironment;
+import dev.leasehold.libvirt.check.HostEnvironment;
 import dev.leasehold.linux.watchdog.KernelWatchdogs;
 import dev.leasehold.linux.watchdog.WatchdogDevice;
 import dev.leasehold.linux.watchdog.WatchdogFacts;

@@ -6,10 +6,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cli.SampleGuests;
 import dev.leasehold.cluster.key.ClusterKey;
-import dev.leasehold.guests.record.GuestArchive;
-import dev.leasehold.guests.record.GuestRecord;
-import dev.leasehold.guests.record.GuestStore;
-import dev.leasehold.guests.record.Policy;
+import dev.leasehold.ha.record.GuestArchive;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.Policy;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

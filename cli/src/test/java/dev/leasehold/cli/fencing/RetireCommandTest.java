@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.console.Failure;
-import dev.leasehold.guests.record.GuestRecord.End;
+import dev.leasehold.ha.record.GuestRecord.End;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

@@ -4,7 +4,7 @@ package dev.leasehold.cli.libvirt;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cli.SampleGuests;
-import dev.leasehold.guests.record.GuestRecord;
+import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
 import dev.leasehold.report.Report.Guest.State;

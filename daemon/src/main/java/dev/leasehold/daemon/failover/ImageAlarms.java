@@ -3,9 +3,9 @@ package dev.leasehold.daemon.failover;
 
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.daemon.events.EventLog;
-import dev.leasehold.guests.RunningGuest;
-import dev.leasehold.guests.domain.DirectoryScan;
-import dev.leasehold.guests.domain.StatusFile;
+import dev.leasehold.libvirt.RunningGuest;
+import dev.leasehold.libvirt.domain.DirectoryScan;
+import dev.leasehold.libvirt.domain.StatusFile;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.FileCredentials;
 import dev.leasehold.linux.ImageProbe;

@@ -5,7 +5,7 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.service.Service;
-import dev.leasehold.guests.check.LockSocket;
+import dev.leasehold.libvirt.check.LockSocket;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.Problem;

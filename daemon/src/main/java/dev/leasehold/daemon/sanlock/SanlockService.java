@@ -13,7 +13,7 @@ import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.engine.holder.Lifetime;
 import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.engine.resource.ResourceId;
-import dev.leasehold.guests.leases.PluginGuests;
+import dev.leasehold.libvirt.leases.PluginGuests;
 import dev.leasehold.linux.Account;
 import dev.leasehold.linux.socket.PeerProcess;
 import dev.leasehold.linux.socket.RebindingListener;

@@ -3,10 +3,10 @@ package dev.leasehold.daemon.failover;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.guests.record.FailoverObstacle;
-import dev.leasehold.guests.record.GuestStore.Offer;
-import dev.leasehold.guests.record.MemoryCapacity;
-import dev.leasehold.guests.record.Verdicts;
+import dev.leasehold.ha.record.FailoverObstacle;
+import dev.leasehold.ha.record.GuestStore.Offer;
+import dev.leasehold.ha.record.MemoryCapacity;
+import dev.leasehold.ha.record.Verdicts;
 import dev.leasehold.lease.Member;
 import java.time.Instant;
 import java.util.List;

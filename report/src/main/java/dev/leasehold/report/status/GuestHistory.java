@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.status;
 
-import dev.leasehold.guests.record.GuestRecord;
-import dev.leasehold.guests.record.Policy;
-import dev.leasehold.guests.record.UnfitReason;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.Policy;
+import dev.leasehold.ha.record.UnfitReason;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;

@@ -2,12 +2,12 @@
 package dev.leasehold.bench;
 
 import dev.leasehold.interop.SanlockDaemon;
+import dev.leasehold.libvirt.virtlockd.rpc.Message;
+import dev.leasehold.libvirt.virtlockd.rpc.MessageReader;
+import dev.leasehold.libvirt.virtlockd.rpc.RpcHeader;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.testkit.LockdCall;
-import dev.leasehold.virtlockd.rpc.Message;
-import dev.leasehold.virtlockd.rpc.MessageReader;
-import dev.leasehold.virtlockd.rpc.RpcHeader;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

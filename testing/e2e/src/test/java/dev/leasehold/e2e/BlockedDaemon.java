@@ -29,7 +29,7 @@ final class BlockedDaemon {
     try {
       int _ = System.in.read();
       // The parser's lock is the lock that all readers of libvirt's files share.
-      synchronized (Class.forName("dev.leasehold.guests.domain.XmlElement")) {
+      synchronized (Class.forName("dev.leasehold.libvirt.domain.XmlElement")) {
         CountDownLatch blocked = new CountDownLatch(CARRIERS);
         for (int i = 0; i < CARRIERS; i++) {
           Thread.startVirtualThread(() -> hangInTheKernel(blocked));

@@ -2,13 +2,13 @@
 package dev.leasehold.e2e;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.libvirt.virtlockd.rpc.LockCall;
+import dev.leasehold.libvirt.virtlockd.rpc.Message;
+import dev.leasehold.libvirt.virtlockd.rpc.MessageReader;
+import dev.leasehold.libvirt.virtlockd.rpc.RpcHeader;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.UnixSockets;
 import dev.leasehold.testkit.LockdCall;
-import dev.leasehold.virtlockd.rpc.LockCall;
-import dev.leasehold.virtlockd.rpc.Message;
-import dev.leasehold.virtlockd.rpc.MessageReader;
-import dev.leasehold.virtlockd.rpc.RpcHeader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

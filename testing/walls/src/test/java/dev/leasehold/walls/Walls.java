@@ -34,12 +34,12 @@ final class Walls {
           entry("linux", "ondisk", "storage", "lease", "engine"),
           entry("sanlock", "ondisk", "storage", "lease", "engine", "linux"),
           entry("cluster", "ondisk", "storage", "lease", "engine", "linux"),
-          entry("guests", "ondisk", "storage", "lease", "engine", "linux", "cluster"),
-          entry("virtlockd", "ondisk", "storage", "lease", "engine", "linux", "cluster", "guests"),
+          entry("libvirt", "ondisk", "storage", "lease", "engine", "linux", "cluster"),
+          entry("ha", "ondisk", "storage", "lease", "engine", "linux", "cluster", "libvirt"),
           entry("console", "ondisk", "storage", "lease", "engine", "linux", "sanlock", "cluster"),
           entry(
               "report", "ondisk", "storage", "lease", "engine", "linux", "sanlock", "cluster",
-              "guests", "console"),
+              "libvirt", "ha", "console"),
           entry("simulator", "ondisk", "storage", "lease", "engine", "linux", "cluster", "console"),
           entry(
               "daemon",
@@ -50,8 +50,7 @@ final class Walls {
               "linux",
               "sanlock",
               "cluster",
-              "guests",
-              "virtlockd",
+              "libvirt", "ha",
               "console",
               "report"),
           entry(
@@ -77,7 +76,7 @@ final class Walls {
               "linux",
               "sanlock",
               "cluster",
-              "guests",
+              "libvirt", "ha",
               "console",
               "report",
               "daemon",
@@ -117,8 +116,8 @@ final class Walls {
               "dev.leasehold.engine..",
               "dev.leasehold.cluster",
               "dev.leasehold.daemon.watchdog",
-              "dev.leasehold.guests.control",
-              "dev.leasehold.guests.placement")
+              "dev.leasehold.ha.control",
+              "dev.leasehold.ha.placement")
           .should()
           .dependOnClassesThat(named("the outside world", Walls::outsideWorld))
           .because("clock, sleep, random number, thread, file and process come through ports");
@@ -133,8 +132,8 @@ final class Walls {
               "dev.leasehold.engine..",
               "dev.leasehold.cluster",
               "dev.leasehold.daemon.watchdog",
-              "dev.leasehold.guests.control",
-              "dev.leasehold.guests.placement")
+              "dev.leasehold.ha.control",
+              "dev.leasehold.ha.placement")
           .should()
           .accessTargetWhere(
               new DescribedPredicate<JavaAccess<?>>("a real clock, wait or random number") {
@@ -151,8 +150,11 @@ final class Walls {
       slices().matching("dev.leasehold.cli.(*)..").should().beFreeOfCycles();
 
   /** So do the parts of HA: the records know no controller, and the controllers no real host. */
-  static final ArchRule GUESTS_HAVE_NO_CYCLES =
-      slices().matching("dev.leasehold.guests.(*)..").should().beFreeOfCycles();
+  static final ArchRule HA_HAS_NO_CYCLES = slices().matching("dev.leasehold.ha.(*)..").should().beFreeOfCycles();
+
+  /** So do the parts of the module libvirt: the leases of guests know no socket. */
+  static final ArchRule LIBVIRT_HAS_NO_CYCLES =
+      slices().matching("dev.leasehold.libvirt.(*)..").should().beFreeOfCycles();
 
   /** So do the parts of the report. */
   static final ArchRule REPORT_HAS_NO_CYCLES =
@@ -239,8 +241,8 @@ final class Walls {
           .that()
           .resideInAnyPackage(
               "dev.leasehold.cluster..",
-              "dev.leasehold.guests..",
-              "dev.leasehold.virtlockd..",
+              "dev.leasehold.libvirt..",
+              "dev.leasehold.ha..",
               "dev.leasehold.console..",
               "dev.leasehold.report..",
               "dev.leasehold.daemon..",

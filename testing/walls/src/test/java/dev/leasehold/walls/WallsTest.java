@@ -65,7 +65,8 @@ class WallsTest {
 
   @Test
   void thePackagesOfGuestsHaveNoCycles() {
-    Walls.GUESTS_HAVE_NO_CYCLES.check(product);
+    Walls.LIBVIRT_HAS_NO_CYCLES.check(product);
+    Walls.HA_HAS_NO_CYCLES.check(product);
   }
 
   @Test

@@ -3,7 +3,7 @@ package dev.leasehold.interop.libvirt;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.guests.libvirt.Virsh;
+import dev.leasehold.libvirt.client.Virsh;
 import dev.leasehold.testkit.NeedsRoot;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -2,9 +2,9 @@
 package dev.leasehold.simulator.failover;
 
 import dev.leasehold.cluster.config.RestartPolicy;
-import dev.leasehold.guests.record.FirmwareKind;
-import dev.leasehold.guests.record.GuestRecord.End;
-import dev.leasehold.guests.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.FirmwareKind;
+import dev.leasehold.ha.record.GuestRecord.End;
+import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.simulator.disk.DiskFaults;

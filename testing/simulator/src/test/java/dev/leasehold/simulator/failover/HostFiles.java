@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
-import dev.leasehold.guests.control.FirmwareChoice;
-import dev.leasehold.guests.control.FirmwareFiles;
-import dev.leasehold.guests.control.GuestNote;
-import dev.leasehold.guests.control.LocalDefinitions;
-import dev.leasehold.guests.record.Definition;
-import dev.leasehold.guests.record.FirmwareKind;
-import dev.leasehold.guests.record.GuestArchive;
-import dev.leasehold.guests.record.GuestRecord;
-import dev.leasehold.guests.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.control.FirmwareChoice;
+import dev.leasehold.ha.control.FirmwareFiles;
+import dev.leasehold.ha.control.GuestNote;
+import dev.leasehold.ha.control.LocalDefinitions;
+import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.FirmwareKind;
+import dev.leasehold.ha.record.GuestArchive;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.EnumMap;

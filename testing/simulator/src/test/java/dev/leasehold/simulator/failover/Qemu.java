@@ -2,13 +2,13 @@
 package dev.leasehold.simulator.failover;
 
 import dev.leasehold.engine.holder.HolderId;
-import dev.leasehold.guests.leases.Guest;
-import dev.leasehold.guests.libvirt.Halt;
-import dev.leasehold.guests.record.FirmwareKind;
-import dev.leasehold.guests.record.GuestRecord;
-import dev.leasehold.guests.record.GuestRecord.End;
-import dev.leasehold.guests.record.GuestRecord.RecordedLease;
-import dev.leasehold.guests.record.RunId;
+import dev.leasehold.ha.record.FirmwareKind;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestRecord.End;
+import dev.leasehold.ha.record.GuestRecord.RecordedLease;
+import dev.leasehold.ha.record.RunId;
+import dev.leasehold.libvirt.client.Halt;
+import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.simulator.host.SimProcess;
 import java.util.List;
 import java.util.Map;

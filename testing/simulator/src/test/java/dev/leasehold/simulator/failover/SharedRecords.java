@@ -2,15 +2,15 @@
 package dev.leasehold.simulator.failover;
 
 import dev.leasehold.cluster.key.ClusterKeyException;
-import dev.leasehold.guests.record.GuestArchive;
-import dev.leasehold.guests.record.GuestRecord;
-import dev.leasehold.guests.record.GuestRecord.RecordedLease;
-import dev.leasehold.guests.record.GuestRecords;
-import dev.leasehold.guests.record.GuestStore.Offer;
-import dev.leasehold.guests.record.GuestStore.RecordWithArchive;
-import dev.leasehold.guests.record.MemoryCapacity;
-import dev.leasehold.guests.record.Policy;
-import dev.leasehold.guests.record.Verdicts;
+import dev.leasehold.ha.record.GuestArchive;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestRecord.RecordedLease;
+import dev.leasehold.ha.record.GuestRecords;
+import dev.leasehold.ha.record.GuestStore.Offer;
+import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.MemoryCapacity;
+import dev.leasehold.ha.record.Policy;
+import dev.leasehold.ha.record.Verdicts;
 import dev.leasehold.lease.Member;
 import dev.leasehold.simulator.disk.SimStorage;
 import dev.leasehold.simulator.kernel.Dice;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
-import dev.leasehold.guests.record.FirmwareKind;
-import dev.leasehold.guests.record.GuestArchive;
+import dev.leasehold.ha.record.FirmwareKind;
+import dev.leasehold.ha.record.GuestArchive;
 import java.nio.charset.StandardCharsets;
 import java.util.EnumMap;
 import java.util.Map;

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.failover;
 
-import dev.leasehold.guests.control.FirmwareFiles;
-import dev.leasehold.guests.control.GuestProcess;
-import dev.leasehold.guests.domain.Hardware;
-import dev.leasehold.guests.leases.Guest;
-import dev.leasehold.guests.record.FirmwareKind;
-import dev.leasehold.guests.record.GuestArchive;
-import dev.leasehold.guests.record.GuestRecord;
-import dev.leasehold.guests.record.GuestRecord.RecordedLease;
-import dev.leasehold.guests.record.GuestRecord.Traits;
-import dev.leasehold.guests.record.GuestStore.RecordWithArchive;
-import dev.leasehold.guests.record.PathLinks;
-import dev.leasehold.guests.record.RunId;
-import dev.leasehold.guests.record.UnfitReason;
+import dev.leasehold.ha.control.FirmwareFiles;
+import dev.leasehold.ha.control.GuestProcess;
+import dev.leasehold.ha.record.FirmwareKind;
+import dev.leasehold.ha.record.GuestArchive;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestRecord.RecordedLease;
+import dev.leasehold.ha.record.GuestRecord.Traits;
+import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.PathLinks;
+import dev.leasehold.ha.record.RunId;
+import dev.leasehold.ha.record.UnfitReason;
+import dev.leasehold.libvirt.domain.Hardware;
+import dev.leasehold.libvirt.leases.Guest;
 import java.time.Instant;
 import java.util.EnumMap;
 import java.util.List;

@@ -4,7 +4,7 @@ package dev.leasehold.simulator.failover;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.RestartPolicy;
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.guests.control.GuestScheduler;
+import dev.leasehold.ha.control.GuestScheduler;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.AreaImages;
 import dev.leasehold.ondisk.Geometry;

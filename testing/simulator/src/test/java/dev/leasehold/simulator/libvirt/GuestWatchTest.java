@@ -3,12 +3,12 @@ package dev.leasehold.simulator.libvirt;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.guests.libvirt.Availability;
-import dev.leasehold.guests.libvirt.DomainState;
-import dev.leasehold.guests.libvirt.GuestWatch.Ending;
-import dev.leasehold.guests.libvirt.Halt;
-import dev.leasehold.guests.libvirt.LibvirtException;
-import dev.leasehold.guests.libvirt.LifecycleEvent;
+import dev.leasehold.libvirt.client.Availability;
+import dev.leasehold.libvirt.client.DomainState;
+import dev.leasehold.libvirt.client.GuestWatch.Ending;
+import dev.leasehold.libvirt.client.Halt;
+import dev.leasehold.libvirt.client.LibvirtException;
+import dev.leasehold.libvirt.client.LifecycleEvent;
 import dev.leasehold.simulator.kernel.Dice;
 import java.util.EnumSet;
 import java.util.List;

@@ -4,7 +4,7 @@ package dev.leasehold.simulator.libvirt;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.guests.host.HostFitness;
+import dev.leasehold.ha.host.HostFitness;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 

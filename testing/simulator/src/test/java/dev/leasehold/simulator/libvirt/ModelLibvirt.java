@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.libvirt;
 
-import dev.leasehold.guests.domain.DomainCapabilities;
-import dev.leasehold.guests.domain.HostNeeds.Emulation;
-import dev.leasehold.guests.leases.Guest;
-import dev.leasehold.guests.libvirt.Availability;
-import dev.leasehold.guests.libvirt.DomainState;
-import dev.leasehold.guests.libvirt.Libvirt;
-import dev.leasehold.guests.libvirt.LibvirtException;
-import dev.leasehold.guests.libvirt.LifecycleEvent;
+import dev.leasehold.libvirt.client.Availability;
+import dev.leasehold.libvirt.client.DomainState;
+import dev.leasehold.libvirt.client.Libvirt;
+import dev.leasehold.libvirt.client.LibvirtException;
+import dev.leasehold.libvirt.client.LifecycleEvent;
+import dev.leasehold.libvirt.domain.DomainCapabilities;
+import dev.leasehold.libvirt.domain.HostNeeds.Emulation;
+import dev.leasehold.libvirt.leases.Guest;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;

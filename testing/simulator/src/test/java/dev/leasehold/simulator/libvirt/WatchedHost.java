@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.simulator.libvirt;
 
-import dev.leasehold.guests.leases.Guest;
-import dev.leasehold.guests.libvirt.GuestWatch;
-import dev.leasehold.guests.libvirt.GuestWatch.Ending;
-import dev.leasehold.guests.libvirt.Halt;
-import dev.leasehold.guests.libvirt.Libvirt;
+import dev.leasehold.libvirt.client.GuestWatch;
+import dev.leasehold.libvirt.client.GuestWatch.Ending;
+import dev.leasehold.libvirt.client.Halt;
+import dev.leasehold.libvirt.client.Libvirt;
+import dev.leasehold.libvirt.leases.Guest;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

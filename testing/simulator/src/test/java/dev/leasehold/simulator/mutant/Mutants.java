@@ -109,19 +109,19 @@ final class Mutants {
     return List.of(
         Mutant.of("guests: a lease that was released counts as lost")
             .patch(
-                "guests",
+                "ha",
                 "control.LeaseEvidence",
                 "(mayBeFree && isRecordedVersion)",
                 "isRecordedVersion")
             .inScenario("failover/a-guest-is-stopped-just-before-the-power-fails.txt")
             .causing("was-stopped"),
         Mutant.of("guests: restarts are not counted")
-            .patch("guests", "placement.Veto", "< GuestRecord.MAX_RESTARTS", "< Integer.MAX_VALUE")
+            .patch("ha", "placement.Veto", "< GuestRecord.MAX_RESTARTS", "< Integer.MAX_VALUE")
             .inScenario("crashes/a-guest-crashes-too-often.txt")
             .causing("too-often"),
         Mutant.of("guests: a host without a watchdog counts as fenced")
             .patch(
-                "guests",
+                "ha",
                 "placement.Veto",
                 "!record.run().watchdog() && !loss.isHostOff()",
                 "false")
@@ -129,7 +129,7 @@ final class Mutants {
             .causing("runs-twice"),
         Mutant.of("guests: the files of a transient guest are not held open")
             .patch(
-                "guests",
+                "ha",
                 "control.HeldFirmware",
                 "return isAwaitedBy(kept.record())",
                 "return false")
@@ -141,25 +141,25 @@ final class Mutants {
     return List.of(
         Mutant.of("guests: a host trusts its own firmware files")
             .patch(
-                "guests",
+                "ha",
                 "control.FirmwareRules",
                 "if (!isNewest(copy)) {",
                 "if (copy.written().isEmpty()) {")
             .causing("old-firmware"),
         Mutant.of("guests: a start does not wait for the last host's firmware state")
-            .patch("guests", "control.FirmwareRules", "!last.isFinal() && mayBeRecorded", "false")
+            .patch("ha", "control.FirmwareRules", "!last.isFinal() && mayBeRecorded", "false")
             .from(18)
             .causing("old-firmware"),
         Mutant.of("guests: the firmware state is not saved after the end of a run")
             .patch(
-                "guests",
+                "ha",
                 "control.StopRecorder",
                 "byPath.addAll(changed.keySet());",
                 "byPath.addAll(EnumSet.noneOf(FirmwareKind.class));")
             .causing("old-firmware"),
         Mutant.of("guests: a stop on purpose is taken for a crash")
             .patch(
-                "guests",
+                "ha",
                 "control.GuestController",
                 "case INTENDED -> GuestNote.Cause.ON_PURPOSE;",
                 "case INTENDED -> GuestNote.Cause.CRASHED;")
@@ -167,7 +167,7 @@ final class Mutants {
             .causing("was-stopped"),
         Mutant.of("guests: a guest waits for ever for the reboot of its host")
             .patch(
-                "guests",
+                "ha",
                 "control.RestartRules",
                 "&& !host.isOver(downtime.since(), rebootWait)",
                 "")
@@ -177,14 +177,14 @@ final class Mutants {
         Mutant.of("guests: a lease that the starter has acquired counts as used")
             .from(33)
             .patch(
-                "guests",
+                "ha",
                 "control.LeaseEvidence",
                 "if (isUntouched) {",
                 "if (isUntouched && !isStarters) {")
             .within(500)
             .causing("stays-down"),
         Mutant.of("guests: an unfinished ballot is not counted")
-            .patch("guests", "control.LeaseEvidence", "if (record.tried()) {", "if (false) {")
+            .patch("ha", "control.LeaseEvidence", "if (record.tried()) {", "if (false) {")
             .from(1285)
             .within(1000)
             .causing("stays-down"));

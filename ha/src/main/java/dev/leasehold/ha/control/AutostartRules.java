@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.control;
+
+import dev.leasehold.cluster.MembershipView;
+import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestRecord.End;
+import java.util.Optional;
+
+/**
+ * The part of {@link GuestMachine} that decides about a guest with autostart, once after each boot.
+ * libvirt itself starts the guests that need no lease. {@link StartGate} refuses the others, and
+ * the controller starts them once their storage is there. Does no I/O.
+ */
+final class AutostartRules {
+  private AutostartRules() {}
+
+  /** Whether a guest starts at the boot of this host. */
+  enum Verdict {
+    STARTS,
+
+    /** Another host was the last to run the guest or to use one of its disks, or may have been. */
+    MOVED,
+
+    /** The guest is lost, and is restarted by the rules of failover. */
+    LOST,
+
+    /** The decision cannot be made yet. */
+    LATER
+  }
+
+  /** Says whether a guest starts at this boot. Its {@link GuestNote#autostart} must be present. */
+  static Verdict evaluate(GuestView view) {
+    if (!view.note().autostart().orElseThrow().needsLeases()) {
+      return Verdict.STARTS;
+    }
+    if (!view.host().settings().restarts().isOn()) {
+      return view.host().member().isPresent() ? Verdict.STARTS : Verdict.LATER;
+    }
+    Optional<Examination> found =
+        view.examinationOf(view.record())
+            .filter(it -> !it.isStale(view.host()) && it.fault().isEmpty());
+    if (view.hosts().isEmpty() || found.isEmpty()) {
+      return Verdict.LATER;
+    }
+    return switch (found.get().file()) {
+      case MISSING -> Verdict.STARTS;
+      case LOCKED -> Verdict.LATER; // "leasehold status" reports what is wrong with the key.
+      case REFUSED -> Verdict.MOVED;
+      case READ -> evaluate(view, view.record().orElseThrow(), view.hosts().get(), found.get());
+    };
+  }
+
+  private static Verdict evaluate(
+      GuestView view, GuestRecord record, MembershipView hosts, Examination found) {
+    End end = record.run().end();
+    if (!view.isFromThisMachine(record)) {
+      return isLeftToThisHost(view, record) ? Verdict.STARTS : Verdict.MOVED;
+    }
+    if (record.run().member().equals(hosts.me())
+        && end != End.CRASHED
+        && !RecordedLeases.liveness(record, hosts).isGone()) {
+      return Verdict.STARTS;
+    }
+    if (!record.wantsFailover() || found.policies().isHaOff(record) || found.leases().isSettled()) {
+      return found.leases().wasUsedElsewhere() ? Verdict.MOVED : Verdict.STARTS;
+    }
+    boolean mayBeStoppedOnPurpose =
+        found.isTakenInHand()
+            || (end == End.NONE
+                && view.note()
+                    .endingOf(record.run().id())
+                    .filter(it -> it.cause() != GuestNote.Cause.LEASES_LOST)
+                    .isPresent());
+    return RecordedLeases.seemsLost(record, hosts) && !mayBeStoppedOnPurpose
+        ? Verdict.LOST
+        : Verdict.LATER;
+  }
+
+  /**
+   * Whether a guest has ended on a host that never had its definition, as after a migration without
+   * {@code --persistent}. That host cannot start it at boot, so the host does on which it last ran
+   * with a definition. If there is no such host, any host with a definition does.
+   */
+  private static boolean isLeftToThisHost(GuestView view, GuestRecord record) {
+    String home = record.guest().definition().home();
+    return !record.isForgotten()
+        && (home.isEmpty() || home.equals(view.host().settings().machine()))
+        && record.run().end() != End.NONE
+        && !record.wantsFailover()
+        && record.guest().definition().presence() == Definition.Presence.TRANSIENT;
+  }
+
+  /**
+   * Decides about a guest that libvirt's autostart has failed to start, or that the gate has
+   * refused.
+   */
+  static Decision catchUp(GuestView view, Decision byRecord) {
+    if (byRecord.action() != Action.NONE) {
+      return byRecord;
+    }
+    return switch (evaluate(view)) {
+      case MOVED, LOST -> byRecord.withAction(Action.SKIP_AUTOSTART);
+      case LATER -> later(view, byRecord);
+      case STARTS -> starts(view, byRecord);
+    };
+  }
+
+  private static Decision later(GuestView view, Decision byRecord) {
+    boolean isExamined =
+        view.examinationOf(view.record()).filter(it -> !it.isStale(view.host())).isPresent();
+    if (view.hosts().isEmpty() || isExamined) {
+      return byRecord;
+    }
+    return (byRecord.downtime().isPresent()
+            ? byRecord
+            : byRecord.during(Downtime.of(view, Optional.empty())))
+        .withAction(Action.EXAMINE);
+  }
+
+  private static Decision starts(GuestView view, Decision byRecord) {
+    GuestView.Host host = view.host();
+    Downtime downtime = Downtime.of(view, Optional.empty());
+    Decision due = Decision.of(byRecord.state(), GuestReason.AUTOSTART_DUE);
+    if (view.turn().earlierGuest().isPresent()) {
+      return due.during(downtime.notDueAt(host.nanos()));
+    }
+    boolean mayStart = view.turn().isOpen() && host.mayStart() && host.obstacle().isEmpty();
+    return due.during(downtime).withAction(mayStart ? Action.AUTOSTART : Action.NONE);
+  }
+}

@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.control;
+
+import dev.leasehold.cluster.MembershipView;
+import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.ha.placement.FailoverFacts;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestStore.Offer;
+import dev.leasehold.ha.record.Policy;
+import dev.leasehold.ha.record.PollInterval;
+import dev.leasehold.lease.Member;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * Reads the {@link ClusterSnapshot} by which all controllers of a host decide. One task calls
+ * {@link #read}, which blocks on storage. Unless they say otherwise, the other methods never block.
+ */
+final class ClusterReader {
+  /** How often the records and the policies are read while no host changes and no guest is lost. */
+  private static final Duration ROUTINE = Duration.ofSeconds(2);
+
+  /** A snapshot that could not be renewed for this long no longer counts. */
+  private static final Duration STALE = Duration.ofSeconds(30);
+
+  private final Ports ports;
+
+  /** The first offer that this daemon has read of each machine. */
+  private final Map<String, FirstOffer> firstOffers = new ConcurrentHashMap<>();
+
+  private volatile Optional<ClusterSnapshot> last = Optional.empty();
+  private long offersReadAt;
+
+  private record FirstOffer(Member member, Instant at) {}
+
+  ClusterReader(Ports ports) {
+    this.ports = ports;
+  }
+
+  /** Returns the last snapshot, unless it is stale. */
+  Optional<ClusterSnapshot> snapshot() {
+    return last.filter(it -> ports.nanos() - it.readAt() <= STALE.toNanos());
+  }
+
+  /** Returns the last snapshot, however old it is. */
+  Optional<ClusterSnapshot> last() {
+    return last;
+  }
+
+  /**
+   * Renews the snapshot if that is due.
+   *
+   * @param isUrgent whether a guest waits for a start, which another host may make at any moment
+   * @return whether there is a new snapshot
+   */
+  boolean read(boolean isUrgent) throws IOException {
+    Optional<MembershipView> hosts = ports.cluster().membership();
+    long now = ports.nanos();
+    Optional<ClusterSnapshot> same = last.filter(it -> hosts.equals(Optional.of(it.hosts())));
+    if (hosts.isEmpty()
+        || same.filter(it -> !isUrgent && now - it.readAt() < ROUTINE.toNanos()).isPresent()) {
+      return false;
+    }
+    List<String> keys = keys();
+    List<GuestRecord> records = keys.isEmpty() ? List.of() : ports.store().records();
+    Map<String, Policy> policies = keys.isEmpty() ? Map.of() : ports.store().policies();
+    // Finding the offers means listing all records, so a large cluster does that less often.
+    Duration offersAge = isUrgent ? ROUTINE : PollInterval.of(ROUTINE, records.size());
+    List<Offer> offers = same.map(it -> it.facts().offers()).orElse(List.of());
+    boolean areOffersDue = same.isEmpty() || now - offersReadAt >= offersAge.toNanos();
+    if (!keys.isEmpty() && areOffersDue) {
+      offers = ports.store().offers();
+      offersReadAt = now;
+      if (firstOffers.isEmpty()) {
+        offers.forEach(
+            offer -> firstOffers.put(offer.machine(), new FirstOffer(offer.member(), offer.at())));
+      }
+    }
+    FailoverFacts facts =
+        new FailoverFacts(
+            records,
+            offers,
+            policies,
+            member -> !hosts.get().liveness(member).isGone(),
+            ports.settings().restarts()::rank,
+            ports.clock().wallTime());
+    // A large cluster keeps its costly forecast for as long as it keeps the offers, unless a guest
+    // or a policy has changed, or a pause has ended.
+    ClusterSnapshot.Forecast forecast =
+        same.filter(it -> !isUrgent && !areOffersDue && facts.hasSameGuestsAndPolicies(it.facts()))
+            .map(ClusterSnapshot::forecast)
+            .orElseGet(() -> new ClusterSnapshot.Forecast(facts));
+    last =
+        Optional.of(
+            new ClusterSnapshot(
+                now,
+                hosts.get(),
+                joinedAt(hosts.get(), now),
+                freeAt(hosts.get()),
+                facts,
+                forecast,
+                ports.site().haDefault(),
+                keys));
+    return true;
+  }
+
+  private List<String> keys() {
+    try {
+      return ports.records().isPresent() ? ports.store().keyIds() : List.of();
+    } catch (ClusterKeyException e) {
+      return List.of(); // The host's offer cannot be written either, which reports the fault.
+    }
+  }
+
+  private long joinedAt(MembershipView hosts, long now) {
+    return last.filter(it -> it.hosts().me().equals(hosts.me()))
+        .map(ClusterSnapshot::joinedAt)
+        .orElse(now);
+  }
+
+  private Map<Member, Long> freeAt(MembershipView hosts) {
+    Map<Member, Long> freeAt = new HashMap<>();
+    hosts
+        .all()
+        .forEach(
+            (member, liveness) -> {
+              if (liveness.isOverdue()) {
+                ports.cluster().freeAt(member).ifPresent(at -> freeAt.put(member, at));
+              }
+            });
+    return freeAt;
+  }
+
+  /**
+   * Whether a guest has high availability. Reads its policy if no snapshot has had the policies.
+   */
+  boolean hasHa(UUID guest, boolean autostart) throws IOException {
+    Optional<ClusterSnapshot> known = last.filter(it -> !it.keys().isEmpty());
+    return known.isPresent()
+        ? known.get().hasHa(guest, autostart)
+        : ports.store().policy(guest.toString()).hasHa(ports.site().haDefault(), autostart);
+  }
+
+  /** The ids of this host's cluster keys, and the HA setting of a guest. */
+  record RecordSettings(
+      List<String> keys, boolean hasHaWithoutAutostart, boolean hasHaWithAutostart) {}
+
+  /** Returns the settings on which a guest's record depends; empty before the first snapshot. */
+  Optional<RecordSettings> settingsOf(UUID guest) {
+    return last.map(
+        it -> new RecordSettings(it.keys(), it.hasHa(guest, false), it.hasHa(guest, true)));
+  }
+
+  /** Returns when the host of a guest was last seen alive. */
+  Optional<Instant> lastHeartbeat(GuestRecord guest) {
+    return RecordedLeases.owner(guest).flatMap(ports.cluster()::lastHeartbeat);
+  }
+
+  /**
+   * Like {@link #lastHeartbeat}, but if this daemon has never seen the guest's host alive, returns
+   * the time of that host's last offer.
+   */
+  Optional<Instant> lostAt(GuestRecord guest) {
+    return lastHeartbeat(guest).or(() -> firstOffer(guest).map(FirstOffer::at));
+  }
+
+  /**
+   * Returns a time at which a lost guest was not down yet. That is the time of its host's offer,
+   * but only if the host made that offer in the generation in which the guest ran, and has not
+   * stopped the guest itself.
+   */
+  Optional<Instant> notDownAt(GuestRecord guest) {
+    GuestRecord.Run run = guest.run();
+    return firstOffer(guest)
+        .filter(it -> it.member().equals(run.member()) && run.end() == GuestRecord.End.NONE)
+        .map(FirstOffer::at);
+  }
+
+  private Optional<FirstOffer> firstOffer(GuestRecord guest) {
+    return Optional.ofNullable(firstOffers.get(guest.run().machine()));
+  }
+}

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.control;
+
+import dev.leasehold.cluster.MembershipView;
+import dev.leasehold.cluster.config.RestartPolicy;
+import dev.leasehold.ha.placement.FailoverFacts;
+import dev.leasehold.ha.placement.FailoverForecast;
+import dev.leasehold.ha.placement.Placement;
+import dev.leasehold.ha.record.FailoverObstacle;
+import dev.leasehold.ha.record.FirmwareVersion;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.lease.Member;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+
+/**
+ * The hosts, records, offers and policies of the cluster at one moment. Each controller decides by
+ * the same snapshot. Immutable.
+ *
+ * @param readAt when the reading of the records began, by the boot-time clock
+ * @param joinedAt when this host joined the store, by the boot-time clock
+ * @param freeAt when the leases of each unresponsive host expire, by the boot-time clock
+ * @param ha the cluster's default for HA
+ * @param keys the ids of this host's cluster keys; without a key the snapshot has no records
+ */
+public record ClusterSnapshot(
+    long readAt,
+    MembershipView hosts,
+    long joinedAt,
+    Map<Member, Long> freeAt,
+    FailoverFacts facts,
+    Forecast forecast,
+    RestartPolicy ha,
+    List<String> keys) {
+
+  /** The failover forecast of a snapshot. It is costly, so it is made only if somebody asks. */
+  public static final class Forecast {
+    private final FailoverFacts facts;
+    private Optional<FailoverForecast> made = Optional.empty();
+
+    Forecast(FailoverFacts facts) {
+      this.facts = facts;
+    }
+
+    /** Says why a running guest could not fail over; empty if it could, or if that is not known. */
+    public synchronized Optional<String> obstacle(UUID guest) {
+      made = made.or(() -> Optional.of(new FailoverForecast(facts)));
+      return made.orElseThrow()
+          .choice(guest)
+          .filter(choice -> !choice.isPending())
+          .flatMap(Placement.Choice::obstacle)
+          .map(FailoverObstacle::cause);
+    }
+  }
+
+  /** Whether a guest has high availability, by its own policy or by the cluster's default. */
+  public boolean hasHa(UUID guest, boolean autostart) {
+    return facts.policyOf(guest.toString()).hasHa(ha, autostart);
+  }
+
+  /** Whether a machine is a live member now, in whichever generation. */
+  boolean isAlive(String machine) {
+    return facts.offerOf(machine).filter(it -> hosts.liveness(it.member()).isLive()).isPresent();
+  }
+
+  /**
+   * Whether the host that has written a guest's firmware state may yet record a newer state. That
+   * is so until the host is dead, and again once it is back.
+   */
+  boolean mayRecordFirmware(GuestRecord record) {
+    FirmwareVersion version = record.firmwareVersion();
+    boolean holdsLeases =
+        record.isOf(version.machine(), version.run())
+            && !RecordedLeases.liveness(record, hosts).isGone();
+    return !hosts.liveness(version.member()).isGone() || holdsLeases || isAlive(version.machine());
+  }
+}

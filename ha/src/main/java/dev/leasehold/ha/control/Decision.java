@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.control;
+
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+
+/**
+ * The result of {@link GuestMachine} for one view of a guest. Immutable.
+ *
+ * @param details the names, numbers and times in the sentence of the reason
+ * @param failoverAt when the guest is going to be started on another host, if that is known
+ * @param downtime present while the guest waits for a start. The next decision continues its timers
+ */
+public record Decision(
+    GuestState state,
+    GuestReason reason,
+    List<Object> details,
+    Optional<Instant> failoverAt,
+    Action action,
+    Optional<Downtime> downtime) {
+
+  /** Returns a decision that asks for no action. */
+  static Decision of(GuestState state, GuestReason reason, Object... details) {
+    return new Decision(
+        state, reason, List.of(details), Optional.empty(), Action.NONE, Optional.empty());
+  }
+
+  Decision withAction(Action next) {
+    return new Decision(state, reason, details, failoverAt, next, downtime);
+  }
+
+  Decision failingOverAt(Optional<Instant> time) {
+    return new Decision(state, reason, details, time, action, downtime);
+  }
+
+  Decision during(Downtime time) {
+    return new Decision(state, reason, details, failoverAt, action, Optional.of(time));
+  }
+
+  /** Whether the guest should run and does not, so that an administrator must be told. */
+  public boolean isDown() {
+    return downtime.filter(Downtime::isDown).isPresent();
+  }
+
+  /**
+   * Returns the reason as a clause for people; empty if the state says all.
+   *
+   * @param shown formats a time
+   */
+  public String message(Function<Instant, String> shown) {
+    List<String> texts = new ArrayList<>(details.size());
+    for (Object detail : details) {
+      texts.add(detail instanceof Instant time ? shown.apply(time) : detail.toString());
+    }
+    return reason.message(texts);
+  }
+}

@@ -1,0 +1,883 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.control;
+
+import dev.leasehold.ha.control.ComparisonSchedule.Inputs;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestRecord.End;
+import dev.leasehold.ha.record.GuestRecord.RecordedLease;
+import dev.leasehold.ha.record.GuestRecord.Run;
+import dev.leasehold.ha.record.GuestRecord.Traits;
+import dev.leasehold.lease.Member;
+import dev.leasehold.libvirt.client.LibvirtException;
+import dev.leasehold.libvirt.leases.Guest;
+import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+
+/**
+ * Owns all that this host knows and does about one guest, whichever host that guest runs on. It
+ * collects a {@link GuestView}, has {@link GuestMachine} decide, and carries the action out on a
+ * task of its own. It has one action under way at most, and a guest whose disk hangs holds up none
+ * of the other guests.
+ *
+ * <p>Only the scheduler's task calls the methods under "the scheduler's side", and they never wait
+ * for shared storage. Any task may call the others.
+ */
+final class GuestController {
+  /** The pause after an unexpected exception. */
+  private static final Duration AFTER_BUG = Duration.ofSeconds(10);
+
+  /** The pause after an action that has failed, or has found the guest claimed by another host. */
+  private static final Duration RETRY_DELAY = Duration.ofSeconds(3);
+
+  /** The longest pause between two starts of a guest whose disks are not there yet. */
+  private static final Duration FOR_STORAGE = Duration.ofSeconds(20);
+
+  private static final Duration MAX_PAUSE = Duration.ofMinutes(5);
+
+  private final UUID uuid;
+  private final Ports ports;
+  private final ClusterReader cluster;
+  private final Supplier<GuestView.Host> host;
+  private final Runnable wake;
+  private final Runnable observe;
+  private final GuestLedger ledger;
+  private final RunRecorder runs;
+  private final StopRecorder stops;
+  private final Examiner examiner;
+  private final Starter starter;
+  private final StartGate gate;
+  private final LeftoverRemoval leftover;
+  private final ComparisonSchedule comparisons;
+  private final DownAlarm alarm;
+
+  private volatile Optional<Decided> decided = Optional.empty();
+  private volatile Observed observed = new Observed(Optional.empty(), List.of());
+  private volatile Action inProgress = Action.NONE;
+  private volatile Optional<Examination> examination = Optional.empty();
+  private volatile GuestView.Attempts attempts = GuestView.Attempts.NONE;
+  private volatile Optional<Arrival> arrival = Optional.empty();
+
+  /** Whether something has changed since the last decision. */
+  private volatile boolean isDirty = true;
+
+  /** No action begins before this time, because the last one has failed. */
+  private volatile long pausedUntil;
+
+  // Only the scheduler's task uses the following fields.
+  private Optional<Integer> killed = Optional.empty();
+  private Optional<Integer> autostartEnabledFor = Optional.empty();
+  private String images = "";
+  private Optional<Ranked> ranked = Optional.empty();
+
+  /** The guest's process on this host, and the exclusive leases of that process. */
+  private record Observed(Optional<GuestProcess> process, List<RecordedLease> leases) {}
+
+  /** The last decision, and the record that the guest had then. */
+  private record Decided(Decision decision, Optional<GuestRecord> record) {}
+
+  /** A process that is the destination of a migration, and the host that the guest comes from. */
+  private record Arrival(Guest guest, Optional<String> from) {}
+
+  /** A decision, and the record to which it applies. */
+  record Shown(GuestRecord record, Decision decision) {}
+
+  /** The rank of a name. Ranking matches patterns, which is slow. */
+  private record Ranked(String name, int rank) {}
+
+  /**
+   * What all controllers of a host have in common.
+   *
+   * @param host describes this host as it is now, and does not block
+   * @param wake has the scheduler begin its next round at once
+   * @param observe tells all controllers now what has become of their processes
+   */
+  record Shared(
+      Ports ports,
+      ClusterReader cluster,
+      PackingSlots slots,
+      Supplier<GuestView.Host> host,
+      Runnable wake,
+      Runnable observe) {}
+
+  GuestController(UUID uuid, GuestNote note, Shared shared) {
+    this.uuid = uuid;
+    this.ports = shared.ports();
+    this.cluster = shared.cluster();
+    this.host = shared.host();
+    this.wake = shared.wake();
+    this.observe = shared.observe();
+    this.ledger = new GuestLedger(uuid, note, ports, this::markDirtyAndWake);
+    this.runs = new RunRecorder(ports, ledger, cluster, shared.slots());
+    this.stops = new StopRecorder(ports, ledger, cluster, runs, shared.slots());
+    this.examiner = new Examiner(ports, ledger);
+    this.starter = new Starter(ports, ledger, cluster);
+    this.leftover = new LeftoverRemoval(ports, ledger);
+    this.gate = new StartGate(ports, this, ledger, runs, cluster);
+    this.alarm = new DownAlarm(ports, ledger);
+    this.pausedUntil = ports.nanos();
+    this.comparisons = new ComparisonSchedule(pausedUntil);
+  }
+
+  // ---- what is known ----
+
+  UUID uuid() {
+    return uuid;
+  }
+
+  StartGate gate() {
+    return gate;
+  }
+
+  LeftoverRemoval leftover() {
+    return leftover;
+  }
+
+  Optional<Decision> decision() {
+    return decided.map(Decided::decision);
+  }
+
+  Action inProgress() {
+    return inProgress;
+  }
+
+  GuestNote note() {
+    return ledger.note();
+  }
+
+  /** Returns the guest's shared record, as far as this host knows it. */
+  Optional<GuestRecord> record() {
+    return ledger.record();
+  }
+
+  /** Returns the last decision with its record; empty if the guest had no record then. */
+  Optional<Shown> shown() {
+    return decided.flatMap(last -> last.record().map(it -> new Shown(it, last.decision())));
+  }
+
+  /** Returns the shared record, or else that of a run that an outage has stopped. */
+  private Optional<GuestRecord> shownRecord() {
+    return ledger.record().or(() -> note().outage().map(GuestNote.Outage::run));
+  }
+
+  String name() {
+    return shownRecord()
+        .map(it -> it.guest().name())
+        .or(() -> note().autostart().map(GuestNote.Autostart::name))
+        .or(() -> observed.process().map(it -> it.guest().name()))
+        .orElse(uuid.toString());
+  }
+
+  /** Returns the MiB that the guest takes of a host's memory; 0 if that is not known. */
+  long memory() {
+    return record().map(it -> it.guest().memory()).orElse(0L);
+  }
+
+  /** Whether this host is to start the guest at boot, or after an outage. */
+  boolean isStartPending() {
+    GuestNote note = note();
+    return note.autostart().isPresent() || note.outage().isPresent();
+  }
+
+  /** Whether a mount or a device that this host's definition of the guest needs is missing. */
+  boolean lacksStorage() {
+    return ports.definitions().lacksStorage(name());
+  }
+
+  /**
+   * Whether the guest is to be started because this host has booted or rejoined, and not in a
+   * failover.
+   */
+  boolean startsAtBoot() {
+    return note().autostart().isPresent()
+        || record()
+            .map(GuestRecord::run)
+            .filter(
+                it ->
+                    it.machine().equals(ports.settings().machine())
+                        && !ports.cluster().member().equals(Optional.of(it.member())))
+            .isPresent();
+  }
+
+  boolean hasProcess() {
+    return observed.process().isPresent();
+  }
+
+  /** Whether the guest had HA when this daemon last wrote its record; empty if it has not. */
+  Optional<Boolean> wasWanted() {
+    return runs.written().map(it -> it.guest().wanted());
+  }
+
+  /** Whether the guest's process has ended here, and its record does not say so yet. */
+  boolean hasUnrecordedEnd() {
+    return runs.written()
+        .filter(
+            run ->
+                record().filter(it -> it.isSameRun(run) && it.run().end() == End.NONE).isPresent())
+        .filter(run -> !ports.processes().isAlive(uuid, run.run().pid()))
+        .isPresent();
+  }
+
+  /** Returns what is wrong with the record of the guest's process. */
+  Stream<RecordProblem> problems() {
+    return observed.process().stream()
+        .flatMap(
+            running -> {
+              String name = running.guest().name();
+              return Stream.concat(
+                  runs.fault().stream()
+                      .map(it -> new RecordProblem(RecordProblem.Kind.NOT_KEPT, name, it)),
+                  Stream.of(runs.leftOut())
+                      .filter(it -> !it.isEmpty())
+                      .map(
+                          it ->
+                              new RecordProblem(
+                                  RecordProblem.Kind.INCOMPLETE, name, String.join("; ", it))));
+            });
+  }
+
+  /** Makes this controller decide again in the next round. */
+  void markDirty() {
+    isDirty = true;
+  }
+
+  private void markDirtyAndWake() {
+    markDirty();
+    wake.run();
+  }
+
+  // ---- the scheduler's side: observations ----
+
+  /** Takes the guest's record from a snapshot; see {@link GuestLedger#takeListed}. */
+  void takeListed(Optional<GuestRecord> listed, ClusterSnapshot snapshot) {
+    Optional<GuestRecord> before = ledger.record();
+    boolean agrees = ledger.takeListed(listed, snapshot.readAt());
+    if (!before.equals(ledger.record())) {
+      markDirty();
+    }
+    if (agrees
+        && listed.isEmpty()
+        && !snapshot.keys().isEmpty()
+        && note().ending().isPresent()
+        && inProgress == Action.NONE
+        && runs.written().isEmpty()) {
+      ledger.change(it -> it.withEnding(Optional.empty())); // No record is left that needs it.
+    }
+  }
+
+  /** Takes the guest's process on this host, and the exclusive leases of that process. */
+  void observe(Optional<GuestProcess> now, List<RecordedLease> held) {
+    Observed next = new Observed(now, held);
+    if (next.equals(observed)) {
+      return;
+    }
+    observed = next;
+    markDirty();
+    Optional<GuestProcess> complete = now.filter(it -> !it.isStarting() && !it.isArriving());
+    if (complete.isPresent()) {
+      ports.definitions().hasStarted(uuid);
+      runs.hasStarted(complete.get().id());
+      int pid = complete.get().guest().pid();
+      if (!inProgress.isStart()
+          && note()
+              .outage()
+              .filter(it -> it.run().run().id().matches(complete.get().id()))
+              .isEmpty()) {
+        ledger.change(GuestNote::running);
+      }
+      arrival.filter(it -> it.guest().pid() == pid).ifPresent(this::reportArrival);
+      arrival = Optional.empty();
+    }
+  }
+
+  private void reportArrival(Arrival arrived) {
+    String name = arrived.guest().name();
+    String message =
+        "guest %s has migrated %sto host %s"
+            .formatted(
+                name,
+                arrived.from().map(it -> "from host " + it + " ").orElse(""),
+                ports.settings().name());
+    GuestEvent event =
+        GuestEvent.of(GuestEvent.Kind.MOVED, uuid, name, message).with("how", "live");
+    ports.site().report(arrived.from().map(it -> event.with("from", it)).orElse(event));
+  }
+
+  /**
+   * Notes on this host's disk that a process has exited. The cause is noted too if this daemon
+   * knows it, and otherwise stays open until libvirt has answered.
+   */
+  void hasExited(LocalProcesses.Exit exit, List<StoreLoss> losses) {
+    Guest guest = exit.last().guest();
+    runs.hasExited(guest.pid());
+    images = "";
+    boolean hasNoRecord =
+        record().isEmpty() && cluster.snapshot().filter(it -> !it.keys().isEmpty()).isPresent();
+    if (ports.records().isEmpty() || hasNoRecord || note().isCopy(guest.pid())) {
+      ledger.change(it -> it.withCopy(Optional.empty()));
+      return;
+    }
+    GuestNote.Cause cause =
+        note()
+            .endingOf(exit.last().id())
+            .filter(it -> it.at().isEmpty() && it.cause() != GuestNote.Cause.OPEN)
+            .map(GuestNote.Ending::cause)
+            .orElseGet(() -> causeOf(exit.last(), losses));
+    ledger.change(
+        it ->
+            it.withEnding(
+                Optional.of(
+                    new GuestNote.Ending(
+                        guest.name(),
+                        exit.last().id(),
+                        cause,
+                        Optional.of(exit.last().disks()),
+                        Optional.of(exit.at())))));
+  }
+
+  private GuestNote.Cause causeOf(GuestProcess exited, List<StoreLoss> losses) {
+    int pid = exited.guest().pid();
+    // If the guest has ended after a loss was over, its end has another cause.
+    boolean isStoppedByLoss =
+        losses.stream().anyMatch(it -> !it.isOver() && it.pids().contains(pid));
+    if (!isStoppedByLoss && !killed.equals(Optional.of(pid))) {
+      return ports.processes().isHostShuttingDown()
+          ? GuestNote.Cause.HOST_SHUTDOWN
+          : GuestNote.Cause.OPEN;
+    }
+    if (exited.isSuspended()) {
+      return GuestNote.Cause.ON_PURPOSE; // The other hosts may not have learned of the suspension.
+    }
+    return GuestNote.Cause.LEASES_LOST;
+  }
+
+  /** Notes that libvirt's autostart is going to ask for the guest. */
+  void expectAutostart(GuestNote.Autostart due) {
+    ledger.change(it -> it.withAutostart(Optional.of(due)));
+  }
+
+  /**
+   * Remembers the guest's images while its leases are at risk, because QEMU still has them open.
+   */
+  void rememberImages() {
+    observed.process().ifPresent(it -> images = it.images(images));
+  }
+
+  /**
+   * Notes that the guest's process is stopped, because an outage of its store has lasted too long.
+   */
+  void isStoppedByOutage(Map<Integer, List<RecordedLease>> heldByPid, Member member) {
+    Optional<GuestProcess> stopped =
+        observed
+            .process()
+            .filter(
+                it ->
+                    !it.isSuspended()
+                        && !it.isStarting()
+                        && heldByPid.containsKey(it.guest().pid()));
+    if (stopped.isEmpty()
+        || runs.written(stopped.get().guest().pid())
+            .filter(GuestRecord::wantsFailover)
+            .isPresent()) {
+      return;
+    }
+    Guest guest = stopped.get().guest();
+    Instant now = ports.clock().wallTime();
+    GuestRecord run =
+        GuestRecord.of(
+            Traits.of(uuid, guest.name(), 0, stopped.get().disks()),
+            new Run(
+                ports.settings().machine(),
+                ports.settings().name(),
+                member,
+                false,
+                0,
+                stopped.get().id(),
+                now,
+                now,
+                false,
+                End.STORE_LOST,
+                Optional.empty()),
+            stopped.get().neededForRestart(heldByPid.getOrDefault(guest.pid(), List.of())));
+    GuestNote.Outage outage = new GuestNote.Outage(run, stopped.get().images(images));
+    ledger.change(it -> it.withOutage(Optional.of(outage)));
+  }
+
+  // ---- the scheduler's side: one round ----
+
+  /** Returns the guest's position in {@code restart_first}; the lowest is started first. */
+  int rank() {
+    String name = name();
+    if (ranked.filter(it -> it.name().equals(name)).isEmpty()) {
+      ranked = Optional.of(new Ranked(name, ports.settings().restarts().rank(name)));
+    }
+    return ranked.orElseThrow().rank();
+  }
+
+  /** Whether the guest must be decided in this round. An idle guest costs only this call. */
+  boolean isDue(long now) {
+    return isDirty || comparisons.isDue(now);
+  }
+
+  /** Whether nothing is known of the guest any more, so that its controller can go. */
+  boolean isObsolete() {
+    return !isDirty
+        && inProgress == Action.NONE
+        && observed.process().isEmpty()
+        && record().isEmpty()
+        && note().equals(GuestNote.NONE);
+  }
+
+  /**
+   * Decides the guest's next state, and begins the action.
+   *
+   * @param definitions see {@link LocalDefinitions#version}
+   */
+  void step(
+      GuestView.Host here, Optional<ClusterSnapshot> snapshot, long definitions, StartQueue queue) {
+    isDirty = false;
+    // This is read before the view is made. An action that ends later may have outdated the view,
+    // so no new action may begin by that view.
+    Action busy = inProgress;
+    askWhyEnded();
+    if (!busy.isStart()) {
+      starter.expireRestart();
+    }
+    if (observed.process().isEmpty()) {
+      runs.heldFirmware().releaseUnlessNeeded(uuid, record());
+    }
+    Optional<Inputs> inputs = inputsOfRecord(snapshot, definitions);
+    GuestView.Comparison comparison =
+        inputs
+            .map(it -> comparisons.urgency(it, here.nanos()))
+            .orElse(GuestView.Comparison.NOT_DUE);
+    GuestView view = view(here, snapshot, busy, comparison, queue.turnOf(this, snapshot));
+    Decision next = GuestMachine.decide(view);
+    enter(view, next);
+    boolean begins =
+        next.action() != Action.NONE && busy == Action.NONE && here.nanos() - pausedUntil >= 0;
+    if (next.action() == Action.KILL) {
+      // The kill must not wait for an action that hangs.
+      kill(observed.process().orElseThrow().guest());
+    } else if (begins) {
+      begin(view, next, inputs);
+    }
+    if (!hasRecordToKeep()) {
+      comparisons.dueAt(here.nanos() + Duration.ofDays(1).toNanos());
+    }
+    queue.decided(this, view, next, begins);
+    if (isTimeDependent(next, snapshot) || (next.action() != Action.NONE && !begins)) {
+      markDirty();
+    }
+  }
+
+  /** Whether the next decision may differ only because time passes. */
+  private boolean isTimeDependent(Decision next, Optional<ClusterSnapshot> snapshot) {
+    GuestNote note = note();
+    return next.downtime().isPresent()
+        || isStartPending()
+        || leftover.isPending()
+        || note.restart().isPresent()
+        || note.ending().filter(it -> it.cause() == GuestNote.Cause.OPEN).isPresent()
+        || snapshot
+            .filter(it -> !it.freeAt().isEmpty())
+            .flatMap(
+                it ->
+                    record()
+                        .filter(run -> run.run().end() != End.ON_PURPOSE)
+                        .flatMap(run -> RecordedLeases.overdueOwner(run, it.hosts())))
+            .isPresent();
+  }
+
+  private void askWhyEnded() {
+    Optional<GuestNote.Ending> open =
+        note().ending().filter(it -> it.cause() == GuestNote.Cause.OPEN);
+    Optional<GuestNote.Cause> cause =
+        open.flatMap(it -> ports.processes().endingOf(new Guest(uuid, it.name(), it.run().pid())))
+            .map(
+                it ->
+                    switch (it) {
+                      case INTENDED -> GuestNote.Cause.ON_PURPOSE;
+                      case START_FAILED ->
+                          runs.isRescue(open.orElseThrow().run())
+                              ? GuestNote.Cause.CRASHED
+                              : GuestNote.Cause.ON_PURPOSE;
+                      case CRASHED -> GuestNote.Cause.CRASHED;
+                      case UNKNOWN -> GuestNote.Cause.UNKNOWN;
+                    });
+    cause.ifPresent(
+        known ->
+            ledger.change(
+                it ->
+                    it.ending().equals(open)
+                        ? it.withEnding(open.map(ending -> ending.because(known)))
+                        : it));
+  }
+
+  private boolean hasRecordToKeep() {
+    return ports.records().isPresent()
+        && (observed.process().isPresent() || record().filter(stops::isConcernedWith).isPresent());
+  }
+
+  /** Returns the inputs of the guest's record; empty if this host has no record to keep. */
+  private Optional<Inputs> inputsOfRecord(Optional<ClusterSnapshot> snapshot, long definitions) {
+    if (!hasRecordToKeep()) {
+      return Optional.empty();
+    }
+    Observed now = observed;
+    ComparisonSchedule.LocalState local =
+        now.process().isPresent()
+            ? new ComparisonSchedule.WithProcess(
+                now.process().get(),
+                now.leases(),
+                ports.site().hasWatchdog(),
+                runs.haltOf(now.process().get().guest()))
+            : new ComparisonSchedule.WithoutProcess(
+                note().ending(), snapshot.map(ClusterSnapshot::hosts));
+    return Optional.of(new Inputs(local, record(), definitions, cluster.settingsOf(uuid)));
+  }
+
+  private GuestView view(
+      GuestView.Host here,
+      Optional<ClusterSnapshot> snapshot,
+      Action busy,
+      GuestView.Comparison comparison,
+      GuestView.Turn turn) {
+    Optional<GuestView.LocalProcess> running =
+        observed
+            .process()
+            .map(
+                it ->
+                    new GuestView.LocalProcess(
+                        it.id(),
+                        it.isStarting(),
+                        it.isRunning(),
+                        it.isSuspended(),
+                        !observed.leases().isEmpty(),
+                        runs.written(it.guest().pid())));
+    boolean hasEnabledAutostart = running.map(it -> it.id().pid()).equals(autostartEnabledFor);
+    GuestView.Progress progress =
+        new GuestView.Progress(
+            decision(), busy, comparison, hasEnabledAutostart, leftover.isDue(), attempts);
+    return new GuestView(here, snapshot, record(), running, note(), examination, progress, turn);
+  }
+
+  /**
+   * Stores a new decision, logs a change of state, and reports a guest that is down or no longer
+   * is.
+   */
+  private void enter(GuestView view, Decision next) {
+    Optional<Decision> last = decision();
+    Optional<GuestRecord> listed = decided.flatMap(Decided::record);
+    Optional<GuestRecord> record =
+        view.record().or(() -> view.note().outage().map(GuestNote.Outage::run));
+    decided = Optional.of(new Decided(next, record));
+    if (last.filter(it -> it.state() != next.state()).isPresent() && listed.isPresent()) {
+      String message = next.message(ports.site()::shown);
+      ports
+          .site()
+          .log(
+              System.Logger.Level.INFO,
+              "guest %s: %s -> %s%s"
+                  .formatted(
+                      record.orElse(listed.get()).guest().name(),
+                      last.get().state().displayName(),
+                      next.state().displayName(),
+                      message.isEmpty() ? "" : ": " + message));
+    }
+    Optional<GuestRecord> lost = next.downtime().flatMap(Downtime::lost);
+    Optional<GuestRecord> wasLost = last.flatMap(Decision::downtime).flatMap(Downtime::lost);
+    if (wasLost.isPresent() && lost.filter(wasLost.get()::isSameRun).isEmpty()) {
+      attempts = GuestView.Attempts.NONE;
+    }
+    alarm.update(next);
+  }
+
+  private void kill(Guest guest) {
+    if (!killed.equals(Optional.of(guest.pid()))) {
+      killed = Optional.of(guest.pid());
+      ports.warn("guest " + guest.name() + " is killed: it has no leases, and must be restarted");
+      ports.processes().kill(guest);
+    }
+  }
+
+  private void begin(GuestView view, Decision next, Optional<Inputs> inputs) {
+    Action action = next.action();
+    Optional<GuestProcess> running = observed.process();
+    boolean isComparison = action == Action.RECORD_RUN || action == Action.RECORD_STOP;
+    if (isComparison) {
+      inputs.ifPresent(it -> comparisons.begin(it, view.host().nanos()));
+    }
+    if (action == Action.ENABLE_AUTOSTART) {
+      autostartEnabledFor = running.map(it -> it.guest().pid());
+    }
+    boolean isRoutine =
+        isComparison && view.progress().comparison() == GuestView.Comparison.ROUTINE;
+    inProgress = action;
+    ports
+        .actions()
+        .execute(
+            () -> {
+              try {
+                execute(view, next, running);
+              } catch (IOException | RuntimeException e) {
+                hasFailed(e);
+              } finally {
+                inProgress = Action.NONE;
+                // A routine comparison that has changed nothing need not wake the scheduler.
+                if (!isRoutine || isDirty) {
+                  markDirtyAndWake();
+                }
+              }
+            });
+  }
+
+  /** Pauses after a failed decision or action. A fault of the storage is reported elsewhere. */
+  void hasFailed(Exception e) {
+    boolean isBug = !(e instanceof IOException);
+    pausedUntil = ports.nanos() + (isBug ? AFTER_BUG : RETRY_DELAY).toNanos();
+    comparisons.dueAt(pausedUntil);
+    ports
+        .site()
+        .log(
+            isBug ? System.Logger.Level.ERROR : System.Logger.Level.DEBUG,
+            "the controller of guest %s has failed, and tries again: %s"
+                .formatted(name(), isBug ? e : Reason.of(e)));
+  }
+
+  // ---- the actions, each on a task of its own ----
+
+  private void execute(GuestView view, Decision chosen, Optional<GuestProcess> running)
+      throws IOException {
+    switch (chosen.action()) {
+      case NONE, KILL -> {}
+      case RECORD_RUN -> runs.follow(running.orElseThrow(), observed.leases());
+      case RECORD_STOP -> {
+        if (!stops.record()) {
+          comparisons.dueAt(ports.nanos() + RETRY_DELAY.toNanos());
+        }
+      }
+      case ENABLE_AUTOSTART -> enableAutostart();
+      case UNDEFINE -> leftover.run();
+      case EXAMINE -> examine(view);
+      case FENCE -> askForFencing(view, chosen);
+      case RECORD_HAND_OVER -> end(view.record().orElseThrow(), End.DRAINED);
+      case CANCEL_FAILOVER -> end(view.record().orElseThrow(), End.ON_PURPOSE);
+      case RESTART, START_AFTER_OUTAGE -> attempt(view, chosen);
+      case FORGET_OUTAGE -> forgetOutage(view);
+      case AUTOSTART -> autostart(view.note().autostart().orElseThrow());
+      case SKIP_AUTOSTART -> skipAutostart(AutostartRules.evaluate(view));
+    }
+  }
+
+  private void examine(GuestView view) {
+    examination =
+        Optional.of(
+            examiner.examine(
+                view.note()
+                    .outage()
+                    .filter(_ -> view.process().isEmpty())
+                    .map(GuestNote.Outage::run),
+                view.cluster().orElseThrow().hosts()));
+  }
+
+  /**
+   * Examines the guest anew, and returns that examination if the machine still decides on the same
+   * action. So nothing is started or fenced by a record, a policy or a lease that was read earlier.
+   */
+  private Optional<Examination> confirm(GuestView view, Decision chosen) {
+    examine(view);
+    GuestView.Progress progress =
+        new GuestView.Progress(
+            Optional.of(chosen),
+            Action.NONE,
+            GuestView.Comparison.NOT_DUE,
+            true,
+            false,
+            view.progress().attempts());
+    GuestView fresh =
+        new GuestView(
+            host.get(),
+            view.cluster(),
+            record(),
+            view.process(),
+            note(),
+            examination,
+            progress,
+            view.turn());
+    return examination.filter(
+        it ->
+            it.fault().isEmpty()
+                && fresh.record().equals(view.record())
+                && GuestMachine.decide(fresh).action() == chosen.action());
+  }
+
+  private void askForFencing(GuestView view, Decision chosen) {
+    if (confirm(view, chosen).isPresent()) {
+      ClusterSnapshot snapshot = view.cluster().orElseThrow();
+      RecordedLeases.overdueOwner(view.record().orElseThrow(), snapshot.hosts())
+          .ifPresent(
+              owner ->
+                  ports
+                      .site()
+                      .wantFencing(owner, snapshot.freeAt().getOrDefault(owner, ports.nanos())));
+    }
+  }
+
+  private void end(GuestRecord record, End end) throws IOException {
+    boolean _ = ledger.replace(record, record.ended(end));
+  }
+
+  /** Makes one attempt to start a lost guest, and sets the time of the next attempt. */
+  private void attempt(GuestView view, Decision chosen) {
+    Optional<String> failure;
+    try {
+      failure =
+          chosen.action() == Action.RESTART
+              ? restart(view, chosen)
+              : startAfterOutage(view, chosen);
+    } catch (IOException | RuntimeException e) {
+      failure = Optional.of(String.valueOf(e.getMessage()));
+    }
+    GuestView.Attempts before = view.progress().attempts();
+    int failures = before.failures() + (failure.isPresent() ? 1 : 0);
+    long pause =
+        Math.min(
+            RETRY_DELAY.toNanos() << Math.min(failures, Byte.SIZE),
+            (lacksStorage() ? FOR_STORAGE : MAX_PAUSE).toNanos());
+    attempts =
+        new GuestView.Attempts(
+            failures, failure.or(before::failure), Optional.of(ports.nanos() + pause));
+  }
+
+  private Optional<String> restart(GuestView view, Decision chosen) throws IOException {
+    GuestRecord lost = view.record().orElseThrow();
+    Optional<Ports.Claim> claim =
+        ports.processes().isHostShuttingDown() ? Optional.empty() : ports.site().claim(lost);
+    if (claim.isEmpty()) {
+      return Optional.empty();
+    }
+    try (Ports.Claim _ = claim.get()) {
+      // Another host may have held the claim since the decision.
+      Optional<Examination> found = confirm(view, chosen);
+      return found.isEmpty()
+          ? Optional.empty()
+          : noteStart(starter.restart(lost, found.get().leases(), view.hosts().orElseThrow()));
+    }
+  }
+
+  private Optional<String> startAfterOutage(GuestView view, Decision chosen) throws IOException {
+    Optional<Examination> found = confirm(view, chosen);
+    return found.isEmpty()
+        ? Optional.empty()
+        : noteStart(
+            starter.startAfterOutage(
+                view.note().outage().orElseThrow(),
+                found.get().leases(),
+                view.hosts().orElseThrow()));
+  }
+
+  private Optional<String> noteStart(Optional<String> failure) {
+    alarm.noteStart(failure.isPresent());
+    return failure;
+  }
+
+  private void forgetOutage(GuestView view) {
+    GuestRecord run = view.note().outage().orElseThrow().run();
+    ledger.change(it -> it.withOutage(Optional.empty()));
+    if (!RestartRules.isRestartedByFailover(view, run)) {
+      String cause =
+          view.progress()
+              .attempts()
+              .failure()
+              .map(it -> "it cannot be started: " + it)
+              .orElse(
+                  "it is not defined on this host with the disks that it had, or somebody has had"
+                      + " one of them since");
+      ports.warn(
+          "guest %s is not restarted after the outage, because %s"
+              .formatted(run.guest().name(), cause));
+    }
+  }
+
+  private void enableAutostart() {
+    try {
+      ports.starts().enableAutostart(uuid);
+    } catch (LibvirtException e) {
+      ports.warn(
+          "guest %s keeps its HA, but libvirt has not enabled its autostart on this host: %s; run: virsh autostart %s"
+              .formatted(name(), e.message(), ShellWord.of(name())));
+    }
+  }
+
+  private void autostart(GuestNote.Autostart due) {
+    Optional<String> _ = gate.takeRefusal(); // It belongs to an earlier start.
+    Optional<String> failure =
+        starter.autostart(due).map(error -> gate.takeRefusal().orElse(error));
+    // A start that the daemon's own exit has ended is left to the next daemon.
+    if (failure.isEmpty() || !host.get().isRetired()) {
+      ledger.change(it -> it.withAutostart(Optional.empty()));
+      failure.ifPresent(cause -> reportNotAutostarted(due, cause));
+    }
+  }
+
+  private void skipAutostart(AutostartRules.Verdict verdict) {
+    Optional<GuestNote.Autostart> due = note().autostart();
+    ledger.change(it -> it.withAutostart(Optional.empty()));
+    if (verdict == AutostartRules.Verdict.MOVED && due.isPresent()) {
+      reportNotAutostarted(
+          due.get(),
+          record()
+              .map(this::describeLocation)
+              .orElse(
+                  "its record, which names its last host, cannot be read; see \"leasehold"
+                      + " status\""));
+    }
+  }
+
+  private String describeLocation(GuestRecord record) {
+    Run run = record.run();
+    if (record.isForgotten()) {
+      return "it was forgotten with --forget; start it by hand";
+    }
+    return run.machine().equals(ports.settings().machine())
+        ? "another host has had one of its disks since; see \"leasehold why\""
+        : "it has been on host %s since %s".formatted(run.host(), ports.site().shown(run.since()));
+  }
+
+  private void reportNotAutostarted(GuestNote.Autostart due, String cause) {
+    ports
+        .site()
+        .report(
+            GuestEvent.of(
+                GuestEvent.Kind.AUTOSTART_SKIPPED,
+                uuid,
+                due.name(),
+                "guest %s has autostart enabled, but was not started here: %s"
+                    .formatted(due.name(), cause)));
+  }
+
+  // ---- the gate's side ----
+
+  /** Notes the end of the guest's last process now, if the scheduler has not seen it yet. */
+  void catchUpBefore(Guest next) {
+    if (observed.process().filter(it -> it.guest().pid() != next.pid()).isPresent()) {
+      observe.run();
+    }
+  }
+
+  /** Notes that a process is the destination of a migration, so that the arrival is reported. */
+  void expectArrival(Guest guest) {
+    arrival =
+        Optional.of(
+            new Arrival(guest, record().filter(GuestRecord::isListed).map(it -> it.run().host())));
+  }
+}

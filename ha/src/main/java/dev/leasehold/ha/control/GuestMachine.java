@@ -1,0 +1,367 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.control;
+
+import static dev.leasehold.ha.control.GuestReason.CLUSTER_UNREADABLE;
+import static dev.leasehold.ha.control.GuestReason.CRASHED_WITHOUT_HA;
+import static dev.leasehold.ha.control.GuestReason.END_UNRECORDED;
+import static dev.leasehold.ha.control.GuestReason.FORGOTTEN;
+import static dev.leasehold.ha.control.GuestReason.HALTED;
+import static dev.leasehold.ha.control.GuestReason.HOST_UNRESPONSIVE;
+import static dev.leasehold.ha.control.GuestReason.HOST_UNRESPONSIVE_WITH_OBSTACLE;
+import static dev.leasehold.ha.control.GuestReason.LOST_WITHOUT_HA;
+import static dev.leasehold.ha.control.GuestReason.NOT_FENCED;
+import static dev.leasehold.ha.control.GuestReason.NO_RECORD;
+import static dev.leasehold.ha.control.GuestReason.PLAIN;
+import static dev.leasehold.ha.control.GuestReason.SUSPENDED;
+import static dev.leasehold.ha.control.GuestReason.UNDEFINED;
+import static dev.leasehold.ha.control.GuestState.ACTIVE;
+import static dev.leasehold.ha.control.GuestState.DELETED;
+import static dev.leasehold.ha.control.GuestState.FAILED;
+import static dev.leasehold.ha.control.GuestState.FAILING_OVER;
+import static dev.leasehold.ha.control.GuestState.PAUSED;
+import static dev.leasehold.ha.control.GuestState.RUNNING;
+import static dev.leasehold.ha.control.GuestState.STOPPED;
+import static dev.leasehold.ha.control.GuestState.UNKNOWN;
+import static dev.leasehold.ha.control.GuestState.WAITING_FOR_FENCING;
+
+import dev.leasehold.cluster.Liveness;
+import dev.leasehold.cluster.MembershipView;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestRecord.End;
+import dev.leasehold.ha.record.GuestRecord.Traits;
+import dev.leasehold.libvirt.client.Halt;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Optional;
+import java.util.Set;
+
+/**
+ * The state machine of a guest: one pure function from a view to the state, the reason and the
+ * action. It does no I/O, reads no clock, and keeps nothing between two calls.
+ *
+ * <p>The state follows from the guest's record and the liveness of its host, so all hosts come to
+ * the same state without talking to each other. {@link #decide} picks one handler for the situation
+ * of the guest. {@link RestartRules} is the handler for a guest that is lost, and {@link
+ * AutostartRules} for a guest that is to be started at boot.
+ */
+final class GuestMachine {
+  /**
+   * How long after its join a host waits for libvirt to say why a guest has ended. Afterwards the
+   * guest is recorded as stopped on purpose, because the other hosts would restart it once {@link
+   * RestartRules#HOME_FIRST} is over.
+   */
+  private static final Duration CAUSE_OF_END = Duration.ofSeconds(30);
+
+  /**
+   * For this long after its process has exited, a guest keeps its last state. So it is not shown as
+   * unknown if its end is recorded promptly.
+   */
+  private static final Duration EXIT_GRACE = Duration.ofSeconds(5);
+
+  private final GuestView view;
+
+  private GuestMachine(GuestView view) {
+    this.view = view;
+  }
+
+  /** Decides the next state of a guest, and what this host is to do for it. */
+  static Decision decide(GuestView view) {
+    return new GuestMachine(view).decide();
+  }
+
+  private Decision decide() {
+    Optional<Decision> last = view.progress().last();
+    if (view.progress().inProgress().isStart() && last.flatMap(Decision::downtime).isPresent()) {
+      return RestartRules.whileStarting(view, last.get());
+    }
+    Decision byRecord = view.record().map(this::byRecord).orElse(Decision.of(UNKNOWN, NO_RECORD));
+    return view.process()
+        .map(process -> withProcess(process, byRecord))
+        .orElseGet(() -> withoutProcess(byRecord));
+  }
+
+  // ---- what this host has to do for the guest ----
+
+  /** The guest has a process here. It need not be the recorded one, as during a migration. */
+  private Decision withProcess(GuestView.LocalProcess process, Decision byRecord) {
+    boolean isUnrecorded =
+        !process.isStarting()
+            && !view.note().isCopy(process.id().pid())
+            && view.record().filter(it -> it.run().end() != End.ON_PURPOSE).isEmpty();
+    Decision decision = isUnrecorded ? Decision.of(ACTIVE, PLAIN) : orByProcess(byRecord, process);
+    if (isLeftOver(process)) {
+      return decision.withAction(Action.KILL);
+    }
+    Decision next =
+        lacksAutostart(process) ? decision.withAction(Action.ENABLE_AUTOSTART) : decision;
+    // A process that is starting has leases, but its start may still fail.
+    return process.isStarting() ? next : orComparing(next, Action.RECORD_RUN);
+  }
+
+  /** While the records cannot be read, a host still knows the guests that hold leases on it. */
+  private Decision orByProcess(Decision byRecord, GuestView.LocalProcess process) {
+    Optional<GuestRecord> own =
+        view.record().filter(it -> it.isOf(view.host().settings().machine(), process.id()));
+    if (byRecord.reason() != CLUSTER_UNREADABLE
+        || !process.hasLeases()
+        || process.isStarting()
+        || own.isEmpty()) {
+      return byRecord;
+    }
+    if (process.isRunning()) {
+      return Decision.of(RUNNING, PLAIN);
+    }
+    return own.get().run().halt().isPresent() ? onLiveHost(own.get()) : Decision.of(PAUSED, PLAIN);
+  }
+
+  /** Replaces the action of a decision if the guest is to be compared with its record first. */
+  private Decision orComparing(Decision decision, Action comparison) {
+    boolean goesFirst =
+        switch (view.progress().comparison()) {
+          case NOT_DUE -> false;
+          case ROUTINE -> decision.action() == Action.NONE;
+          case URGENT -> true;
+        };
+    return goesFirst && view.host().member().isPresent()
+        ? decision.withAction(comparison)
+        : decision;
+  }
+
+  /**
+   * Whether a process must be killed, because the other hosts are going to restart its guest. This
+   * host has lost the store, in which the guest's record still names a lease. The process has given
+   * up all its leases since, so the loss of that store has not stopped it.
+   */
+  private boolean isLeftOver(GuestView.LocalProcess process) {
+    Optional<GuestRecord> restartable =
+        process
+            .written()
+            .filter(it -> it.guest().wanted() && it.isConsistent() && it.guest().unfit().isEmpty());
+    return restartable.isPresent()
+        && !process.hasLeases()
+        && !process.isSuspended()
+        && view.host().losses().stream()
+            .filter(loss -> !loss.isOver() && !loss.pids().contains(process.id().pid()))
+            .filter(loss -> StoreAddress.isStore(loss.lockspace()) && loss.member().isPresent())
+            .anyMatch(loss -> loss.member().equals(RecordedLeases.owner(restartable.get())));
+  }
+
+  private boolean lacksAutostart(GuestView.LocalProcess process) {
+    return view.host().mayStart()
+        && !process.isStarting()
+        && !view.progress().hasEnabledAutostart()
+        && process
+            .written()
+            .map(it -> it.guest().definition())
+            .filter(
+                it ->
+                    it.autostart()
+                        && !it.hasAutostartThere()
+                        && it.presence() == Definition.Presence.DEFINED)
+            .isPresent();
+  }
+
+  /** The guest has no process here, but this host may have the task to start it. */
+  private Decision withoutProcess(Decision byRecord) {
+    Decision decision = byRecord;
+    if (view.note().outage().isPresent()) {
+      decision = RestartRules.afterOutage(view, view.note().outage().get().run(), byRecord);
+    } else if (view.note().autostart().isPresent() && view.host().hasLibvirtAnswered()) {
+      decision = AutostartRules.catchUp(view, byRecord);
+    } else if (mayUndefine(byRecord)) {
+      decision = byRecord.withAction(Action.UNDEFINE);
+    }
+    return orComparing(decision, Action.RECORD_STOP);
+  }
+
+  /**
+   * Whether the guest has settled on another host, so that the definition that it has left here can
+   * go.
+   */
+  private boolean mayUndefine(Decision byRecord) {
+    return view.progress().mayHaveLeftover()
+        && view.host().mayStart()
+        && view.hosts().isPresent()
+        && byRecord.action() == Action.NONE
+        && Set.of(RUNNING, PAUSED, STOPPED).contains(byRecord.state())
+        && view.record()
+            .filter(it -> it.isDefinedElsewhere(view.host().settings().machine()))
+            .isPresent();
+  }
+
+  // ---- the state of the guest, by its record ----
+
+  private Decision byRecord(GuestRecord record) {
+    if (record.run().end() == End.ON_PURPOSE) {
+      return stopped(record);
+    }
+    if (view.cluster().isEmpty()) {
+      return Decision.of(UNKNOWN, CLUSTER_UNREADABLE);
+    }
+    if (view.hosts().isEmpty()) {
+      return unchanged(); // This host has just lost its lease, and the snapshot is about to expire.
+    }
+    MembershipView hosts = view.hosts().get();
+    Liveness liveness = RecordedLeases.liveness(record, hosts);
+    if (hasUnrecordedEnd(record)) {
+      return justEnded(record, liveness);
+    }
+    if (isHandOverUnrecorded(record, liveness)) {
+      return unchanged().withAction(Action.RECORD_HAND_OVER);
+    }
+    if (RecordedLeases.seemsLost(record, hosts)) {
+      return RestartRules.lost(view, record);
+    }
+    if (record.run().end() == End.NONE && !liveness.isGone()) {
+      Decision decision =
+          liveness == Liveness.UNRESPONSIVE ? onUnresponsiveHost(record) : onLiveHost(record);
+      return RestartRules.isWorthFencing(view, record)
+          ? decision.withAction(Action.FENCE)
+          : decision;
+    }
+    return endedWithoutHa(record);
+  }
+
+  /** Returns the last decision without its action. */
+  private Decision unchanged() {
+    return view.progress()
+        .last()
+        .orElse(Decision.of(UNKNOWN, CLUSTER_UNREADABLE))
+        .withAction(Action.NONE);
+  }
+
+  /** The guest was shut down, destroyed or saved, or its failover was cancelled. */
+  private static Decision stopped(GuestRecord record) {
+    if (record.isForgotten()) {
+      return Decision.of(DELETED, FORGOTTEN);
+    }
+    return record.isDeleted()
+        ? Decision.of(DELETED, UNDEFINED, record.run().host())
+        : Decision.of(STOPPED, PLAIN);
+  }
+
+  /** Whether the recorded process has exited here, although its leases were not lost. */
+  private boolean hasUnrecordedEnd(GuestRecord record) {
+    return record.run().end() == End.NONE
+        && view.isFromThisMachine(record)
+        && view.note()
+            .endingOf(record.run().id())
+            .filter(it -> it.cause() != GuestNote.Cause.LEASES_LOST)
+            .isPresent();
+  }
+
+  /**
+   * Decides about a guest whose process has just exited here. It is not restarted before {@link
+   * Action#RECORD_STOP} has recorded the cause.
+   */
+  private Decision justEnded(GuestRecord record, Liveness liveness) {
+    GuestNote.Ending ending = view.note().endingOf(record.run().id()).orElseThrow();
+    if (ending.at().filter(it -> view.host().now().isBefore(it.plus(EXIT_GRACE))).isPresent()
+        && !liveness.isGone()) {
+      return unchanged();
+    }
+    boolean isCauseOpen = ending.cause() == GuestNote.Cause.OPEN;
+    boolean isOverdue =
+        isCauseOpen && liveness.isGone() && !RestartRules.hasJoinedWithin(CAUSE_OF_END, view);
+    return Decision.of(UNKNOWN, END_UNRECORDED)
+        .withAction(isOverdue ? Action.CANCEL_FAILOVER : Action.NONE);
+  }
+
+  /**
+   * Whether the guest's host has died in a cold move, before it had recorded the guest's end. The
+   * guest may not have shut down, so its end needs the same proof as in any other failover.
+   */
+  private boolean isHandOverUnrecorded(GuestRecord record, Liveness liveness) {
+    return record.run().end() == End.NONE
+        && liveness.isGone()
+        && !record.tried()
+        && (record.run().watchdog()
+            || liveness == Liveness.FENCED
+            || liveness == Liveness.LEFT
+            || record.isUnderHostId(view.host().settings().machine(), cluster().hosts().me()))
+        && cluster()
+            .facts()
+            .policyOf(record)
+            .handOver()
+            .filter(it -> it.isOf(record) && view.host().now().isBefore(it.until()))
+            .isPresent();
+  }
+
+  /** The guest has a process on a host that renews its lease, or is only late with that. */
+  private Decision onLiveHost(GuestRecord record) {
+    Optional<Halt> halt = record.run().halt();
+    if (halt.isPresent()) {
+      return Decision.of(
+          halt.get() == Halt.PANIC ? FAILED : PAUSED,
+          HALTED,
+          halt.get().message(record.guest().name(), hasHa(record)));
+    }
+    if (!record.run().paused()) {
+      return Decision.of(RUNNING, PLAIN);
+    }
+    return Decision.of(PAUSED, hasHa(record) && !record.guest().wanted() ? SUSPENDED : PLAIN);
+  }
+
+  /** The guest's host has stopped renewing its lease, and still holds it. */
+  private Decision onUnresponsiveHost(GuestRecord record) {
+    if (record.wantsFailover() && !record.run().watchdog()) {
+      return Decision.of(
+          WAITING_FOR_FENCING, NOT_FENCED, record.run().host(), RestartRules.hostOperand(record));
+    }
+    Optional<String> obstacle = cluster().forecast().obstacle(record.uuid());
+    if (obstacle.isPresent()) {
+      return Decision.of(UNKNOWN, HOST_UNRESPONSIVE_WITH_OBSTACLE, obstacle.get());
+    }
+    return record.wantsFailover()
+        ? Decision.of(FAILING_OVER, HOST_UNRESPONSIVE).failingOverAt(freeAt(record))
+        : Decision.of(UNKNOWN, HOST_UNRESPONSIVE);
+  }
+
+  /** The guest has crashed, or has ended with its host, and was not to be restarted then. */
+  private Decision endedWithoutHa(GuestRecord record) {
+    if (record.run().end().isMaintenance()) {
+      return Decision.of(STOPPED, PLAIN);
+    }
+    String when =
+        record.run().paused()
+            ? " while it was suspended, and HA restarts no suspended guest"
+            : " before its HA took effect";
+    return Decision.of(
+        FAILED,
+        record.run().end() == End.CRASHED ? CRASHED_WITHOUT_HA : LOST_WITHOUT_HA,
+        hasHa(record) ? when : "",
+        remedy(record));
+  }
+
+  /**
+   * Returns the advice for a guest that stays down. A start by hand is not checked, so it must not
+   * be advised on a host that lacks the guest's data.
+   */
+  private static String remedy(GuestRecord record) {
+    Traits guest = record.guest();
+    if (guest.unfit().isPresent()) {
+      return guest.unfit().get().message()
+          + ", so make sure that its definition names the images with its newest data before you"
+          + " start it by hand";
+    }
+    return guest.bound().isEmpty()
+        ? "start it by hand"
+        : "it has %s, so start it by hand only on host %s"
+            .formatted(guest.bound(), record.run().host());
+  }
+
+  /** Returns when the leases of a guest on an unresponsive host expire. */
+  private Optional<Instant> freeAt(GuestRecord record) {
+    return RecordedLeases.owner(record).map(cluster().freeAt()::get).map(view.host()::timeOf);
+  }
+
+  private boolean hasHa(GuestRecord record) {
+    return cluster().hasHa(record.uuid(), record.guest().autostart());
+  }
+
+  private ClusterSnapshot cluster() {
+    return view.cluster().orElseThrow();
+  }
+}

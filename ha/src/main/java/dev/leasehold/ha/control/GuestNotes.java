@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.control;
+
+import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.cluster.state.StoredTime;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.RunId;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.UUID;
+import java.util.function.Consumer;
+
+/**
+ * Keeps each {@link GuestNote} on this host (docs/reference/state.md). Thread-safe, as long as one
+ * thread at a time writes the note of a guest.
+ *
+ * @param lasting records that outlast a boot
+ * @param untilBoot records that are gone after a boot
+ */
+public record GuestNotes(Records lasting, Records untilBoot) {
+  private static final RecordKind KIND = new RecordKind("guest-note", 1);
+
+  /** An empty record of this name says that a daemon has listed the autostarts of this boot. */
+  private static final String AUTOSTARTS_LISTED = "autostarts-listed";
+
+  /**
+   * Reads all notes.
+   *
+   * @param warn is told of each note that is damaged, and so counts as missing
+   */
+  Map<UUID, GuestNote> readAll(Consumer<String> warn) throws IOException {
+    Set<String> names = new TreeSet<>(lasting.names(""));
+    names.addAll(untilBoot.names(""));
+    names.remove(AUTOSTARTS_LISTED);
+    Map<UUID, GuestNote> notes = new TreeMap<>();
+    for (String name : names) {
+      GuestNote note = GuestNote.NONE;
+      for (Records records : List.of(lasting, untilBoot)) {
+        try {
+          note = withFields(note, records.read(name, KIND).orElseGet(Fields::new));
+          notes.put(UUID.fromString(name), note);
+        } catch (DamagedRecordException | IllegalArgumentException e) {
+          warn.accept("%s is ignored: %s".formatted(records.describe(name), Reason.of(e)));
+        }
+      }
+    }
+    return notes;
+  }
+
+  /** Writes those parts of a guest's note that differ from the stored note. */
+  public void write(UUID guest, GuestNote stored, GuestNote next) throws IOException {
+    write(untilBoot, guest, untilBoot(stored), untilBoot(next));
+    write(lasting, guest, lasting(stored), lasting(next));
+  }
+
+  private static void write(Records records, UUID guest, Fields stored, Fields next)
+      throws IOException {
+    byte[] bytes = KIND.encode(next);
+    if (Arrays.equals(KIND.encode(stored), bytes)) {
+      return;
+    }
+    if (next.keys().isEmpty()) {
+      records.remove(guest.toString());
+    } else {
+      records.replace(guest.toString(), bytes);
+    }
+  }
+
+  /** Whether a daemon has called {@link #noteAutostartsListed} since the boot. */
+  boolean areAutostartsListed() throws IOException {
+    return untilBoot.read(AUTOSTARTS_LISTED).isPresent();
+  }
+
+  void noteAutostartsListed() throws IOException {
+    untilBoot.replace(AUTOSTARTS_LISTED, new byte[0]);
+  }
+
+  private static Fields lasting(GuestNote note) {
+    Fields fields = new Fields();
+    note.ending()
+        .ifPresent(
+            it -> {
+              fields
+                  .put("name", it.name())
+                  .put("pid", it.run().pid())
+                  .put("pid_start", it.run().startTicks())
+                  .put("cause", it.cause())
+                  .putAll("ended", it.at().stream().toList());
+              it.disks()
+                  .ifPresent(disks -> fields.put("disks", disks.size()).putAll("disk", disks));
+            });
+    note.outage().ifPresent(it -> fields.put("outage", text(it.run())).put("images", it.images()));
+    return fields;
+  }
+
+  private static Fields untilBoot(GuestNote note) {
+    Fields fields = new Fields();
+    note.restart().ifPresent(it -> fields.put("restart", text(it)));
+    note.autostart()
+        .ifPresent(
+            it ->
+                fields
+                    .put("autostart", it.name())
+                    .put("once", it.isOnce())
+                    .put("leases", it.needsLeases()));
+    note.copy().ifPresent(it -> fields.put("copy", it));
+    return fields;
+  }
+
+  private static GuestNote withFields(GuestNote before, Fields fields)
+      throws DamagedRecordException {
+    GuestNote note = before;
+    if (fields.find("cause").isPresent()) {
+      note =
+          note.withEnding(
+              Optional.of(
+                  new GuestNote.Ending(
+                      fields.text("name"),
+                      RunId.in(fields),
+                      fields.get("cause", GuestNote.Cause::valueOf),
+                      fields.find("disks").map(_ -> fields.all("disk")),
+                      fields.find("ended", StoredTime::parse))));
+    }
+    if (fields.find("outage").isPresent()) {
+      note =
+          note.withOutage(
+              Optional.of(
+                  new GuestNote.Outage(record(fields.text("outage")), fields.text("images"))));
+    }
+    if (fields.find("restart").isPresent()) {
+      note = note.withRestart(Optional.of(record(fields.text("restart"))));
+    }
+    if (fields.find("autostart").isPresent()) {
+      note =
+          note.withAutostart(
+              Optional.of(
+                  new GuestNote.Autostart(
+                      fields.text("autostart"),
+                      fields.get("once", Boolean::parseBoolean),
+                      fields.get("leases", Boolean::parseBoolean))));
+    }
+    return note.withCopy(fields.find("copy", Integer::parseInt));
+  }
+
+  private static String text(GuestRecord record) {
+    return new String(GuestStore.encode(record), StandardCharsets.UTF_8);
+  }
+
+  private static GuestRecord record(String text) throws DamagedRecordException {
+    return GuestStore.decode(text.getBytes(StandardCharsets.UTF_8));
+  }
+}

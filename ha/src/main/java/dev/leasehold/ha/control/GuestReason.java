@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.control;
+
+import java.util.List;
+
+/**
+ * Why a guest is in its state. Code compares these constants, and people read their sentences. A
+ * reason has no sentence if the state says all.
+ */
+public enum GuestReason {
+  // ---- guests that are not lost ----
+
+  /** The state follows plainly from the guest's record or process. */
+  PLAIN(""),
+  SUSPENDED("it does not fail over while it is suspended"),
+  /** libvirt has halted the guest; the detail says why. */
+  HALTED("%s"),
+  UNDEFINED("its last host %s has no definition of it"),
+  FORGOTTEN("it was forgotten"),
+  CLUSTER_UNREADABLE("this host cannot read the records of guests"),
+  NO_RECORD("it has no record that this host can read"),
+  END_UNRECORDED("its QEMU has exited, and the cause is not recorded yet"),
+  DISKS_RELEASED("it has released its disks, or has run since without a record"),
+  AUTOSTART_DUE("its autostart has yet to start it"),
+
+  // ---- guests that are lost, or may be, and are not restarted ----
+
+  HOST_UNRESPONSIVE("its host is unresponsive"),
+  HOST_UNRESPONSIVE_WITH_OBSTACLE("its host is unresponsive; %s"),
+  /** The details say why the guest had no HA then, and what to do. */
+  CRASHED_WITHOUT_HA("its QEMU has crashed%s; %s"),
+  /** The details are those of {@link #CRASHED_WITHOUT_HA}. */
+  LOST_WITHOUT_HA("it was lost with its host%s; %s"),
+
+  // ---- lost guests that wait for their restart ----
+
+  EXAMINING("its leases are being read"),
+  HOST_SHUT_DOWN("its host was shut down"),
+  LEASES_IN_USE("one of its leases is still held"),
+  STORE_AWAY("this host has not joined its store again"),
+  LEFT_TO_HOST("host %s has the first right to start it"),
+  LEFT_TO_OTHERS("it is left to the other hosts"),
+  LEAVES_THIS_HOST(
+      "it was stopped for the maintenance of this host, and another host is to start it"),
+  EARLIER_GROUP("it waits for %s, because of restart_first or auto_start_delay"),
+  QUEUED("it waits for its turn"),
+  STARTING("it is being started on host %s"),
+
+  // ---- lost guests that this host cannot restart ----
+
+  UNREADABLE("%s; check the storage"),
+  HOST_UNFIT("it cannot be started on host %s: %s"),
+  START_FAILED("it cannot be started on host %s: %s"),
+  HOST_DRAINED("this host is drained; to let it take guests: leasehold drain --end"),
+  FAILOVER_PAUSED("its failover is paused until %s"),
+  RECORD_UNFIT(
+      "%s; make sure that its definition names the images with its newest data, and start it by"
+          + " hand"),
+  DISKS_CHANGING(
+      "it was lost while its disks were changing (a snapshot, a block job or a hot plug), or"
+          + " somebody has used one of them since; its images were %s. Make sure that its"
+          + " definition names the images with its newest data, and start it by hand"),
+  DISKS_USED(
+      "a command or another guest may have written to its disks since, or their lease files were"
+          + " removed; start it by hand if its disks are sound, or else end this alarm: leasehold"
+          + " guests %s --forget"),
+  BOUND("it has %s, which stays with host %s; bring that host back"),
+  NOT_FENCED("host %s has no watchdog. Once its power is off, run: leasehold fenced %s"),
+  REPLACED_NOT_FENCED(
+      "host %s has no watchdog, so the guest may still run there; if that host is off, or has"
+          + " booted since, start the guest by hand"),
+  TOO_OFTEN(
+      "it was restarted %s times within an hour, and may be what crashes its hosts; check the guest"
+          + " before %s, when it is tried again"),
+  FIRMWARE_UNSAVED(
+      "host %s has its newest UEFI variables or TPM state, and has not recorded them yet; see"
+          + " \"leasehold status\" there"),
+  NO_ROOM("it needs %s MiB, and this host has %s to spare; make room on a host"),
+  OVERDUE("it has not started yet; see whether libvirt answers: virsh list");
+
+  private final String sentence;
+
+  GuestReason(String sentence) {
+    this.sentence = sentence;
+  }
+
+  /** Fills the details into the sentence. */
+  String message(List<String> details) {
+    return details.isEmpty() ? sentence : sentence.formatted(details.toArray());
+  }
+}

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.control;
+
+import dev.leasehold.ha.record.FirmwareKind;
+import dev.leasehold.ha.record.FirmwareVersion;
+import dev.leasehold.ha.record.GuestArchive;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.RunId;
+import java.io.IOException;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+
+/**
+ * Keeps the firmware state of a guest's last process on this host readable until the guest's record
+ * has it. libvirt deletes the TPM state of a transient guest as soon as that guest has ended, and
+ * guests write to their TPM while they shut down. The files are therefore held open, because an
+ * open file outlives its deletion. Thread-safe, and never waits for shared storage.
+ */
+final class HeldFirmware {
+  private final Ports ports;
+  private Optional<Held> held = Optional.empty();
+
+  private record Held(RunId run, LocalDefinitions.OpenFirmware files) {}
+
+  HeldFirmware(Ports ports) {
+    this.ports = ports;
+  }
+
+  /**
+   * Takes over the open firmware files of a process, and closes the files that were held until now.
+   * The process must still have been alive after its files were opened.
+   */
+  synchronized void hold(RunId run, LocalDefinitions.OpenFirmware files) {
+    held.ifPresent(it -> it.files().close());
+    held = Optional.of(new Held(run, files));
+  }
+
+  /**
+   * Like {@link #hold}, but closes the given files instead if those of an earlier process are still
+   * held.
+   */
+  synchronized void holdUnlessBusy(RunId run, LocalDefinitions.OpenFirmware files) {
+    if (held.filter(it -> !it.run().equals(run)).isPresent()) {
+      files.close();
+    } else {
+      hold(run, files);
+    }
+  }
+
+  /**
+   * Returns the guest's archive with the last state that the recorded process has written to these
+   * files. The archive is unchanged if it has that state already, or if the files are not held.
+   */
+  synchronized GuestArchive save(RecordWithArchive kept, Set<FirmwareKind> kinds)
+      throws IOException {
+    return isAwaitedBy(kept.record())
+        ? held.orElseThrow().files().save(kept.archive(), kinds)
+        : kept.archive();
+  }
+
+  /** Whether {@link #save} would read the file that now has the guest's UEFI variables. */
+  synchronized boolean holdsCurrentVariables(GuestRecord record) {
+    return isAwaitedBy(record) && held.orElseThrow().files().holdsCurrentVariables();
+  }
+
+  /**
+   * Closes the held firmware files if the guest's process has exited. They stay open while the
+   * guest's record still lacks the last state of that process.
+   */
+  synchronized void releaseUnlessNeeded(UUID guest, Optional<GuestRecord> record) {
+    if (held.isPresent()
+        && record.filter(this::isAwaitedBy).isEmpty()
+        && !ports.processes().isAlive(guest, held.get().run().pid())) {
+      held.get().files().close();
+      held = Optional.empty();
+    }
+  }
+
+  /**
+   * Whether the record may lack the last state of the held files: it has a copy from while their
+   * process ran, or still the state from before that process arrived.
+   */
+  private boolean isAwaitedBy(GuestRecord record) {
+    if (held.isEmpty() || record.firmware().isEmpty()) {
+      return false;
+    }
+    String machine = ports.settings().machine();
+    FirmwareVersion version = record.firmware().get();
+    return version.isOf(machine, held.get().run())
+        ? !version.isFinal()
+        : record.isOf(machine, held.get().run()) && !version.since().isAfter(record.run().noted());
+  }
+}

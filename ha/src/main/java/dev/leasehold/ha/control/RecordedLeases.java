@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.control;
+
+import dev.leasehold.cluster.Liveness;
+import dev.leasehold.cluster.MembershipView;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestRecord.End;
+import dev.leasehold.ha.record.GuestRecord.RecordedLease;
+import dev.leasehold.lease.HoldMode;
+import dev.leasehold.lease.Member;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+
+/** Relates the leases in a guest's record to the hosts and to the engine. Does no I/O. */
+public final class RecordedLeases {
+
+  private RecordedLeases() {}
+
+  /** Returns the liveness of a guest's host. */
+  static Liveness liveness(GuestRecord guest, MembershipView hosts) {
+    return hosts.liveness(guest.run().member());
+  }
+
+  /**
+   * Whether a guest is lost according to its record: it should run, and its QEMU or its host has
+   * ended. Only its leases can confirm that ({@link LeaseEvidence}).
+   */
+  static boolean seemsLost(GuestRecord guest, MembershipView hosts) {
+    return guest.wantsFailover()
+        && (guest.run().end().isUnintended() || liveness(guest, hosts).isGone());
+  }
+
+  /**
+   * Whether the recorded run of a guest may still write under the lease with this name.
+   *
+   * @param hosts empty if the liveness of the hosts is not known yet
+   */
+  static boolean mayHold(GuestRecord guest, String name, Optional<MembershipView> hosts) {
+    End end = guest.run().end();
+    return (end == End.NONE || end == End.STORE_LOST)
+        && !guest.tried()
+        && guest.leases().stream().anyMatch(lease -> lease.name().equals(name))
+        && hosts.filter(it -> liveness(guest, it).isGone()).isEmpty();
+  }
+
+  /** Returns a guest's host; empty if the record names no lease. */
+  static Optional<Member> owner(GuestRecord guest) {
+    return Optional.of(guest.run().member()).filter(_ -> !guest.leases().isEmpty());
+  }
+
+  /** Like {@link #owner}, but only if that host has missed a renewal. */
+  static Optional<Member> overdueOwner(GuestRecord guest, MembershipView hosts) {
+    return owner(guest).filter(host -> hosts.liveness(host).isOverdue());
+  }
+
+  /**
+   * Whether a restart may continue with the granted leases: each lease of the record must have the
+   * next version. Otherwise the guest has run since it was chosen, and may have been stopped on
+   * purpose.
+   */
+  static boolean follow(GuestRecord begun, List<RecordedLease> granted) {
+    return granted.stream()
+        .allMatch(
+            lease ->
+                begun.leases().stream()
+                    .filter(before -> before.name().equals(lease.name()))
+                    .allMatch(before -> lease.lver() == before.lver() + 1));
+  }
+
+  /** Returns the exclusive leases of disks that a process has, sorted by name. */
+  public static List<RecordedLease> heldBy(int pid, List<LeaseSnapshot> leases) {
+    return byPid(
+            leases.stream()
+                .filter(lease -> lease.holders().stream().anyMatch(it -> it.pid() == pid))
+                .toList())
+        .getOrDefault(pid, List.of());
+  }
+
+  /** Like {@link #heldBy}, for all processes. */
+  static Map<Integer, List<RecordedLease>> byPid(List<LeaseSnapshot> leases) {
+    Map<Integer, List<RecordedLease>> held = new HashMap<>();
+    for (LeaseSnapshot lease : leases) {
+      String lockspace = lease.where().id().lockspace().toString();
+      if (lease.mode() == HoldMode.EXCLUSIVE
+          && lease.granted()
+          && lease.diskPath().isPresent()
+          && StoreAddress.isStore(lockspace)) {
+        RecordedLease recorded =
+            new RecordedLease(
+                lease.where().id().resource().toString(), lease.diskPath().get(), lease.lver());
+        lease.holders().stream()
+            .map(LeaseSnapshot.Share::pid)
+            .distinct()
+            .forEach(pid -> held.computeIfAbsent(pid, _ -> new ArrayList<>()).add(recorded));
+      }
+    }
+    held.values().forEach(own -> own.sort(Comparator.comparing(RecordedLease::name)));
+    return held;
+  }
+}

@@ -1,0 +1,531 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.control;
+
+import static dev.leasehold.ha.control.GuestReason.BOUND;
+import static dev.leasehold.ha.control.GuestReason.DISKS_CHANGING;
+import static dev.leasehold.ha.control.GuestReason.DISKS_RELEASED;
+import static dev.leasehold.ha.control.GuestReason.DISKS_USED;
+import static dev.leasehold.ha.control.GuestReason.EARLIER_GROUP;
+import static dev.leasehold.ha.control.GuestReason.EXAMINING;
+import static dev.leasehold.ha.control.GuestReason.FAILOVER_PAUSED;
+import static dev.leasehold.ha.control.GuestReason.FIRMWARE_UNSAVED;
+import static dev.leasehold.ha.control.GuestReason.HOST_DRAINED;
+import static dev.leasehold.ha.control.GuestReason.HOST_SHUT_DOWN;
+import static dev.leasehold.ha.control.GuestReason.HOST_UNFIT;
+import static dev.leasehold.ha.control.GuestReason.LEASES_IN_USE;
+import static dev.leasehold.ha.control.GuestReason.LEAVES_THIS_HOST;
+import static dev.leasehold.ha.control.GuestReason.LEFT_TO_HOST;
+import static dev.leasehold.ha.control.GuestReason.LEFT_TO_OTHERS;
+import static dev.leasehold.ha.control.GuestReason.NOT_FENCED;
+import static dev.leasehold.ha.control.GuestReason.NO_ROOM;
+import static dev.leasehold.ha.control.GuestReason.OVERDUE;
+import static dev.leasehold.ha.control.GuestReason.QUEUED;
+import static dev.leasehold.ha.control.GuestReason.RECORD_UNFIT;
+import static dev.leasehold.ha.control.GuestReason.REPLACED_NOT_FENCED;
+import static dev.leasehold.ha.control.GuestReason.STARTING;
+import static dev.leasehold.ha.control.GuestReason.START_FAILED;
+import static dev.leasehold.ha.control.GuestReason.STORE_AWAY;
+import static dev.leasehold.ha.control.GuestReason.TOO_OFTEN;
+import static dev.leasehold.ha.control.GuestReason.UNREADABLE;
+import static dev.leasehold.ha.control.GuestState.FAILED;
+import static dev.leasehold.ha.control.GuestState.FAILING_OVER;
+import static dev.leasehold.ha.control.GuestState.STOPPED;
+import static dev.leasehold.ha.control.GuestState.WAITING_FOR_FENCING;
+import static dev.leasehold.ha.control.GuestState.WAITING_FOR_HOST;
+
+import dev.leasehold.cluster.Liveness;
+import dev.leasehold.cluster.MembershipView;
+import dev.leasehold.ha.placement.FailoverFacts;
+import dev.leasehold.ha.placement.Veto;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestRecord.End;
+import dev.leasehold.ha.record.GuestRecord.RecordedLease;
+import dev.leasehold.ha.record.GuestRecord.Run;
+import dev.leasehold.ha.record.Policy;
+import dev.leasehold.ondisk.ShellWord;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * The part of {@link GuestMachine} that decides whether and when this host restarts a guest. Like
+ * the rest of that machine, it does no I/O.
+ *
+ * <p><b>A guest is lost</b> if its record says so ({@link RecordedLeases#seemsLost}), and its
+ * leases are still as the record has them: the guest has not released them on purpose, and nobody
+ * can have written to its disks since ({@link LeaseEvidence}).
+ *
+ * <p>Hosts do not talk to each other. Each goes through the lost guests in the same order, and
+ * starts those for which it has room and gets the claim. The claim is a lease that lets only one
+ * host restart a guest.
+ */
+final class RestartRules {
+  /** For this long, a host that may be coming back has the first right to restart its guests. */
+  static final Duration HOME_FIRST = Duration.ofSeconds(60);
+
+  /**
+   * How long a host that is a {@linkplain GuestView.Turn#isPoorChoice poor choice} leaves a guest
+   * to the other hosts. The hosts see the end of a lease up to two io timeouts apart.
+   */
+  private static final Duration BETTER_HOST_FIRST = Duration.ofSeconds(30);
+
+  /**
+   * How long other hosts get to start a guest that this host cannot start, before this host reports
+   * the guest as down.
+   */
+  private static final Duration REPORT_DELAY = Duration.ofSeconds(15);
+
+  /** After this long, a guest that has not started counts as blocked, even without an obstacle. */
+  private static final Duration OVERDUE_AFTER = Duration.ofMinutes(2);
+
+  /** The most attempts after an outage. A guest's disks may come back later than its leases. */
+  private static final int MAX_STARTS_AFTER_OUTAGE = 10;
+
+  private final GuestView view;
+  private final GuestView.Host host;
+  private final GuestRecord record;
+  private final Downtime downtime;
+
+  private RestartRules(GuestView view, GuestRecord record) {
+    this.view = view;
+    this.host = view.host();
+    this.record = record;
+    this.downtime = Downtime.of(view, Optional.of(record));
+  }
+
+  // ---- the handlers ----
+
+  /** Decides about a guest that is lost according to its record. */
+  static Decision lost(GuestView view, GuestRecord record) {
+    return new RestartRules(view, record).lost();
+  }
+
+  private Decision lost() {
+    Optional<Examination> examined = examination();
+    if (examined.isEmpty()) {
+      return unexamined();
+    }
+    Examination found = examined.get();
+    if (found.fault().isPresent()) {
+      return again(found, blocked(UNREADABLE, found.fault().get()));
+    }
+    if (found.leases().isSettled()) {
+      return Decision.of(STOPPED, DISKS_RELEASED); // The guest is not examined again.
+    }
+    if (found.policies().isHaOff(record) || found.isTakenInHand() || isSuspendedHere()) {
+      return unexamined().withAction(Action.CANCEL_FAILOVER);
+    }
+    return forMaintenance()
+        .or(() -> forHeldLease(found))
+        .or(() -> forAnotherHost(found))
+        .or(() -> refusal(found))
+        .or(this::forRoom)
+        .or(() -> forBetterHost(found))
+        .map(held -> again(found, held))
+        .orElseGet(() -> inTurn(found, Action.RESTART));
+  }
+
+  /**
+   * Decides about a guest that this host has stopped because an outage of the storage lasted too
+   * long. Such a guest is started on this host again even without HA.
+   *
+   * @param run the stopped run, as this host has noted it on its own disk
+   */
+  static Decision afterOutage(GuestView view, GuestRecord run, Decision byRecord) {
+    return isRestartedByFailover(view, run)
+        ? byRecord.withAction(Action.FORGET_OUTAGE)
+        : new RestartRules(view, run).afterOutage();
+  }
+
+  /**
+   * Whether a guest that an outage has stopped has HA, and so is restarted from its shared record
+   * like any lost guest.
+   */
+  static boolean isRestartedByFailover(GuestView view, GuestRecord run) {
+    return view.record()
+        .filter(it -> it.wantsFailover() && it.isOf(run.run().machine(), run.run().id()))
+        .isPresent();
+  }
+
+  private Decision afterOutage() {
+    if (view.hosts().isEmpty()) {
+      return notDue(STORE_AWAY);
+    }
+    Optional<Examination> examined = examination();
+    if (examined.isEmpty()) {
+      return unexamined();
+    }
+    Examination found = examined.get();
+    if (found.fault().isPresent()) {
+      return again(found, blocked(UNREADABLE, found.fault().get()));
+    }
+    if (!found.leases().coversAll(record)
+        || !record.isConsistent()
+        || found.isTakenInHand()
+        || view.progress().attempts().failures() >= MAX_STARTS_AFTER_OUTAGE) {
+      return unexamined().withAction(Action.FORGET_OUTAGE);
+    }
+    return found.leases().inUse()
+        ? again(found, notDue(LEASES_IN_USE))
+        : inTurn(found, Action.START_AFTER_OUTAGE);
+  }
+
+  /** Decides about a guest whose start by this host is under way. */
+  static Decision whileStarting(GuestView view, Decision last) {
+    return last.downtime()
+        .flatMap(Downtime::lost)
+        .map(lost -> new RestartRules(view, lost).starting())
+        .orElse(last.withAction(Action.NONE));
+  }
+
+  /**
+   * Whether this host would restart a guest if its host, which has missed a renewal, were fenced.
+   */
+  static boolean isWorthFencing(GuestView view, GuestRecord record) {
+    if (!record.wantsFailover() || !view.turn().mayAskForFencing()) {
+      return false;
+    }
+    FailoverFacts facts = view.cluster().orElseThrow().facts();
+    Optional<Examination> found =
+        view.examinationOf(Optional.of(record)).filter(it -> it.fault().isEmpty());
+    Examination.Policies policies =
+        found
+            .filter(it -> !it.isStale(view.host()))
+            .map(Examination::policies)
+            .orElseGet(
+                () ->
+                    new Examination.Policies(
+                        facts.policyOf(record),
+                        facts.policyOf(record.run().machine()),
+                        facts.policyOf(view.host().settings().machine())));
+    Instant now = view.host().now();
+    return Veto.of(
+                record,
+                new Veto.Loss(policies.pausedUntil(now).isPresent(), false, true, true),
+                now)
+            .isEmpty()
+        && !policies.isHaOff(record)
+        && !policies.ofThisHost().drained()
+        && view.host().obstacle().isEmpty()
+        && record.guest().memory() <= Math.max(0, view.turn().room())
+        && found.filter(it -> !it.leases().isStillHeld()).isEmpty();
+  }
+
+  // ---- what holds a restart back, in the order in which it is asked ----
+
+  /** Returns the examination of the record, unless it is older than the loss. */
+  private Optional<Examination> examination() {
+    Optional<Decision> last = view.progress().last();
+    boolean isSettled = last.filter(it -> it.reason() == DISKS_RELEASED).isPresent();
+    return view.examinationOf(Optional.of(record))
+        .filter(it -> isSettled || it.at() - downtime.since() >= 0);
+  }
+
+  /**
+   * Asks for an examination. The guest keeps its last state for a moment, because its leases may
+   * yet show that it is not lost.
+   */
+  private Decision unexamined() {
+    return view.progress()
+        .last()
+        .filter(
+            last ->
+                downtime.blockedSince().isPresent()
+                    || last.state() == WAITING_FOR_HOST
+                    || !host.isOver(downtime.since(), Examination.FRESH))
+        .map(last -> last.during(downtime))
+        .orElseGet(() -> waiting(EXAMINING))
+        .withAction(Action.EXAMINE);
+  }
+
+  /**
+   * Adds the action {@code EXAMINE} to a decision without an action, if the last examination is
+   * stale.
+   */
+  private Decision again(Examination found, Decision decision) {
+    return found.isStale(host) && decision.action() == Action.NONE
+        ? decision.withAction(Action.EXAMINE)
+        : decision;
+  }
+
+  /** Whether a person has suspended the guest here, while its host could not record that. */
+  private boolean isSuspendedHere() {
+    return record.run().end() == End.NONE
+        && view.process()
+            .filter(it -> record.isOf(host.settings().machine(), it.id()) && it.isSuspended())
+            .isPresent();
+  }
+
+  /**
+   * Holds back a guest that was stopped for the maintenance of its host. That host starts the guest
+   * only after it has joined the store anew. The other hosts give it time to reboot, unless it is
+   * confirmed as fenced.
+   */
+  private Optional<Decision> forMaintenance() {
+    Run run = record.run();
+    boolean isOwn = view.isFromThisMachine(record);
+    if (isOwn && !run.member().equals(hosts().me())) {
+      return Optional.empty();
+    }
+    Duration rebootWait = host.settings().rebootWait();
+    if (run.end() == End.HOST_SHUTDOWN
+        && hosts().liveness(run.member()) != Liveness.FENCED
+        && !host.isOver(downtime.since(), rebootWait)) {
+      return Optional.of(
+          Decision.of(WAITING_FOR_HOST, HOST_SHUT_DOWN)
+              .failingOverAt(Optional.of(host.timeOf(downtime.since() + rebootWait.toNanos())))
+              .during(downtime.unblocked().notDueAt(host.nanos())));
+    }
+    return isOwn && run.end().isMaintenance()
+        ? Optional.of(notDue(LEAVES_THIS_HOST))
+        : Optional.empty();
+  }
+
+  /** Holds back a guest while one of its leases is held. */
+  private Optional<Decision> forHeldLease(Examination found) {
+    return found.leases().inUse() ? Optional.of(waiting(LEASES_IN_USE)) : Optional.empty();
+  }
+
+  /**
+   * Holds back a guest that a drain has meant for another host, or that its own host may restart.
+   */
+  private Optional<Decision> forAnotherHost(Examination found) {
+    return targetOfDrain(found)
+        .filter(target -> !target.equalsIgnoreCase(host.settings().name()))
+        .or(() -> Optional.of(record.run().host()).filter(_ -> isLeftToItsHost()))
+        .map(other -> notDue(LEFT_TO_HOST, other));
+  }
+
+  /**
+   * Returns the host to which a cold move is to bring the guest, for as long as that host lives.
+   */
+  private Optional<String> targetOfDrain(Examination found) {
+    return found
+        .policies()
+        .ofGuest()
+        .handOver()
+        .filter(
+            it ->
+                record.run().end() == End.DRAINED
+                    && it.isOf(record)
+                    && host.now().isBefore(it.until()))
+        .map(Policy.HandOver::target)
+        .filter(
+            target ->
+                cluster().facts().liveOffers().stream()
+                    .anyMatch(it -> it.host().equalsIgnoreCase(target)));
+  }
+
+  /**
+   * Whether the guest's own host may still have it, or may restart it. After a cluster-wide outage
+   * the hosts come back one by one, and a host that is a virtual machine comes back under another
+   * host id. Also, a host whose watchdog fires later than ours has not been reset yet when we count
+   * it as dead.
+   */
+  private boolean isLeftToItsHost() {
+    Liveness liveness = liveness();
+    End end = record.run().end();
+    if (isAtHome() || record.tried() || liveness == Liveness.FENCED || end.isMaintenance()) {
+      return false;
+    }
+    Duration later = Duration.ofSeconds((long) record.run().fireTimeout() - host.fireTimeout());
+    if (!end.isUnintended() && !host.isOver(downtime.since(), later)) {
+      return true;
+    }
+    if (view.isFromThisMachine(record)) {
+      return false;
+    }
+    if (hasJoinedWithin(HOME_FIRST, view)) {
+      return true;
+    }
+    boolean mayBeBack =
+        liveness.isLive()
+            || liveness == Liveness.REPLACED
+            || liveness == Liveness.LEFT
+            || cluster().isAlive(record.run().machine());
+    return mayBeBack && !host.isOver(downtime.since(), HOME_FIRST);
+  }
+
+  /** Whether this host has only just joined the lease store. */
+  static boolean hasJoinedWithin(Duration time, GuestView view) {
+    return !view.host().isOver(view.cluster().orElseThrow().joinedAt(), time);
+  }
+
+  /** Says why the guest may not be started here, and what to do. */
+  private Optional<Decision> refusal(Examination found) {
+    String here = host.settings().name();
+    if (found.leases().untouched().isEmpty()) {
+      return Optional.of(blocked(DISKS_USED, ShellWord.of(record.guest().name())));
+    }
+    if (host.obstacle().isPresent()) {
+      return Optional.of(blocked(HOST_UNFIT, here, host.obstacle().get().message()));
+    }
+    if (view.process().filter(GuestView.LocalProcess::isStarting).isPresent()) {
+      return Optional.of(waiting(QUEUED)); // libvirt is starting it, which may be refused.
+    }
+    if (view.process().isPresent()) {
+      return Optional.of(
+          blocked(
+              HOST_UNFIT,
+              here,
+              "a guest with its UUID has a process here; if that is a suspended old copy, end it"
+                  + " with \"kill -9\", because \"virsh destroy\" lets it write to the disks"));
+    }
+    if (record.run().end() == End.HOST_SHUTDOWN && isAtHome() && found.leases().coversAll(record)) {
+      return Optional.empty(); // This is no failover, but only what libvirt-guests would do.
+    }
+    if (!view.isFromThisMachine(record) && found.policies().ofThisHost().drained()) {
+      return Optional.of(blocked(HOST_DRAINED));
+    }
+    Optional<Instant> paused = found.policies().pausedUntil(host.now());
+    // A host rejoins only after its guests have ended. If a restart was tried before, the host that
+    // tried it has made sure that the guest had ended.
+    boolean hasEnded =
+        record.run().end().isUnintended()
+            || liveness() == Liveness.FENCED
+            || liveness() == Liveness.LEFT
+            || record.isUnderHostId(host.settings().machine(), hosts().me())
+            || record.tried();
+    Veto.Loss loss =
+        new Veto.Loss(paused.isPresent(), isAtHome(), found.leases().coversAll(record), hasEnded);
+    return Veto.of(record, loss, host.now())
+        .map(veto -> vetoed(veto, paused))
+        .or(this::forFirmware);
+  }
+
+  private Decision vetoed(Veto veto, Optional<Instant> pausedUntil) {
+    List<Instant> recent = record.recentRestarts(host.now());
+    return switch (veto) {
+      case PAUSED -> blocked(FAILOVER_PAUSED, pausedUntil.orElseThrow());
+      case UNFIT -> blocked(RECORD_UNFIT, record.guest().unfit().orElseThrow().message());
+      case DISKS_CHANGING ->
+          blocked(
+              DISKS_CHANGING,
+              String.join(", ", record.leases().stream().map(RecordedLease::disk).toList()));
+      case BOUND -> blocked(BOUND, record.guest().bound(), record.run().host());
+      case NOT_FENCED -> notFenced();
+      case TOO_OFTEN -> blocked(TOO_OFTEN, recent.size(), recent.getFirst().plusSeconds(3600));
+    };
+  }
+
+  private Decision notFenced() {
+    String other = record.run().host();
+    if (liveness() == Liveness.REPLACED) {
+      return blocked(REPLACED_NOT_FENCED, other);
+    }
+    return Decision.of(WAITING_FOR_FENCING, NOT_FENCED, other, hostOperand(record))
+        .during(downtime.blockedAt(host.nanos(), REPORT_DELAY));
+  }
+
+  /** Returns the operand that names a guest's host in {@code leasehold fenced}. */
+  static String hostOperand(GuestRecord record) {
+    return ShellWord.ofHost(record.run().host(), record.run().member().hostId());
+  }
+
+  /**
+   * Holds back a guest whose newest firmware state lies on a live host that has not recorded it.
+   */
+  private Optional<Decision> forFirmware() {
+    return record
+        .firmware()
+        .filter(
+            it ->
+                !it.isFinal()
+                    && !it.machine().equals(host.settings().machine())
+                    && cluster().mayRecordFirmware(record))
+        .map(it -> blocked(FIRMWARE_UNSAVED, it.host()));
+  }
+
+  /** Holds back a guest that does not fit. A guest that ran on this host fits, as it did before. */
+  private Optional<Decision> forRoom() {
+    long room = Math.max(0, view.turn().room());
+    if (isAtHome() || record.guest().memory() <= room) {
+      return Optional.empty();
+    }
+    boolean mayFit = view.turn().areStartsInProgress() && downtime.blockedSince().isEmpty();
+    return Optional.of(mayFit ? waiting(QUEUED) : blocked(NO_ROOM, record.guest().memory(), room));
+  }
+
+  /** Passes over a guest for which the placement has found a better host. */
+  private Optional<Decision> forBetterHost(Examination found) {
+    if (isAtHome() || targetOfDrain(found).isPresent()) {
+      return Optional.empty();
+    }
+    if (view.turn().takesReservedRoom()) {
+      return Optional.of(waiting(LEFT_TO_OTHERS));
+    }
+    if (!view.turn().isPoorChoice()
+        || host.isOver(downtime.leftSince().orElse(host.nanos()), BETTER_HOST_FIRST)) {
+      return Optional.empty();
+    }
+    Decision left = waiting(LEFT_TO_OTHERS);
+    return Optional.of(left.during(left.downtime().orElseThrow().leftAt(host.nanos())));
+  }
+
+  /** Starts a guest that nothing holds back, once its turn has come. */
+  private Decision inTurn(Examination found, Action start) {
+    Optional<String> earlier = view.turn().earlierGuest();
+    if (earlier.isPresent()) {
+      return notDue(EARLIER_GROUP, earlier.get());
+    }
+    if (view.progress().attempts().notBefore().filter(at -> host.nanos() - at < 0).isPresent()) {
+      return again(found, waiting(QUEUED));
+    }
+    return view.turn().isOpen() && host.mayStart() ? starting().withAction(start) : waiting(QUEUED);
+  }
+
+  // ---- the three kinds of decision ----
+
+  private Decision starting() {
+    return waiting(STARTING, host.settings().name());
+  }
+
+  /** The guest waits, and nothing is wrong. After a failed start it stays blocked until it runs. */
+  private Decision waiting(GuestReason reason, Object... details) {
+    Optional<String> failure = view.progress().attempts().failure();
+    if (failure.isPresent()) {
+      return blocked(START_FAILED, host.settings().name(), failure.get());
+    }
+    boolean wasBlocked =
+        downtime.blockedSince().isPresent()
+            && view.progress().last().filter(it -> it.reason() != OVERDUE).isPresent();
+    if (wasBlocked) {
+      return Decision.of(FAILING_OVER, reason, details)
+          .during(downtime.unblocked().notDueAt(host.nanos()));
+    }
+    return host.isOver(downtime.dueSince(), OVERDUE_AFTER)
+        ? blocked(OVERDUE)
+        : Decision.of(FAILING_OVER, reason, details).during(downtime);
+  }
+
+  /** The guest waits for something that may take long, and that time does not make it overdue. */
+  private Decision notDue(GuestReason reason, Object... details) {
+    return view.progress().attempts().failure().isPresent()
+        ? waiting(reason, details)
+        : Decision.of(FAILING_OVER, reason, details)
+            .during(downtime.unblocked().notDueAt(host.nanos()));
+  }
+
+  /** This host cannot start the guest. It counts as failed if no other host starts it soon. */
+  private Decision blocked(GuestReason reason, Object... details) {
+    Downtime next = downtime.blockedAt(host.nanos(), REPORT_DELAY);
+    return Decision.of(next.isDown() ? FAILED : FAILING_OVER, reason, details).during(next);
+  }
+
+  private boolean isAtHome() {
+    return host.settings().isHomeOf(record, hosts().me());
+  }
+
+  private Liveness liveness() {
+    return RecordedLeases.liveness(record, hosts());
+  }
+
+  private MembershipView hosts() {
+    return cluster().hosts();
+  }
+
+  private ClusterSnapshot cluster() {
+    return view.cluster().orElseThrow();
+  }
+}

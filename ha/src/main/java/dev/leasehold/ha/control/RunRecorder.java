@@ -1,0 +1,586 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.control;
+
+import dev.leasehold.cluster.MembershipView;
+import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.FirmwareKind;
+import dev.leasehold.ha.record.FirmwareVersion;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestRecord.End;
+import dev.leasehold.ha.record.GuestRecord.RecordedLease;
+import dev.leasehold.ha.record.GuestRecord.Run;
+import dev.leasehold.ha.record.GuestRecord.Traits;
+import dev.leasehold.ha.record.GuestRecords;
+import dev.leasehold.ha.record.PathLinks;
+import dev.leasehold.ha.record.RunId;
+import dev.leasehold.ha.record.UnfitReason;
+import dev.leasehold.lease.Member;
+import dev.leasehold.libvirt.client.Halt;
+import dev.leasehold.libvirt.leases.Guest;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
+import java.util.stream.Stream;
+
+/**
+ * Writes the record of a guest's process on this host ({@link Action#RECORD_RUN}). If the record
+ * cannot be updated, as on a host without the right cluster key, the guest runs all the same, and
+ * its record is withdrawn from failover. Thread-safe; blocks on storage.
+ */
+final class RunRecorder {
+  /** How often a write that has failed is tried again while nothing changes. */
+  private static final Duration RETRY_DELAY = Duration.ofSeconds(20);
+
+  private final Ports ports;
+  private final GuestLedger ledger;
+  private final ClusterReader cluster;
+  private final PackingSlots slots;
+  private final HeldFirmware heldFirmware;
+  private final PackingPause pause = new PackingPause();
+
+  private volatile Optional<CheckedStart> checkedStart = Optional.empty();
+  private volatile Optional<GuestRecord> written = Optional.empty();
+  private volatile Optional<Packing> packing = Optional.empty();
+  private volatile Optional<Compared> compared = Optional.empty();
+  private volatile Optional<String> fault = Optional.empty();
+  private volatile Optional<RunId> rescue = Optional.empty();
+
+  /** A process whose start this daemon has checked, and the symbolic links that it started with. */
+  private record CheckedStart(int pid, List<PathLinks> links) {}
+
+  /** The facts about a guest that a safe failover needs. Each change is recorded at once. */
+  record Outline(
+      Object ofProcess, List<RecordedLease> leases, boolean hasWatchdog, Optional<Halt> halt) {}
+
+  /** The facts that go into the guest's record besides the {@link Outline}. */
+  record Details(Object ofProcess, Optional<ClusterReader.RecordSettings> settings) {}
+
+  /** A value that changes whenever the guest's archive may change. */
+  record ArchiveVersion(Object outline, Object details, boolean withFirmware) {}
+
+  /** The result of packing the guest's files, without the archive itself. */
+  private record Packing(
+      ArchiveVersion version,
+      Instant at,
+      long digest,
+      Map<FirmwareKind, Instant> firmware,
+      Optional<String> fault,
+      List<String> leftOut,
+      Optional<UnfitReason> unfit) {}
+
+  /**
+   * The process when it was last compared with its record.
+   *
+   * @param record the record after that comparison
+   * @param isStale whether the storage may have a record with another outline that is not withdrawn
+   * @param hasFailed whether the record could not be read or written
+   */
+  private record Compared(
+      Outline outline,
+      Details details,
+      Optional<GuestRecord> record,
+      boolean isStale,
+      boolean hasFailed,
+      long at) {}
+
+  RunRecorder(Ports ports, GuestLedger ledger, ClusterReader cluster, PackingSlots slots) {
+    this.ports = ports;
+    this.ledger = ledger;
+    this.cluster = cluster;
+    this.slots = slots;
+    this.heldFirmware = new HeldFirmware(ports);
+  }
+
+  /**
+   * Returns the open files with the UEFI variables and the TPM state of the guest's last recorded
+   * process. They can be read even after libvirt has deleted them.
+   */
+  HeldFirmware heldFirmware() {
+    return heldFirmware;
+  }
+
+  /** Notes that this daemon has checked the start of a process. */
+  void markStartChecked(int pid, List<PathLinks> links) {
+    checkedStart = Optional.of(new CheckedStart(pid, links));
+  }
+
+  private boolean wasStartCheckedHere(int pid) {
+    return checkedStart.filter(it -> it.pid() == pid).isPresent();
+  }
+
+  /**
+   * Whether a process is the start of a lost guest, and has replaced that guest's record, but was
+   * not seen to run. If that start fails, the guest is still to be restarted. That includes this
+   * daemon's own restarts, because {@link Starter} cannot put the record back once it has given a
+   * start up, or while the storage fails.
+   */
+  boolean isRescue(RunId process) {
+    return rescue.filter(process::matches).isPresent();
+  }
+
+  /**
+   * Notes that a process was seen to run, so that a later failed start is not taken for its own.
+   */
+  void hasStarted(RunId process) {
+    if (isRescue(process)) {
+      rescue = Optional.empty();
+    }
+  }
+
+  /** Returns the last record that this daemon has written of any process of the guest. */
+  Optional<GuestRecord> written() {
+    return written;
+  }
+
+  /** Returns the last record that this daemon has written of a process. */
+  Optional<GuestRecord> written(int pid) {
+    return written.filter(it -> it.run().pid() == pid);
+  }
+
+  /** Says why the guest's record cannot be written, or lacks its firmware state. */
+  Optional<String> fault() {
+    return fault;
+  }
+
+  /** Says what the record of a guest with HA lacks of its hardware and its snapshots. */
+  List<String> leftOut() {
+    return packing
+        .filter(_ -> written.filter(GuestRecord::wantsFailover).isPresent())
+        .map(Packing::leftOut)
+        .orElse(List.of());
+  }
+
+  /** Forgets what was known of a process that has exited. */
+  void hasExited(int pid) {
+    if (wasStartCheckedHere(pid)) {
+      checkedStart = Optional.empty();
+    }
+    fault = Optional.empty();
+  }
+
+  /** Compares a process with its record, and writes the record if anything has changed. */
+  void follow(GuestProcess process, List<RecordedLease> held) {
+    Guest guest = process.guest();
+    Outline outline =
+        new Outline(process.outline(), held, ports.site().hasWatchdog(), haltOf(guest));
+    Details details = new Details(process.details(), cluster.settingsOf(guest.uuid()));
+    long now = ports.nanos();
+    Optional<Compared> alike = compared.filter(it -> it.outline().equals(outline));
+    boolean isSameRecord = alike.filter(it -> it.record().equals(ledger.record())).isPresent();
+    boolean isSettled =
+        alike
+            .filter(it -> it.details().equals(details))
+            .filter(it -> !it.hasFailed() || now - it.at() < RETRY_DELAY.toNanos())
+            .isPresent();
+    if (isSameRecord && (isSettled || pause.isPaused(now))) {
+      return;
+    }
+    boolean isStale = alike.map(Compared::isStale).orElse(true);
+    boolean hasFailed = true;
+    Optional<GuestRecord> record;
+    try {
+      record = keep(guest, false);
+      isStale = false;
+      hasFailed = false;
+    } catch (ClusterKeyException e) {
+      // The status reports the fault of the key. A guest without leases may run on another host, so
+      // its record is not withdrawn.
+      isStale = isStale && (held.isEmpty() || !withdraw(guest));
+      record = ledger.record();
+    } catch (IOException | RuntimeException e) {
+      fail(guest, e);
+      record = ledger.record();
+    }
+    compared = Optional.of(new Compared(outline, details, record, isStale, hasFailed, now));
+  }
+
+  /**
+   * Brings the record of a process up to date, and returns the guest's record after that.
+   *
+   * @param hasNewLease see {@link GuestProcess.History#hasNewLease}
+   */
+  Optional<GuestRecord> keep(Guest guest, boolean hasNewLease) throws IOException {
+    return ledger.exclusively(
+        () -> {
+          Optional<GuestRecord> stored = ledger.read();
+          Optional<GuestProcess> process = ports.processes().find(guest);
+          Optional<Member> me = ports.cluster().member();
+          if (process.isEmpty() || me.isEmpty() || isCopy(guest, process.get(), stored)) {
+            return stored;
+          }
+          return new Update(guest, process.get(), me.get(), stored, hasNewLease).make();
+        });
+  }
+
+  /**
+   * Whether a process is another guest with the UUID of the recorded one, such as a copy that was
+   * restored from a backup. It has none of the recorded images, and either has another name or runs
+   * beside the recorded run. A copy gets no record, and is reported once.
+   */
+  boolean isCopy(Guest guest, GuestProcess process, Optional<GuestRecord> stored)
+      throws IOException {
+    Optional<GuestRecord> original =
+        stored.filter(it -> it.isListed() && !it.isOf(ports.settings().machine(), process.id()));
+    boolean wasCopy = ledger.note().isCopy(guest.pid());
+    boolean isCopy =
+        original.isPresent()
+            && (wasCopy || (written(guest.pid()).isEmpty() && differs(process, original.get())));
+    ledger.change(it -> it.withCopy(Optional.of(guest.pid()).filter(_ -> isCopy)));
+    if (isCopy) {
+      String name = original.get().guest().name();
+      String cause =
+          ("it has the UUID of guest %s on host %s, but other disks, so it has no HA; give it a"
+                  + " UUID of its own, or, if it replaces that guest: leasehold guests %s --forget")
+              .formatted(name, original.get().run().host(), guest.uuid());
+      fault = Optional.of(cause);
+      if (!wasCopy) {
+        ports
+            .site()
+            .report(
+                GuestEvent.of(
+                    GuestEvent.Kind.DUPLICATE_UUID,
+                    guest.uuid(),
+                    guest.name(),
+                    "guest %s on host %s is a copy: %s"
+                        .formatted(guest.name(), ports.settings().name(), cause)));
+      }
+    }
+    return isCopy;
+  }
+
+  private boolean differs(GuestProcess process, GuestRecord original) throws IOException {
+    Traits known = original.guest();
+    boolean isRelated =
+        known.disks().isEmpty()
+            || process.copiesStorage()
+            || Stream.of(known.disks(), known.below(), known.former())
+                .anyMatch(it -> !Collections.disjoint(it, process.disks()))
+            || !Collections.disjoint(known.disks(), process.below());
+    if (isRelated || !process.guest().name().equals(known.name())) {
+      return !isRelated;
+    }
+    Optional<MembershipView> hosts = cluster.snapshot().map(ClusterSnapshot::hosts);
+    return original.run().end() == End.NONE
+        && hosts.isPresent()
+        && LeaseEvidence.read(original, hosts.get(), ports.cluster()).inUse();
+  }
+
+  /** One update of the record. */
+  private final class Update {
+    private final Guest guest;
+    private final GuestProcess process;
+    private final Member me;
+    private final Optional<GuestRecord> stored;
+    private final boolean hasNewLease;
+
+    /** If the record was removed or refused, this daemon still knows the history of the process. */
+    private final Optional<GuestRecord> before;
+
+    private final Optional<GuestRecord> own;
+    private final List<RecordedLease> leases;
+    private final boolean hasAllLeases;
+    private final Instant now = ports.clock().wallTime();
+
+    Update(
+        Guest guest,
+        GuestProcess process,
+        Member me,
+        Optional<GuestRecord> stored,
+        boolean hasNewLease) {
+      this.guest = guest;
+      this.process = process;
+      this.me = me;
+      this.stored = stored;
+      this.hasNewLease = hasNewLease;
+      this.before = stored.or(() -> written(guest.pid()));
+      this.own = before.filter(it -> it.isOf(ports.settings().machine(), process.id()));
+      this.leases = process.neededForRestart(ports.leasesOf(guest.pid()));
+      this.hasAllLeases =
+          !leases.isEmpty()
+              && leases.stream().map(RecordedLease::disk).toList().containsAll(process.disks());
+    }
+
+    Optional<GuestRecord> make() throws IOException {
+      if (leases.isEmpty()
+          && own.isEmpty()
+          && runOnThisMachine().isPresent()
+          && process.isLocal()) {
+        // The record is from before the guest became local, and would have it restarted.
+        ports.store().remove(guest.uuid());
+        return ledger.read();
+      }
+      // A guest that lacks some of its leases may run on another host, so its record is left alone.
+      // The exception is a paused guest whose disks a snapshot has changed.
+      boolean mayRunElsewhere =
+          !hasAllLeases && (own.isEmpty() || withSameDisks().isPresent() || process.migrates());
+      if (mayRunElsewhere || (before.isEmpty() && process.isHelper())) {
+        return stored;
+      }
+      if (!process.isStarting() || process.migrates()) {
+        rescue = Optional.empty();
+      } else if (own.isEmpty() && stored.filter(this::isSurelyLost).isPresent()) {
+        rescue = Optional.of(process.id());
+      }
+      Traits traits = describe();
+      boolean isWanted =
+          cluster.hasHa(guest.uuid(), traits.autostart())
+              && !ports.processes().isSuspendedByUser(process);
+      Function<Packing, GuestRecord> recordOf =
+          packed ->
+              recordOf(
+                  traits.packed(isWanted, packed.fault(), packed.unfit(), packed.digest()), packed);
+      Optional<Packing> result = storeIfChanged(recordOf);
+      if (result.isEmpty()) {
+        return stored;
+      }
+      Packing packed = result.get();
+      packed
+          .fault()
+          .ifPresentOrElse(why -> fail(guest, "it has " + why), () -> fault = Optional.empty());
+      written = Optional.of(recordOf.apply(packed));
+      return written;
+    }
+
+    /**
+     * Whether the recorded run is due for a failover, and is known to have ended. If its host had
+     * no watchdog, the leases that this process has got do not prove that end.
+     */
+    private boolean isSurelyLost(GuestRecord record) {
+      return record.wantsFailover()
+          && (record.run().watchdog() || record.run().end().isUnintended() || record.tried());
+    }
+
+    private Optional<GuestRecord> withSameDisks() {
+      return own.filter(it -> it.guest().disks().equals(process.disks()));
+    }
+
+    private Optional<Run> runOnThisMachine() {
+      return before
+          .map(GuestRecord::run)
+          .filter(run -> run.machine().equals(ports.settings().machine()));
+    }
+
+    private Traits describe() throws IOException {
+      Optional<Definition.Local> defined = ports.definitions().find(guest.uuid(), guest.name());
+      Definition definition =
+          before
+              .map(it -> it.guest().definition())
+              .orElse(Definition.UNKNOWN)
+              .next(
+                  defined,
+                  ports.settings().machine(),
+                  runOnThisMachine().isPresent(),
+                  before.map(it -> it.run().since()).orElse(Instant.EPOCH));
+      Optional<List<PathLinks>> links =
+          checkedStart.filter(it -> it.pid() == guest.pid()).map(CheckedStart::links);
+      return process.describe(
+          new GuestProcess.History(
+              before, own.isPresent(), links, hasNewLease, definition, defined));
+    }
+
+    private GuestRecord recordOf(Traits traits, Packing packed) {
+      Run run =
+          new Run(
+              ports.settings().machine(),
+              ports.settings().name(),
+              hasAllLeases ? me : own.orElseThrow().run().member(),
+              ports.site().hasWatchdog(),
+              ports.site().fireTimeout(),
+              process.id(),
+              runOnThisMachine().map(Run::since).orElse(now),
+              withSameDisks().map(it -> it.run().noted()).orElse(now),
+              process.isPaused(),
+              End.NONE,
+              haltOf(guest));
+      return new GuestRecord(
+          traits,
+          run,
+          hasAllLeases ? leases : own.orElseThrow().leases(),
+          before.map(GuestRecord::restarts).orElse(List.of()),
+          false,
+          Optional.empty(),
+          firmwareVersion(packed));
+    }
+
+    /**
+     * Whether this host's files have the guest's firmware state. QEMU writes those of a guest that
+     * arrives by a migration only when its CPUs start, and until then the files may be stale.
+     */
+    private boolean ownsFirmware() {
+      return wasStartCheckedHere(guest.pid())
+          || ownVersion().isPresent()
+          || (!process.isArriving() && (process.isRunning() || before.isEmpty()));
+    }
+
+    private Optional<FirmwareVersion> ownVersion() {
+      return before
+          .map(GuestRecord::firmwareVersion)
+          .filter(it -> it.isOf(ports.settings().machine(), process.id()) && !it.isFinal());
+    }
+
+    private Optional<FirmwareVersion> firmwareVersion(Packing packed) {
+      if (!process.hasFirmware() && before.flatMap(GuestRecord::firmware).isEmpty()) {
+        return Optional.empty();
+      }
+      if (!ownsFirmware()) {
+        return before.map(GuestRecord::firmwareVersion);
+      }
+      boolean isUnchanged =
+          own.filter(it -> it.firmware().isPresent() && it.guest().digest() == packed.digest())
+              .isPresent();
+      return ownVersion()
+          .filter(_ -> isUnchanged)
+          .or(
+              () ->
+                  Optional.of(
+                      new FirmwareVersion(
+                          ports.settings().machine(),
+                          ports.settings().name(),
+                          me,
+                          process.id(),
+                          ownVersion().map(FirmwareVersion::since).orElse(packed.at()),
+                          packed.at(),
+                          packed.firmware(),
+                          false)));
+    }
+
+    /**
+     * Writes the record, unless the storage has it already. The files are packed only if that is
+     * needed, because a start calls this once for each disk.
+     *
+     * @return empty if nothing is written, because the process has exited meanwhile
+     */
+    private Optional<Packing> storeIfChanged(Function<Packing, GuestRecord> recordOf)
+        throws IOException {
+      boolean withFirmware = ownsFirmware();
+      ArchiveVersion version =
+          new ArchiveVersion(process.outline(), process.details(), withFirmware);
+      Optional<Packing> current =
+          packing
+              .filter(it -> it.version().equals(version) && it.fault().isEmpty())
+              .filter(it -> stored.equals(Optional.of(recordOf.apply(it))));
+      return current.isPresent()
+          ? current
+          : slots.run(() -> store(version, withFirmware, recordOf));
+    }
+
+    private Optional<Packing> store(
+        ArchiveVersion version, boolean withFirmware, Function<Packing, GuestRecord> recordOf)
+        throws IOException {
+      long begunAt = ports.nanos();
+      Optional<LocalDefinitions.OpenFirmware> opened = Optional.empty();
+      try {
+        GuestProcess.Packed files = process.pack(ledger.archive(), withFirmware);
+        Packing next =
+            new Packing(
+                version,
+                ports.clock().wallTime(),
+                files.archive().digest(),
+                files.firmware(),
+                files.fault(),
+                files.leftOut(),
+                files.unfit());
+        if (process.hasFirmware() && withFirmware) {
+          opened = Optional.of(ports.definitions().openFirmware(files.archive()));
+        }
+        // The files may already be the empty ones that libvirt has made for the guest's next start.
+        if (process.hasFirmware() && ports.processes().find(guest).isEmpty()) {
+          opened.ifPresent(LocalDefinitions.OpenFirmware::close);
+          opened = Optional.empty();
+          return Optional.empty();
+        }
+        if (!next.leftOut().isEmpty()
+            && !packing.map(Packing::leftOut).equals(Optional.of(next.leftOut()))) {
+          ports
+              .site()
+              .reportProblem(
+                  new RecordProblem(
+                      RecordProblem.Kind.INCOMPLETE,
+                      guest.name(),
+                      String.join("; ", next.leftOut())));
+        }
+        GuestRecord record = recordOf.apply(next);
+        if (!stored.equals(Optional.of(record))) {
+          if (hasAllLeases) {
+            ports.processes().watch(process);
+            // The new record makes the end of the guest's earlier process obsolete.
+            ledger.change(it -> it.withEnding(Optional.empty()));
+          }
+          ledger.write(record, files.archive());
+        }
+        // This closes the firmware files of the guest's previous process, so it comes after the
+        // write.
+        // If the write fails, those files may have the only copy of the guest's last state.
+        opened.ifPresent(it -> heldFirmware.hold(process.id(), it));
+        opened = Optional.empty();
+        packing = Optional.of(next);
+        return packing;
+      } finally {
+        opened.ifPresent(it -> heldFirmware.holdUnlessBusy(process.id(), it));
+        pause.packed(begunAt, ports.nanos());
+      }
+    }
+  }
+
+  /**
+   * Withdraws the guest's record. A guest may run without failover, but not with a stale record by
+   * which another host would restart it.
+   *
+   * @return false if such a record may still be there
+   */
+  boolean withdraw(Guest guest) {
+    try {
+      return ledger.note().isCopy(guest.pid()) || ledger.exclusively(() -> withdrawOrRemove(guest));
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private boolean withdrawOrRemove(Guest guest) throws IOException {
+    GuestRecords store = ports.store();
+    try {
+      store.withdraw(guest.uuid());
+    } catch (IOException e) {
+      // A removal works even on a full storage. The record of an earlier run may stay, because its
+      // lease versions are old, unless a failover has begun with it.
+      if (store.hasForeignKey(guest.uuid())) {
+        return false;
+      }
+      if (ledger
+          .read()
+          .map(
+              it ->
+                  it.isOf(ports.settings().machine(), ports.processes().idOf(guest)) || it.tried())
+          .orElse(true)) {
+        store.remove(guest.uuid());
+      }
+    }
+    written = written.map(GuestRecord::withdrawn);
+    return true;
+  }
+
+  /** Reports that the record cannot be written. The status reports a fault of the key only once. */
+  void fail(Guest guest, Exception why) {
+    if (!(why instanceof ClusterKeyException)) {
+      fail(guest, Reason.of(why));
+    }
+  }
+
+  private void fail(Guest guest, String why) {
+    if (!fault.equals(Optional.of(why))) {
+      fault = Optional.of(why);
+      ports.site().reportProblem(new RecordProblem(RecordProblem.Kind.NOT_KEPT, guest.name(), why));
+    }
+  }
+
+  Optional<Halt> haltOf(Guest guest) {
+    return Optional.ofNullable(ports.processes().halts().get(guest));
+  }
+}

@@ -1,0 +1,400 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.control;
+
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.key.ClusterKeyException;
+import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.FirmwareVersion;
+import dev.leasehold.ha.record.GuestArchive;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestRecord.RecordedLease;
+import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.PathLinks;
+import dev.leasehold.libvirt.leases.Guest;
+import dev.leasehold.ondisk.LastWriter;
+import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
+
+/**
+ * Checks each start of one guest on this host while libvirt waits for the guest's leases, whoever
+ * has asked for that start. libvirt's calls arrive in the order of the methods. A {@link
+ * LeaseFailure} refuses the start.
+ *
+ * <p>A record names a lease before the guest is granted that lease, so no guest writes to a disk
+ * that its record does not list. Thread-safe; blocks on storage.
+ */
+public final class StartGate {
+  /** How long a start waits for another host to record the guest's newest firmware state. */
+  private static final Duration FIRMWARE_WAIT = Duration.ofSeconds(10);
+
+  private static final Duration FIRMWARE_POLL = Duration.ofMillis(250);
+
+  private final Ports ports;
+  private final GuestController controller;
+  private final GuestLedger ledger;
+  private final RunRecorder runs;
+  private final ClusterReader cluster;
+  private final AtomicReference<Optional<String>> refusal = new AtomicReference<>(Optional.empty());
+
+  StartGate(
+      Ports ports,
+      GuestController controller,
+      GuestLedger ledger,
+      RunRecorder runs,
+      ClusterReader cluster) {
+    this.ports = ports;
+    this.controller = controller;
+    this.ledger = ledger;
+    this.runs = runs;
+    this.cluster = cluster;
+  }
+
+  // ---- a new process ----
+
+  /**
+   * Refuses a process of libvirt's autostart, and admits any other. libvirt answers nobody until
+   * its autostart has ended, so it must not wait for the store: the controller starts the guest
+   * instead. A start that arrives before libvirt's first answer is an autostart.
+   */
+  public void admit(Guest guest) throws LeaseFailure {
+    controller.leftover().admit(guest);
+    controller.catchUpBefore(guest);
+    if (ledger.note().autostart().filter(GuestNote.Autostart::needsLeases).isPresent()
+        && !ports.starts().hasLibvirtAnswered()) {
+      throw LeaseFailure.unavailable(
+          "the autostart of guest %s is left to Leasehold, which first waits for the lease store; see \"leasehold status\""
+              .formatted(guest.name()));
+    }
+    if (ports.starts().hasLibvirtAnswered() && controller.inProgress() != Action.AUTOSTART) {
+      // A person or a failover has taken charge of the guest.
+      ledger.change(it -> it.withAutostart(Optional.empty()));
+    }
+  }
+
+  /** Whether no person has asked for this start. */
+  private boolean isUnattended() {
+    return ledger.note().restart().isPresent()
+        || ledger.note().autostart().isPresent()
+        || controller.inProgress() == Action.START_AFTER_OUTAGE;
+  }
+
+  /** Notes that a process is the destination of a migration. Does not block. */
+  public void arrives(Guest guest) {
+    controller.expectArrival(guest);
+  }
+
+  /**
+   * Refuses an unattended start whose status file cannot be read. Whoever can write an image can
+   * make that file invalid XML, by the name of a backing file. Does not block.
+   */
+  public void startsUnchecked(Guest guest) throws LeaseFailure {
+    if (isUnattended()) {
+      throw noted(
+          LeaseFailure.unavailable(
+              ("libvirt's status file of guest %s cannot be read, so its images cannot be checked;"
+                   + " look at their backing files with \"qemu-img info\", and start the guest by"
+                   + " hand")
+                  .formatted(guest.name())));
+    }
+  }
+
+  private LeaseFailure noted(LeaseFailure failure) {
+    refusal.set(Optional.of(failure.message()));
+    return failure;
+  }
+
+  /**
+   * Returns and forgets why a start was last refused for its images or its definition. libvirt
+   * sometimes drops that reason from its error.
+   */
+  Optional<String> takeRefusal() {
+    return refusal.getAndSet(Optional.empty());
+  }
+
+  // ---- before it has leases ----
+
+  /**
+   * Refuses a boot or a restore by a definition that is older than the guest's record, and an
+   * unattended one whose images may be forged.
+   */
+  public void starts(Guest guest, GuestProcess process) throws LeaseFailure {
+    try {
+      checkStart(guest, process);
+    } catch (LeaseFailure e) {
+      throw noted(e);
+    }
+  }
+
+  private void checkStart(Guest guest, GuestProcess process) throws LeaseFailure {
+    if (!ports.settings().restarts().isOn()) {
+      if (isUnattended()) {
+        List<PathLinks> _ = checkImages(guest, process, Optional.empty());
+      }
+      return;
+    }
+    Optional<GuestRecord> last;
+    boolean isCopy;
+    try {
+      last = lastRecord(guest, process);
+      // A guest of the same name is compared first, because its definition may just be outdated.
+      isCopy =
+          last.filter(it -> !it.guest().name().equals(guest.name())).isPresent()
+              && runs.isCopy(guest, process, last);
+    } catch (IOException e) {
+      throw LeaseFailure.unavailable(
+          "the last definition of guest %s cannot be read in %s: %s; check the storage"
+              .formatted(guest.name(), ports.settings().store(), Reason.of(e)));
+    }
+    runs.markStartChecked(guest.pid(), checkImages(guest, process, last));
+    Optional<String> older =
+        last.filter(_ -> !isCopy)
+            .flatMap(
+                it ->
+                    process
+                        .olderDisks(StopRecorder.afterPivot(it, runs, ports))
+                        .or(() -> olderHardware(it, guest, process)));
+    if (older.isPresent()) {
+      throw LeaseFailure.unavailable(older.get());
+    }
+  }
+
+  /**
+   * Reads the guest's record. Disk leases need no key, so without one the guest starts unchecked.
+   */
+  private Optional<GuestRecord> lastRecord(Guest guest, GuestProcess process) throws IOException {
+    String cause;
+    try {
+      Optional<GuestRecord> last = ledger.read();
+      if (last.isPresent() || !ports.store().hasForeignKey(guest.uuid())) {
+        return last;
+      }
+      cause = "the record is sealed with another cluster key; see \"leasehold key\"";
+    } catch (ClusterKeyException e) {
+      cause = Reason.of(e);
+    }
+    String firmware =
+        process.hasFirmware()
+            ? ", and its UEFI variables or TPM state on this host may be old or empty"
+            : "";
+    ports.warn(
+        "guest %s starts although its definition is not compared with its record%s: %s"
+            .formatted(guest.name(), firmware, cause));
+    return Optional.empty();
+  }
+
+  /**
+   * Refuses an unattended start through a planted link or a forged header, and returns the links of
+   * any other start.
+   */
+  private List<PathLinks> checkImages(Guest guest, GuestProcess process, Optional<GuestRecord> last)
+      throws LeaseFailure {
+    // The start after an outage prescribes the backing files, so libvirt has read no header.
+    if (isUnattended() && controller.inProgress() != Action.START_AFTER_OUTAGE) {
+      requireKnownBackingFiles(guest, process, last.isPresent());
+    }
+    return process.links(isUnattended(), ledger.note().restart().or(() -> last));
+  }
+
+  private void requireKnownBackingFiles(Guest guest, GuestProcess process, boolean hasRecord)
+      throws LeaseFailure {
+    Optional<String> unknown;
+    try {
+      boolean isReadable = hasRecord && !ports.cluster().isUnavailable();
+      unknown = process.unknownBackingFile(isReadable ? ledger.archive() : GuestArchive.EMPTY);
+    } catch (IOException e) {
+      unknown =
+          Optional.of(
+              "the backing files of guest %s cannot be checked: %s; start it by hand"
+                  .formatted(guest.name(), Reason.of(e)));
+    }
+    if (unknown.isPresent()) {
+      throw LeaseFailure.unavailable(unknown.get());
+    }
+  }
+
+  /**
+   * Says why the start is refused if this host's definition has older hardware than the record.
+   * There is no objection to a failover, which starts the guest as it ran, or to a process that has
+   * the record's hardware, for example by {@code virsh create}.
+   */
+  private Optional<String> olderHardware(GuestRecord last, Guest guest, GuestProcess process) {
+    Definition newest = last.guest().definition();
+    if (ledger.note().restart().isPresent() || process.hardware().equals(newest.hardware())) {
+      return Optional.empty();
+    }
+    return ports.definitions().find(guest.uuid(), guest.name()).flatMap(last::olderHardware);
+  }
+
+  // ---- with its leases, before QEMU is executed ----
+
+  /**
+   * Gives the guest its newest UEFI variables and TPM state, or refuses the start. swtpm runs
+   * already, but reads its state only when QEMU tells it to.
+   */
+  public void beforeExec(Guest guest, GuestProcess process) throws LeaseFailure {
+    if (ledger.note().restart().isPresent()) {
+      requireNextVersions(guest);
+    }
+    // A restart installs the state before it calls libvirt. Once that restart is given up, the
+    // files may be removed, and the record may get newer state.
+    boolean isInstalled =
+        ledger.note().restart().isPresent() && controller.inProgress() == Action.RESTART;
+    if (process.hasFirmware() && !isInstalled) {
+      try {
+        installFirmware(guest, process);
+      } catch (ClusterKeyException e) {
+        // starts() has already warned that the record cannot be read.
+      } catch (IOException e) {
+        throw LeaseFailure.unavailable(
+            ("guest %s does not get its newest UEFI variables or TPM state: %s; fix that, or start"
+                 + " it with what this host has, which may be older or empty: leasehold guests %s"
+                 + " --firmware local")
+                .formatted(guest.name(), Reason.of(e), ShellWord.of(guest.name())));
+      }
+    }
+  }
+
+  private void installFirmware(Guest guest, GuestProcess process) throws IOException, LeaseFailure {
+    Optional<FirmwareChoice> choice = ports.definitions().firmwareChoice(guest.uuid());
+    Optional<LastWriter> writer = ledger.lastWriter(ports.leasesOf(guest.pid()));
+    if (choice.equals(Optional.of(FirmwareChoice.LOCAL))) {
+      ports.warn(
+          "guest %s starts with this host's UEFI variables and TPM state, as an administrator has chosen"
+              .formatted(guest.name()));
+      return;
+    }
+    long begun = ports.nanos();
+    while (true) {
+      // This host's own save of the state may still be under way.
+      Optional<RecordWithArchive> kept = ledger.exclusively(() -> ports.store().kept(guest.uuid()));
+      Optional<GuestRecord> record = kept.map(RecordWithArchive::record);
+      Examination.RecordFile file = ledger.fileOf(record);
+      if (file == Examination.RecordFile.LOCKED || runs.isCopy(guest, process, record)) {
+        return;
+      }
+      FirmwareFiles files = process.firmware(kept);
+      switch (rules(guest, record, file == Examination.RecordFile.REFUSED, writer, files, choice)
+          .evaluate()) {
+        case FirmwareRules.Start start -> {
+          // If the guest has only just ended on this host, its last firmware state may be only in
+          // the files that are held open. "--firmware recorded" asks for the record's state.
+          GuestArchive newest =
+              kept.isPresent() && choice.isEmpty()
+                  ? runs.heldFirmware().save(kept.get(), start.fromRecord())
+                  : kept.map(RecordWithArchive::archive).orElse(GuestArchive.EMPTY);
+          files.restore(newest, start.fromRecord());
+          return;
+        }
+        case FirmwareRules.Refusal refusal -> {
+          if (!refusal.mayPass() || ports.nanos() - begun >= FIRMWARE_WAIT.toNanos()) {
+            throw LeaseFailure.unavailable(refusal.message());
+          }
+          ports.tasks().sleep(FIRMWARE_POLL);
+        }
+      }
+    }
+  }
+
+  private FirmwareRules rules(
+      Guest guest,
+      Optional<GuestRecord> record,
+      boolean isUnreadable,
+      Optional<LastWriter> writer,
+      FirmwareFiles files,
+      Optional<FirmwareChoice> choice) {
+    Optional<FirmwareVersion> version =
+        record
+            .map(GuestRecord::firmwareVersion)
+            .map(
+                it ->
+                    it.machine().equals(ports.settings().machine())
+                        ? StopRecorder.untilExit(it, ledger.note().ending())
+                        : it);
+    boolean mayBeRecorded =
+        record
+            .flatMap(it -> cluster.snapshot().map(hosts -> hosts.mayRecordFirmware(it)))
+            .orElse(true);
+    Optional<Instant> defined =
+        ports.definitions().find(guest.uuid(), guest.name()).map(Definition.Local::written);
+    return new FirmwareRules(
+        guest.name(),
+        ports.settings(),
+        version,
+        isUnreadable,
+        mayBeRecorded,
+        writer,
+        files.copies(),
+        defined,
+        ports.booted(),
+        choice);
+  }
+
+  /** Refuses a restart if the guest may have run since it was found lost. */
+  private void requireNextVersions(Guest guest) throws LeaseFailure {
+    List<RecordedLease> held = ports.leasesOf(guest.pid());
+    if (ledger.note().restart().filter(it -> !RecordedLeases.follow(it, held)).isPresent()) {
+      throw refuseRestart(
+          "somebody else has had a disk of guest %s since it was lost".formatted(guest.name()));
+    }
+  }
+
+  private LeaseFailure refuseRestart(String cause) {
+    ledger.change(it -> it.withRestart(Optional.empty()));
+    return LeaseFailure.unavailable(cause + "; start it by hand if it should run");
+  }
+
+  // ---- before its CPUs run, and at each new disk ----
+
+  /** Writes a new exclusive disk into the guest's record, or refuses the disk. */
+  public void onAcquired(Guest guest, String disk) throws LeaseFailure {
+    if (ledger.note().restart().isPresent()
+        && ports.processes().find(guest).filter(GuestProcess::migrates).isEmpty()) {
+      requireNextVersions(guest);
+      if (isForgotten()) {
+        throw refuseRestart(
+            "guest %s was forgotten while it was being restarted".formatted(guest.name()));
+      }
+    }
+    record(guest, disk);
+    // A delta lease may have expired meanwhile, and another host may have read the old record.
+    if (ports.cluster().member().isEmpty()) {
+      throw LeaseFailure.unavailable(
+          "disk %s cannot be recorded for the other hosts, because this host has lost the lease store %s; try again when it has joined there"
+              .formatted(disk, ports.settings().store()));
+    }
+    ledger.change(GuestNote::running);
+    ports.definitions().forgetFirmwareChoice(guest.uuid());
+  }
+
+  private boolean isForgotten() {
+    try {
+      return !ports.cluster().isUnavailable()
+          && ledger.read().filter(GuestRecord::isForgotten).isPresent();
+    } catch (IOException e) {
+      return false; // The record is read again when it is written, and that reports the failure.
+    }
+  }
+
+  private void record(Guest guest, String disk) throws LeaseFailure {
+    try {
+      if (runs.keep(guest, true)
+          .filter(it -> it.isOf(ports.settings().machine(), ports.processes().idOf(guest)))
+          .isPresent()) {
+        ledger.change(it -> it.withRestart(Optional.empty()));
+      }
+    } catch (IOException e) {
+      runs.fail(guest, e);
+      if (!runs.withdraw(guest)) {
+        throw LeaseFailure.unavailable(
+            "disk %s cannot be recorded for the other hosts in %s: %s; check the storage"
+                .formatted(disk, ports.settings().store(), Reason.of(e)));
+      }
+    }
+  }
+}

@@ -1,0 +1,371 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.control;
+
+import dev.leasehold.cluster.Liveness;
+import dev.leasehold.cluster.MembershipView;
+import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.FirmwareKind;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestRecord.End;
+import dev.leasehold.ha.record.GuestStore.Offer;
+import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.Leftovers;
+import dev.leasehold.lease.Member;
+import dev.leasehold.libvirt.client.LibvirtException;
+import dev.leasehold.libvirt.leases.Guest;
+import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * Carries out the actions that start one guest. Each method blocks until its start has ended, and
+ * returns why the guest has not started. One task at a time calls them.
+ */
+final class Starter {
+  /** For this long after a daemon has given up or ended, libvirt may still carry out its start. */
+  private static final Duration LATE_START = Duration.ofMinutes(10);
+
+  private final Ports ports;
+  private final GuestLedger ledger;
+  private final ClusterReader cluster;
+
+  /** When a restart was last left without an answer, by this daemon or by the previous one. */
+  private volatile Optional<Long> givenUpAt;
+
+  Starter(Ports ports, GuestLedger ledger, ClusterReader cluster) {
+    this.ports = ports;
+    this.ledger = ledger;
+    this.cluster = cluster;
+    this.givenUpAt = ledger.note().restart().map(_ -> ports.nanos());
+  }
+
+  /** Forgets a restart that libvirt has not carried out long after it was given up. */
+  void expireRestart() {
+    if (givenUpAt.filter(at -> ports.nanos() - at > LATE_START.toNanos()).isPresent()) {
+      ledger.change(it -> it.withRestart(Optional.empty()));
+    }
+    if (ledger.note().restart().isEmpty()) {
+      givenUpAt = Optional.empty();
+    }
+  }
+
+  // ---- from the guest's record ----
+
+  /**
+   * Starts a lost guest, unless its record has changed. The caller holds the claim. The start is
+   * refused unless it gets the next version of each lease ({@link StartGate#onAcquired}).
+   */
+  Optional<String> restart(GuestRecord lost, LeaseEvidence leases, MembershipView hosts)
+      throws IOException {
+    // The restart is counted first: if the guest crashes this host, nothing can be written later.
+    Instant now = ports.clock().wallTime();
+    List<Instant> restarts =
+        !mayHaveCausedItsLoss(lost, hosts)
+            ? lost.restarts()
+            : Stream.concat(lost.recentRestarts(now).stream(), Stream.of(now)).toList();
+    String machine = ports.settings().machine();
+    String former = lost.run().machine();
+    Leftovers left = former.equals(machine) ? lost.leftovers() : lost.leftovers().leaving(former);
+    GuestRecord begun =
+        lost.with(left).attempted(leases.untouched(), restarts, Optional.of(hosts.me()));
+    if (!ledger.replace(lost, begun)) {
+      return Optional.empty();
+    }
+    boolean hasOwnDefinition = definitionOf(lost).filter(it -> !left.has(machine, it)).isPresent();
+    try {
+      reportRestarted(lost, start(begun, hosts.me()));
+      return Optional.empty();
+    } catch (IOException e) {
+      // The present versions are recorded, so that a later one is not attributed to this attempt.
+      LeaseEvidence after = LeaseEvidence.read(begun, hosts, ports.cluster());
+      // The failed restart may have defined the guest on this host. That definition is noted as a
+      // leftover, so that it is removed if another host starts the guest.
+      Leftovers leftovers =
+          definitionOf(lost)
+              .filter(_ -> !hasOwnDefinition)
+              .map(it -> left.with(machine, it.written()))
+              .orElse(left);
+      boolean _ =
+          after.coversAll(begun)
+              && ledger.replace(
+                  begun,
+                  begun
+                      .with(leftovers)
+                      .attempted(after.untouched(), lost.restarts(), Optional.empty()));
+      return Optional.of(messageOf(e));
+    }
+  }
+
+  /**
+   * Whether a restart counts towards the limit. It does after a crash of QEMU, and after the death
+   * of a single host. It does not if Leasehold has stopped the guest, or if all hosts were down.
+   */
+  private boolean mayHaveCausedItsLoss(GuestRecord lost, MembershipView hosts) {
+    GuestRecord.Run run = lost.run();
+    if (run.end() != End.NONE) {
+      return run.end() == End.CRASHED;
+    }
+    boolean hasStayedUp =
+        ports.booted().isBefore(run.noted()) || cluster.lastHeartbeat(lost).isPresent();
+    if (!run.machine().equals(ports.settings().machine())) {
+      // A guest that kills one host after the other can have them all down at the same time.
+      boolean isSuspect = !lost.recentRestarts(ports.clock().wallTime()).isEmpty();
+      return hasStayedUp || isSuspect || !wereOthersDownToo(run, hosts);
+    }
+    boolean wasKilledHere =
+        ledger
+            .note()
+            .endingOf(run.id())
+            .filter(it -> it.cause() == GuestNote.Cause.LEASES_LOST)
+            .isPresent();
+    return !wasKilledHere && !wereOthersDownToo(run, hosts);
+  }
+
+  /** Whether the cluster had other hosts during a run, and none of them has been up ever since. */
+  private boolean wereOthersDownToo(GuestRecord.Run run, MembershipView hosts) {
+    Duration sinceStart = Duration.between(run.noted(), ports.clock().wallTime());
+    List<Offer> others =
+        cluster.last().stream()
+            .flatMap(it -> it.facts().offers().stream())
+            .filter(it -> !it.machine().equals(run.machine()) && it.isFresh(run.noted()))
+            .toList();
+    return !others.isEmpty()
+        && others.stream()
+            .filter(
+                it ->
+                    hosts.liveness(it.member()) == Liveness.ALIVE
+                        || it.at().isAfter(ports.booted()))
+            .flatMap(it -> ports.cluster().uptime(it.member()).stream())
+            .allMatch(uptime -> uptime.compareTo(sinceStart) < 0);
+  }
+
+  /**
+   * Has libvirt start the guest, and returns what the guest had before and has not got, such as a
+   * CD.
+   */
+  private List<String> start(GuestRecord begun, Member me) throws IOException {
+    RecordWithArchive kept =
+        ledger
+            .readKept()
+            .filter(it -> it.record().equals(begun))
+            .orElseThrow(() -> new IOException("its record was changed meanwhile"));
+    FirmwareFiles firmware = ports.definitions().firmware(kept);
+    // This comes first, because a new definition of the guest would make its files suspect.
+    Set<FirmwareKind> fromRecord = firmwareFromRecord(begun, firmware);
+    GuestStarts.Restart restart =
+        ports.starts().prepare(kept, originOf(begun, me), cluster.lostAt(begun));
+    firmware.restore(kept.archive(), fromRecord);
+    ledger.change(it -> it.withRestart(Optional.of(begun)));
+    try {
+      restart.run();
+    } catch (LibvirtException e) {
+      if (!e.isRefusal()) {
+        givenUpAt = Optional.of(ports.nanos());
+      } else if (givenUpAt.isEmpty()) { // Otherwise an earlier restart may still hang in libvirt.
+        ledger.change(it -> it.withRestart(Optional.empty()));
+      }
+      if (e.isRefusal() || restart.abandon(this::noteAbandoned)) {
+        putBack(kept);
+      }
+      throw e;
+    }
+    ledger.change(it -> it.withRestart(Optional.empty()));
+    return restart.leftOut();
+  }
+
+  private GuestStarts.Origin originOf(GuestRecord lost, Member me) {
+    String machine = ports.settings().machine();
+    if (!ports.settings().isHomeOf(lost, me)
+        || lost.leftovers().wasRemoved(machine, definitionOf(lost))) {
+      return GuestStarts.Origin.OTHER_HOST;
+    }
+    return lost.run().end() == End.HOST_SHUTDOWN
+        ? GuestStarts.Origin.REBOOT
+        : GuestStarts.Origin.THIS_HOST;
+  }
+
+  private Optional<Definition.Local> definitionOf(GuestRecord guest) {
+    return ports.definitions().find(guest.uuid(), guest.guest().name());
+  }
+
+  private Set<FirmwareKind> firmwareFromRecord(GuestRecord lost, FirmwareFiles firmware)
+      throws IOException {
+    String name = lost.guest().name();
+    // No later run can have newer state: the leases show that there was none, and RestartRules has
+    // waited until no live host has unrecorded state.
+    FirmwareRules rules =
+        new FirmwareRules(
+            name,
+            ports.settings(),
+            Optional.of(StopRecorder.untilExit(lost.firmwareVersion(), ledger.note().ending())),
+            false,
+            false,
+            Optional.empty(),
+            firmware.copies(),
+            definitionOf(lost).map(Definition.Local::written),
+            ports.booted(),
+            Optional.empty());
+    return switch (rules.evaluate()) {
+      case FirmwareRules.Start start -> start.fromRecord();
+      case FirmwareRules.Refusal refusal -> throw new IOException(refusal.message());
+    };
+  }
+
+  /**
+   * Notes a process that this daemon kills in a hanging start as crashed. libvirt would report a
+   * failed start, which counts as a stop on purpose.
+   */
+  private void noteAbandoned(Guest process) {
+    ledger.change(
+        it ->
+            it.withEnding(
+                Optional.of(
+                    GuestNote.Ending.unseen(
+                        process.name(),
+                        ports.processes().idOf(process),
+                        GuestNote.Cause.CRASHED))));
+  }
+
+  /** Puts a record back that was replaced for a start which has failed after all. */
+  private void putBack(RecordWithArchive lost) throws IOException {
+    GuestRecord begun = lost.record();
+    boolean _ =
+        ledger.exclusively(
+            () -> {
+              boolean isReplaced =
+                  !ports.processes().hasProcess(begun.uuid(), begun.guest().name())
+                      && ledger
+                          .read()
+                          .filter(
+                              now ->
+                                  !now.tried()
+                                      && !now.isForgotten()
+                                      && begun.starter().equals(Optional.of(now.run().member())))
+                          .filter(now -> RecordedLeases.follow(begun, now.leases()))
+                          .isPresent();
+              if (isReplaced) {
+                ledger.write(begun, lost.archive());
+              }
+              return isReplaced;
+            });
+  }
+
+  private void reportRestarted(GuestRecord lost, List<String> leftOut) {
+    String name = lost.guest().name();
+    End end = lost.run().end();
+    List<String> clauses = new ArrayList<>();
+    if (end == End.DRAINED) {
+      clauses.add(
+          "guest %s was moved cold from host %s to host %s"
+              .formatted(name, lost.run().host(), ports.settings().name()));
+      clauses.addAll(leftOut);
+      ports
+          .site()
+          .report(
+              GuestEvent.of(GuestEvent.Kind.MOVED, lost.uuid(), name, String.join("; ", clauses))
+                  .with("from", lost.run().host())
+                  .with("how", "cold"));
+      return;
+    }
+    String loss =
+        end == End.CRASHED
+            ? "its QEMU had crashed on"
+            : end.isMaintenance() ? "it was stopped for the maintenance of" : "it was lost with";
+    Optional<Instant> heartbeat = cluster.lastHeartbeat(lost);
+    Optional<Instant> since =
+        heartbeat.or(() -> cluster.notDownAt(lost)).filter(_ -> !end.isUnintended());
+    Optional<Long> seconds =
+        since.map(at -> Math.max(0, Duration.between(at, ports.clock().wallTime()).toSeconds()));
+    String downtime =
+        seconds
+            .map(
+                it ->
+                    heartbeat.isPresent()
+                        ? ", and down for about %d s, since %s"
+                            .formatted(it, ports.site().shown(since.orElseThrow()))
+                        : ", and down for at most %d s".formatted(it))
+            .orElse("");
+    clauses.add(
+        "guest %s was restarted on host %s; %s host %s%s"
+            .formatted(name, ports.settings().name(), loss, lost.run().host(), downtime));
+    clauses.addAll(leftOut);
+    if (end == End.CRASHED) {
+      // "virsh destroy" may not help, because during a restart it looks like a start that fails.
+      clauses.add(
+          "if it keeps crashing, end the restarts with: leasehold ha %s off"
+              .formatted(ShellWord.of(name)));
+    }
+    GuestEvent event =
+        GuestEvent.ofLost(GuestEvent.Kind.RESTARTED, lost, String.join("; ", clauses));
+    ports.site().report(seconds.map(it -> event.with("down_seconds", it)).orElse(event));
+  }
+
+  // ---- from this host's definition ----
+
+  /** Starts a guest that this host has stopped in an outage. */
+  Optional<String> startAfterOutage(
+      GuestNote.Outage outage, LeaseEvidence leases, MembershipView hosts) throws IOException {
+    GuestRecord run = outage.run();
+    String name = run.guest().name();
+    GuestRecord begun = run.attempted(leases.untouched(), List.of(), Optional.of(hosts.me()));
+    noteOutage(begun, outage);
+    try {
+      ports.starts().startAfterOutage(name, outage.images());
+    } catch (IOException e) {
+      noteOutage(begun, outage); // The guest may have got its leases, which ends the note.
+      LeaseEvidence after = LeaseEvidence.read(begun, hosts, ports.cluster());
+      if (after.coversAll(begun)) {
+        noteOutage(begun.attempted(after.untouched(), List.of(), Optional.empty()), outage);
+      }
+      return Optional.of(messageOf(e));
+    }
+    ledger.change(GuestNote::running);
+    ports
+        .site()
+        .report(
+            GuestEvent.of(
+                GuestEvent.Kind.RESTARTED,
+                run.uuid(),
+                name,
+                "guest %s was stopped when a storage outage had lasted too long, and was restarted"
+                    .formatted(name)));
+    return Optional.empty();
+  }
+
+  private void noteOutage(GuestRecord run, GuestNote.Outage outage) {
+    ledger.change(it -> it.withOutage(Optional.of(new GuestNote.Outage(run, outage.images()))));
+  }
+
+  /**
+   * Starts a guest that libvirt has not started at boot, unless its autostart was disabled since.
+   */
+  Optional<String> autostart(GuestNote.Autostart due) {
+    Optional<Definition.Local> defined =
+        ports
+            .definitions()
+            .find(ledger.uuid(), due.name())
+            .filter(it -> due.isOnce() || it.hasAutostart());
+    try {
+      if (defined.isPresent()
+          && !ports.processes().hasProcess(ledger.uuid(), defined.get().name())) {
+        ports.starts().autostart(ledger.uuid(), defined.get().name());
+      }
+      return Optional.empty();
+    } catch (IOException e) {
+      return Optional.of(Reason.of(e));
+    }
+  }
+
+  private static String messageOf(IOException e) {
+    return e instanceof LibvirtException refusal
+        ? refusal.message()
+        : String.valueOf(e.getMessage());
+  }
+}

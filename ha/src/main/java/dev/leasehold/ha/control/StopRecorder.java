@@ -1,0 +1,524 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.control;
+
+import dev.leasehold.cluster.MembershipView;
+import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.FirmwareKind;
+import dev.leasehold.ha.record.FirmwareVersion;
+import dev.leasehold.ha.record.GuestArchive;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestRecord.End;
+import dev.leasehold.ha.record.GuestRecord.Run;
+import dev.leasehold.ha.record.GuestRecord.Traits;
+import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.RunId;
+import dev.leasehold.libvirt.domain.Hardware;
+import dev.leasehold.ondisk.LastWriter;
+import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.EnumMap;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+
+/**
+ * Brings the record of a guest up to date that has no process on this host ({@link
+ * Action#RECORD_STOP}). If this host is the guest's last one, the record gets how the run has
+ * ended, the firmware state that it has left, and each later change of its definition or firmware
+ * state. The leases never wait for this. {@link #record} blocks on storage, and only one task at a
+ * time may call it.
+ */
+final class StopRecorder {
+  /**
+   * For so long a host may read a record that another host has replaced. GlusterFS caches names and
+   * small files for a second.
+   */
+  private static final Duration CACHED_RECORD = Duration.ofSeconds(2);
+
+  private final Ports ports;
+  private final GuestLedger ledger;
+  private final ClusterReader cluster;
+  private final RunRecorder runs;
+  private final PackingSlots slots;
+
+  private Optional<Compared> compared = Optional.empty();
+  private Optional<RunId> warnedOfRun = Optional.empty();
+
+  /** The facts that decide whether the guest's record is updated, except its firmware files. */
+  record Inputs(
+      GuestRecord record,
+      boolean isOver,
+      Optional<GuestNote.Ending> ending,
+      Optional<DefinitionVersion> definition) {}
+
+  /** A value that changes with the guest's definition on this host. */
+  record DefinitionVersion(String name, Instant written, boolean hasAutostart) {}
+
+  /** What the last call has found, so that the next one need not read the storage. */
+  private record Compared(
+      Inputs inputs, Optional<FirmwareFiles> firmware, List<FirmwareFiles.Copy> copies) {}
+
+  StopRecorder(
+      Ports ports,
+      GuestLedger ledger,
+      ClusterReader cluster,
+      RunRecorder runs,
+      PackingSlots slots) {
+    this.ports = ports;
+    this.ledger = ledger;
+    this.cluster = cluster;
+    this.runs = runs;
+    this.slots = slots;
+  }
+
+  /** Whether this host may have something to add to a record. */
+  boolean isConcernedWith(GuestRecord record) {
+    return isOwnRun(record)
+        || isAwayFromHome(record)
+        || hasOwnFirmware(record)
+        || ((record.firmware().isPresent() || record.isDeleted())
+            && isOver(record)
+            && ledger.note().ending().isPresent());
+  }
+
+  /** Whether this host has the files of the newest firmware state, and so must watch them. */
+  boolean hasOwnFirmware(GuestRecord record) {
+    return record
+        .firmware()
+        .filter(it -> it.machine().equals(ports.settings().machine()))
+        .isPresent();
+  }
+
+  private boolean isOwnRun(GuestRecord record) {
+    return record.run().machine().equals(ports.settings().machine());
+  }
+
+  /**
+   * Whether a guest has left this host without its definition, as after a plain {@code virsh
+   * migrate}, and was stopped elsewhere. Its last host has then written all that it is going to.
+   */
+  private boolean isAwayFromHome(GuestRecord record) {
+    return !isOwnRun(record)
+        && record.guest().definition().home().equals(ports.settings().machine())
+        && record.guest().definition().presence() == Definition.Presence.TRANSIENT
+        && record.run().end() == End.ON_PURPOSE
+        && record.firmware().map(FirmwareVersion::isFinal).orElse(true);
+  }
+
+  /** Whether the recorded run has ended, and no live host is restarting the guest. */
+  private boolean isOver(GuestRecord record) {
+    Optional<MembershipView> hosts = cluster.snapshot().map(ClusterSnapshot::hosts);
+    return (record.run().end() != End.NONE
+            || hosts.filter(it -> RecordedLeases.liveness(record, it).isGone()).isPresent())
+        && record
+            .starter()
+            .filter(starter -> hosts.filter(it -> it.liveness(starter).isGone()).isEmpty())
+            .isEmpty();
+  }
+
+  /**
+   * Records what has changed.
+   *
+   * @return false if something is left that has to be tried again in a moment
+   */
+  boolean record() throws IOException {
+    Optional<GuestRecord> known = ledger.record();
+    if (known.isEmpty()) {
+      return true;
+    }
+    if (isStillPresent(known.get())) {
+      return false;
+    }
+    noteUnseenEnd(known.get());
+    Optional<Definition.Local> defined =
+        ports.definitions().find(ledger.uuid(), known.get().guest().name());
+    if (compared
+        .filter(it -> it.inputs().equals(inputs(known.get(), defined)))
+        .filter(
+            it -> it.copies().equals(it.firmware().map(FirmwareFiles::copies).orElse(List.of())))
+        .isPresent()) {
+      return true;
+    }
+    return ledger.exclusively(() -> slots.run(() -> update(known.get(), defined)));
+  }
+
+  private Inputs inputs(GuestRecord record, Optional<Definition.Local> defined) {
+    return new Inputs(
+        record,
+        isOver(record),
+        ledger.note().ending(),
+        defined.map(it -> new DefinitionVersion(it.name(), it.written(), it.hasAutostart())));
+  }
+
+  /**
+   * Whether the guest still has a process here. The kernel is asked too, because QEMU's user can
+   * remove the status file of a process.
+   */
+  private boolean isStillPresent(GuestRecord record) {
+    UUID guest = ledger.uuid();
+    FirmwareVersion version = record.firmwareVersion();
+    return (isOwnRun(record)
+            && record.run().end() == End.NONE
+            && ports.processes().isAlive(guest, record.run().pid()))
+        || (hasOwnFirmware(record)
+            && !version.isFinal()
+            && ports.processes().isAlive(guest, version.run().pid()))
+        || ports.processes().hasProcess(guest, record.guest().name());
+  }
+
+  /**
+   * Notes the end of a process that no daemon has seen end. It is the guest's own end if the delta
+   * lease under which the guest ran is still valid, and if the guest has lost no lease in another
+   * lockspace. That is why the delta lease is checked after the process.
+   */
+  private void noteUnseenEnd(GuestRecord record) {
+    Run run = record.run();
+    if (isOwnRun(record)
+        && run.end() == End.NONE
+        && ports.cluster().member().equals(Optional.of(run.member()))
+        && ports.site().losses().stream().noneMatch(loss -> loss.pids().contains(run.pid()))) {
+      GuestNote.Cause cause =
+          ports.processes().isHostShuttingDown()
+              ? GuestNote.Cause.HOST_SHUTDOWN
+              : GuestNote.Cause.OPEN;
+      GuestNote.Ending unseen = GuestNote.Ending.unseen(record.guest().name(), run.id(), cause);
+      ledger.change(it -> it.withEnding(it.endingOf(run.id()).or(() -> Optional.of(unseen))));
+    }
+  }
+
+  private boolean update(GuestRecord known, Optional<Definition.Local> defined) throws IOException {
+    Optional<GuestNote.Ending> ending = ledger.note().ending();
+    Optional<RecordWithArchive> stored = ledger.readKept().filter(it -> it.record().equals(known));
+    if (stored.isEmpty()) {
+      return false;
+    }
+    Optional<GuestNote.Ending> ofRun =
+        ending.filter(
+            it ->
+                known.isOf(ports.settings().machine(), it.run()) && known.run().end() == End.NONE);
+    if (ofRun.isPresent() && mayHaveNewerRecord(known, ofRun.get())) {
+      return false;
+    }
+    RecordWithArchive next =
+        new RecordWithArchive(
+            ofRun.isPresent() ? ended(known, ofRun.get()) : known, stored.get().archive());
+    Optional<FirmwareVersion> version =
+        ofRun.isPresent() || isOver(known) ? ownVersion(known, ending) : Optional.empty();
+    Optional<FirmwareFiles> files =
+        version.isPresent() ? Optional.of(ports.definitions().firmware(next)) : Optional.empty();
+    List<FirmwareFiles.Copy> copies = files.map(FirmwareFiles::copies).orElse(List.of());
+    if (files.isPresent()) {
+      next = withFirmware(next, version.orElseThrow(), files.get(), copies, defined);
+      // While the storage was read, the guest may have been defined anew, with new and empty files.
+      if (!files.get().copies().equals(copies)
+          || !ports.definitions().find(ledger.uuid(), known.guest().name()).equals(defined)) {
+        return false;
+      }
+    }
+    if (defined.isPresent() && ending.isPresent() && hasArrivedUnrecorded(known, ending.get())) {
+      next =
+          new RecordWithArchive(
+              next.record()
+                  .fetchedBy(ports.settings().machine(), ports.settings().name(), defined.get()),
+              next.archive());
+    }
+    next = withDefinition(next, defined);
+    if (!next.record().equals(known)
+        || next.archive().digest() != stored.get().archive().digest()) {
+      // Packing takes time, in which the guest's next host may have written its record.
+      if (!ledger.read().equals(Optional.of(known))) {
+        return false;
+      }
+      ledger.write(next.record(), next.archive());
+      ofRun.ifPresent(it -> report(known, it.cause()));
+    }
+    boolean isEndingUnchanged = ledger.note().ending().equals(ending);
+    compared =
+        isEndingUnchanged
+            ? Optional.of(new Compared(inputs(next.record(), defined), files, copies))
+            : Optional.empty();
+    return true;
+  }
+
+  // ---- the end ----
+
+  /**
+   * Whether a guest only seems deleted: it has migrated to this host, and has ended here before its
+   * arrival was recorded.
+   */
+  private boolean hasArrivedUnrecorded(GuestRecord record, GuestNote.Ending ending)
+      throws IOException {
+    return record.isDeleted()
+        && !isOwnRun(record)
+        && ledger
+            .lastWriter(record.leases())
+            .filter(
+                it ->
+                    ending.run().isWriter(ports.settings().name(), it)
+                        && it.since().isAfter(record.run().noted()))
+            .isPresent();
+  }
+
+  /**
+   * Whether the guest has just migrated, so that its new host may have written a record that this
+   * host does not see yet. Recording the end would replace that record, and the guest would count
+   * as stopped on purpose: it would not fail over. The lease tells, because no cache has it.
+   */
+  private boolean mayHaveNewerRecord(GuestRecord record, GuestNote.Ending ending) {
+    Instant now = ports.clock().wallTime();
+    boolean hasJustEnded =
+        ending
+            .at()
+            .filter(at -> Duration.between(at, now).abs().compareTo(CACHED_RECORD) < 0)
+            .isPresent();
+    if (!hasJustEnded || ending.cause().end() != End.ON_PURPOSE || record.leases().isEmpty()) {
+      return false;
+    }
+    GuestRecord.RecordedLease lease = record.leases().getFirst();
+    try {
+      return ports
+          .cluster()
+          .leader(lease.name())
+          .filter(it -> !it.owner().equals(record.run().member()))
+          .isPresent();
+    } catch (IOException e) {
+      return true; // In a moment the end is recorded without the lease.
+    }
+  }
+
+  /** Returns the record with the end of its run. Forged leases then cannot restart the guest. */
+  private GuestRecord ended(GuestRecord record, GuestNote.Ending ending) throws IOException {
+    End end = ending.cause().end();
+    if (end == End.NONE) {
+      return record;
+    }
+    if (end == End.ON_PURPOSE) {
+      Instant now = ports.clock().wallTime();
+      boolean isHandedOver =
+          ports
+              .store()
+              .policy(record.uuid().toString())
+              .handOver()
+              .filter(it -> it.isOf(record) && now.isBefore(it.until()))
+              .isPresent();
+      return afterPivot(record, runs, ports).ended(isHandedOver ? End.DRAINED : end);
+    }
+    // While the lease store was unavailable, the guest may have stopped using a recorded disk.
+    boolean isStale = ending.disks().filter(it -> !it.equals(record.guest().disks())).isPresent();
+    return (isStale ? record.withdrawn() : record).ended(end);
+  }
+
+  /**
+   * Applies {@link LocalDefinitions#afterPivot} to a run whose end is not recorded yet. Later, a
+   * definition that names the block job's target may be a mistaken edit.
+   */
+  static GuestRecord afterPivot(GuestRecord record, RunRecorder runs, Ports ports) {
+    boolean hasJustEnded =
+        record.run().end() == End.NONE && runs.written().filter(record::isSameRun).isPresent();
+    return hasJustEnded && (record.guest().unfit().isPresent() || !record.isConsistent())
+        ? ports.definitions().afterPivot(record)
+        : record;
+  }
+
+  private void report(GuestRecord record, GuestNote.Cause cause) {
+    String name = record.guest().name();
+    String host = ports.settings().name();
+    String start = "start it: virsh start " + ShellWord.of(name);
+    if (cause == GuestNote.Cause.CRASHED) {
+      String outcome =
+          record.guest().wanted()
+              ? "it has HA, and is restarted"
+              : "it is not restarted, because it has no HA or was suspended; " + start;
+      ports
+          .site()
+          .report(
+              GuestEvent.of(
+                  GuestEvent.Kind.CRASHED,
+                  record.uuid(),
+                  name,
+                  "the QEMU of guest %s has crashed or was killed on host %s; %s"
+                      .formatted(name, host, outcome)));
+    } else if (cause == GuestNote.Cause.UNKNOWN && record.guest().wanted()) {
+      ports
+          .site()
+          .report(
+              GuestEvent.of(
+                  GuestEvent.Kind.DOWN,
+                  record.uuid(),
+                  name,
+                  "guest %s has ended on host %s, and libvirt cannot say whether somebody has stopped it, so it is not restarted; if it should run, %s"
+                      .formatted(name, host, start)));
+    }
+  }
+
+  // ---- the firmware state ----
+
+  /**
+   * Returns the version of the guest's newest firmware state, if this host has its files. That is
+   * the recorded version, unless the last process of this host has run after it without recording
+   * its own, as when the lease store was away.
+   */
+  private Optional<FirmwareVersion> ownVersion(
+      GuestRecord record, Optional<GuestNote.Ending> ending) throws IOException {
+    if (record.firmware().isEmpty()) {
+      return Optional.empty();
+    }
+    Ports.Settings host = ports.settings();
+    FirmwareVersion recorded = record.firmware().get();
+    Optional<FirmwareVersion> version = Optional.of(recorded);
+    Optional<LastWriter> later =
+        ending.filter(it -> !recorded.isOf(host.machine(), it.run())).isPresent()
+            ? ledger.lastWriter(record.leases()).filter(it -> FirmwareRules.isLater(it, recorded))
+            : Optional.empty();
+    if (later.isPresent()) {
+      version =
+          later
+              .filter(it -> ending.orElseThrow().run().isWriter(host.name(), it))
+              .map(
+                  it ->
+                      new FirmwareVersion(
+                          host.machine(),
+                          host.name(),
+                          ports.cluster().member().orElse(recorded.member()),
+                          RunId.of(it),
+                          it.since(),
+                          it.since(),
+                          Map.of(),
+                          false));
+    }
+    return version
+        .filter(it -> it.machine().equals(host.machine()))
+        .map(it -> untilExit(it, ending));
+  }
+
+  /**
+   * Extends {@link FirmwareVersion#until} of a version of this host to the exit of its process,
+   * because that process could write the files until then.
+   */
+  static FirmwareVersion untilExit(FirmwareVersion version, Optional<GuestNote.Ending> ending) {
+    return ending
+        .filter(it -> it.run().matches(version.run()) && !version.isFinal())
+        .flatMap(GuestNote.Ending::at)
+        .map(version::lastingUntil)
+        .orElse(version);
+  }
+
+  private RecordWithArchive withFirmware(
+      RecordWithArchive kept,
+      FirmwareVersion version,
+      FirmwareFiles files,
+      List<FirmwareFiles.Copy> copies,
+      Optional<Definition.Local> defined) {
+    Optional<Instant> definedAt = defined.map(Definition.Local::written);
+    List<FirmwareFiles.Copy> own =
+        FirmwareRules.ownCopies(copies, version, definedAt, ports.booted());
+    boolean isUnrecordedRun =
+        !kept.record().isOf(version.machine(), version.run())
+            && !kept.record().firmwareVersion().isOf(version.machine(), version.run());
+    if (isUnrecordedRun && own.size() < copies.size()) {
+      return kept; // The files of that run are gone, and the archive must not pass for their state.
+    }
+    Map<FirmwareKind, Instant> changed = new EnumMap<>(FirmwareKind.class);
+    for (FirmwareFiles.Copy copy : own) {
+      Instant written = copy.written().orElseThrow();
+      // A file can change twice within one tick of its clock, so the first save after the end of a
+      // run copies it whatever its time is.
+      if (!version.isFinal() || !written.equals(version.written().get(copy.kind()))) {
+        changed.put(copy.kind(), written);
+      }
+    }
+    // libvirt has deleted each file that is no longer the run's own, and may have made an empty one
+    // in its place. The last state of such a file is read from the descriptor that is still open.
+    Set<FirmwareKind> byDescriptor = EnumSet.allOf(FirmwareKind.class);
+    own.forEach(copy -> byDescriptor.remove(copy.kind()));
+    Set<FirmwareKind> byPath = EnumSet.noneOf(FirmwareKind.class);
+    byPath.addAll(changed.keySet());
+    // The UEFI variables are read from their open descriptor, too. libvirt may have given their
+    // file to root, and the daemon opens that file only with the rights of QEMU's user.
+    if (runs.heldFirmware().holdsCurrentVariables(kept.record())
+        && byPath.remove(FirmwareKind.UEFI_VARIABLES)) {
+      byDescriptor.add(FirmwareKind.UEFI_VARIABLES);
+    }
+    try {
+      GuestArchive withHeld = runs.heldFirmware().save(kept, byDescriptor);
+      GuestArchive archive = byPath.isEmpty() ? withHeld : files.save(withHeld, byPath);
+      // Files that have outlived an edit of the definition were not removed with that definition.
+      Instant until = definedAt.filter(_ -> own.size() == copies.size()).orElse(version.until());
+      return new RecordWithArchive(
+          kept.record().with(version.savedAfterEnd(changed).lastingUntil(until)), archive);
+    } catch (IOException e) {
+      if (!warnedOfRun.equals(Optional.of(version.run()))) {
+        warnedOfRun = Optional.of(version.run());
+        ports.warn(
+            "guest %s has %s, so other hosts lack its newest state; start it on this host"
+                .formatted(kept.record().guest().name(), Reason.of(e)));
+      }
+      return kept;
+    }
+  }
+
+  // ---- the definition ----
+
+  /**
+   * Returns the record with the definition that this host has now. The definitions on other hosts
+   * are ignored, because they may be stale.
+   */
+  private RecordWithArchive withDefinition(
+      RecordWithArchive kept, Optional<Definition.Local> defined) throws IOException {
+    GuestRecord record = kept.record();
+    Traits guest = record.guest();
+    if (isAwayFromHome(record)) {
+      Definition known = guest.definition();
+      return new RecordWithArchive(
+          record.with(
+              guest.defined(
+                  guest.name(), defined.isEmpty() ? deleted(known, known) : known.present(false))),
+          kept.archive());
+    }
+    if (!isOwnRun(record) || record.wantsFailover() || !isOver(record)) {
+      return kept;
+    }
+    Definition next =
+        guest.definition().next(defined, ports.settings().machine(), true, record.run().since());
+    if (defined.isEmpty()) {
+      // A transient guest stays listed if it has failed, because nobody has taken note of that yet.
+      // If another host has had its definition, that host says whether the guest is deleted.
+      boolean isOnlyTransient =
+          record.run().end() == End.ON_PURPOSE && next.hardware().equals(Hardware.UNKNOWN);
+      if (next.presence() != Definition.Presence.UNDEFINED && !isOnlyTransient) {
+        return kept;
+      }
+      Definition deleted = deleted(next, guest.definition());
+
+      return new RecordWithArchive(
+          record.with(guest.defined(guest.name(), deleted)).ended(End.ON_PURPOSE), kept.archive());
+    }
+    boolean counts =
+        record.run().end() == End.ON_PURPOSE
+            && guest.unfit().isEmpty()
+            && !guest.definition().isOlder(defined.get());
+    Optional<RecordWithArchive> edited =
+        counts ? ports.definitions().withDefinition(kept, defined.get()) : Optional.empty();
+    if (edited.isEmpty()) {
+      return new RecordWithArchive(
+          record.with(guest.defined(guest.name(), guest.definition().present(true))),
+          kept.archive());
+    }
+    Traits withDisks = edited.get().record().guest();
+    Traits renamed =
+        withDisks.defined(
+            defined.get().name(), next.withUnplugged(withDisks.definition().unplugged()));
+    return new RecordWithArchive(edited.get().record().with(renamed), edited.get().archive());
+  }
+
+  /** Marks a definition as deleted. The time of an earlier deletion in the record is kept. */
+  private Definition deleted(Definition next, Definition recorded) {
+    return next.deletedSince(recorded.deleted().orElseGet(ports.clock()::wallTime));
+  }
+}

@@ -1,0 +1,310 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.host;
+
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.naming.DiskFacts;
+import dev.leasehold.cluster.naming.LocalDisks;
+import dev.leasehold.cluster.naming.NetworkDisks;
+import dev.leasehold.libvirt.GuestDisks;
+import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.libvirt.domain.DomainDisk;
+import dev.leasehold.libvirt.domain.DomainStatus;
+import dev.leasehold.libvirt.domain.DomainXml;
+import dev.leasehold.libvirt.domain.TrustedDefinitions.Vetted;
+import dev.leasehold.linux.OpenDirectory;
+import dev.leasehold.linux.Target;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Decides which backing files a guest gets when Leasehold starts it by its persistent definition.
+ * That definition seldom names them. libvirt then reads their names from the headers of the images,
+ * and gives the files to QEMU's user. So whoever can write an image could get any file of root's.
+ *
+ * <p>The methods block for as long as the storage of the images does.
+ */
+public final class BackingFiles {
+  /** The offset of the version in a qcow2 header, by QEMU's specification of that format. */
+  private static final int VERSION = 4;
+
+  private static final int MAGIC = 0x514649fb;
+
+  /**
+   * The offset of the header field that says where the backing file's name is. The next field has
+   * the length of that name.
+   */
+  private static final int BACKING_NAME = 8;
+
+  private static final int MAX_CHAIN = 200;
+
+  /** The offset of the incompatible features, which a header has from version 3 on. */
+  private static final int FEATURES = 72;
+
+  private static final long HAS_DATA_FILE = 1 << 2;
+
+  /** The offset of the length of the header, which the header extensions follow. */
+  private static final int HEADER_LENGTH = 100;
+
+  /** The type of the header extension that has the name of the data file. */
+  private static final int DATA_FILE_NAME = 0x44415441;
+
+  /** How much of an image is searched for that extension, which QEMU writes near the start. */
+  private static final int HEADER_BYTES = 8192;
+
+  private BackingFiles() {}
+
+  /** Notes what {@link #asInLastRun} needs to know of a running guest, as XML. Does no I/O. */
+  public static Optional<String> lastRun(DomainStatus status) {
+    return DomainXml.parse(status.domainXml().getBytes(StandardCharsets.UTF_8))
+        .map(it -> it.disksOnly().text().strip());
+  }
+
+  /**
+   * Returns the definition for a guest that an outage has stopped. It has the backing files that
+   * the guest has just run with, so libvirt reads no header.
+   *
+   * @param ran the result of {@link #lastRun}; empty if the guest's last run is not known
+   */
+  public static Vetted asInLastRun(DomainXml persistent, Optional<DomainXml> ran) {
+    Path guests = ConfigFiles.RUNNING_GUESTS;
+    DomainXml wanted = ran.map(it -> persistent.withChainsOf(it, guests)).orElse(persistent);
+    return new Vetted(wanted, wanted.openChain(guests).or(() -> hiddenDataFile(wanted, _ -> true)));
+  }
+
+  /**
+   * Whether a path names a regular file that lies beside an image or on shared storage, and that is
+   * no link.
+   */
+  private static boolean isPlainNeighbour(String file, String image) {
+    Path path = SymbolicLinks.pathOf(file);
+    return path.isAbsolute()
+        && isWithinReach(file, image)
+        && isWithinReach(
+            SymbolicLinks.withoutLinks(file).toString(),
+            SymbolicLinks.withoutLinks(image).toString())
+        && Files.isRegularFile(path, LinkOption.NOFOLLOW_LINKS);
+  }
+
+  /**
+   * Says why a start at boot must not continue, if a header names a file of this host that the
+   * guest has never had. Such a start is checked, and gets no chain prescribed, because an
+   * administrator may have rebased an image while the guest was shut off. A disk that no record
+   * knows may depend on any file that the writer of a share has anyway.
+   *
+   * @param starting the definition that libvirt is starting, with the chains that it has found
+   * @param recorded the definition in the guest's record
+   * @param isDoubted says of an image whether its header may be forged
+   */
+  public static Optional<String> refusal(
+      DomainXml starting,
+      Optional<DomainXml> persistent,
+      Optional<DomainXml> recorded,
+      Predicate<String> isDoubted) {
+    List<DomainXml> trusted = Stream.concat(persistent.stream(), recorded.stream()).toList();
+    List<DomainDisk> doubted =
+        disksOf(starting)
+            .filter(it -> isDoubted.test(it.path()) || it.below().stream().anyMatch(isDoubted))
+            .toList();
+    if (doubted.isEmpty()) {
+      return Optional.empty();
+    }
+    Set<String> known =
+        trusted.stream()
+            .flatMap(BackingFiles::disksOf)
+            .flatMap(disk -> Stream.concat(Stream.of(disk.path()), disk.below().stream()))
+            .collect(Collectors.toSet());
+    Set<String> indirect = starting.indirectBackingImages(ConfigFiles.RUNNING_GUESTS);
+    trusted.forEach(it -> indirect.removeAll(it.indirectBackingImages(ConfigFiles.RUNNING_GUESTS)));
+    Set<String> recordedDisks =
+        recorded.stream()
+            .flatMap(BackingFiles::disksOf)
+            .map(DomainDisk::path)
+            .collect(Collectors.toSet());
+    Stream<String> ofHost =
+        doubted.stream()
+            .flatMap(
+                disk ->
+                    disk.below().stream()
+                        .filter(it -> !NetworkDisks.is(it) && !known.contains(it))
+                        .filter(
+                            it ->
+                                recordedDisks.contains(disk.path())
+                                    || !imagesAbove(it, disk)
+                                        .filter(isDoubted)
+                                        .allMatch(above -> isWithinReach(it, above))));
+    return Stream.concat(ofHost, indirect.stream())
+        .findFirst()
+        .map(
+            "an image of the guest now depends on %s, which the guest has not had before"
+                ::formatted)
+        .or(() -> hiddenDataFile(starting, isDoubted))
+        .map(
+            why ->
+                why
+                    + "; if that is right, start the guest by hand, and for later starts copy the"
+                    + " disk's <backingStore> or <dataStore> from \"virsh dumpxml\" into \"virsh"
+                    + " edit\"; else find out who has changed the image");
+  }
+
+  /**
+   * Names an image whose header has an external data file that the definition lacks, as every
+   * definition does before libvirt 10.10. QEMU itself opens that file, which may be a local disk or
+   * the UEFI variables of another guest. The writer of the header gains nothing by a file on shared
+   * storage, or by one beside the image.
+   */
+  private static Optional<String> hiddenDataFile(
+      DomainXml definition, Predicate<String> isDoubted) {
+    return definition.qcow2WithoutDataFile(ConfigFiles.RUNNING_GUESTS).stream()
+        .filter(isDoubted)
+        .filter(image -> dataFileOf(image).filter(it -> !isPlainNeighbour(it, image)).isPresent())
+        .findFirst()
+        .map(
+            ("the image %s keeps its data in another file, which no definition names, and which"
+                    + " lies neither beside the image nor on shared storage")
+                ::formatted);
+  }
+
+  /**
+   * Returns the name of the data file in the header of an image, if the image has a data file. The
+   * name is the empty string unless the header has exactly one, in printable ASCII.
+   */
+  private static Optional<String> dataFileOf(String image) {
+    try {
+      ByteBuffer header = headerOf(image);
+      boolean hasDataFile =
+          header.limit() >= FEATURES + Long.BYTES
+              && header.getInt(VERSION) >= 3
+              && (header.getLong(FEATURES) & HAS_DATA_FILE) != 0;
+      return hasDataFile ? Optional.of(dataFileNameIn(header)) : Optional.empty();
+    } catch (IOException e) {
+      return Optional.empty(); // The image is missing, or only the guest's own user may read it.
+    }
+  }
+
+  /** Reads the header extensions. Each has a type, a length, and data that is padded to 8 bytes. */
+  private static String dataFileNameIn(ByteBuffer header) {
+    List<String> names = new ArrayList<>();
+    long at =
+        header.limit() < HEADER_LENGTH + Integer.BYTES
+            ? header.limit()
+            : Integer.toUnsignedLong(header.getInt(HEADER_LENGTH));
+    while (at + Long.BYTES <= header.limit()) {
+      int type = header.getInt((int) at);
+      if (type == 0) {
+        return names.size() == 1 && names.getFirst().matches("[ -~]+") ? names.getFirst() : "";
+      }
+      long length = Integer.toUnsignedLong(header.getInt((int) at + Integer.BYTES));
+      at += Long.BYTES;
+      if (type == DATA_FILE_NAME && at + length <= header.limit()) {
+        ByteBuffer name = header.slice((int) at, (int) length);
+        names.add(StandardCharsets.ISO_8859_1.decode(name).toString());
+      }
+      at += Math.ceilDiv(length, Long.BYTES) * Long.BYTES;
+    }
+    return ""; // QEMU may find another name further on.
+  }
+
+  /**
+   * Whether a guest that is shut off is local, also with the backing files that only qcow2 headers
+   * name.
+   */
+  static boolean isLocal(Domain defined, LocalDisks local) {
+    return GuestDisks.isLocal(defined, local)
+        && GuestDisks.images(defined).stream()
+            .flatMap(
+                top ->
+                    Stream.iterate(
+                            Optional.of(top),
+                            Optional::isPresent,
+                            it -> it.filter(local::isLocal).flatMap(BackingFiles::backingOf))
+                        .limit(MAX_CHAIN))
+            .allMatch(it -> local.isLocal(it.orElseThrow()));
+  }
+
+  private static Optional<String> backingOf(String image) {
+    try {
+      ByteBuffer header = headerOf(image);
+      if (header.getInt(0) != MAGIC || header.getLong(BACKING_NAME) == 0) {
+        return Optional.empty();
+      }
+      String name =
+          StandardCharsets.UTF_8
+              .decode(
+                  header.slice(
+                      (int) header.getLong(BACKING_NAME), header.getInt(BACKING_NAME + Long.BYTES)))
+              .toString();
+      return Optional.of(
+          name.contains(":") ? name : Path.of(image).resolveSibling(name).toString());
+    } catch (IOException | IndexOutOfBoundsException | InvalidPathException e) {
+      return Optional.empty(); // The image is missing, or is no qcow2 image.
+    }
+  }
+
+  private static boolean isBlockDevice(Path path) {
+    try {
+      return path.startsWith("/dev") && Target.of(path) instanceof Target.Block;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private static ByteBuffer headerOf(String image) throws IOException {
+    try (FileChannel file = open(SymbolicLinks.withoutLinks(image))) {
+      return ByteBuffer.wrap(Channels.newInputStream(file).readNBytes(HEADER_BYTES));
+    }
+  }
+
+  private static FileChannel open(Path image) throws IOException {
+    if (isBlockDevice(image)) {
+      return FileChannel.open(image);
+    }
+    try (OpenDirectory directory = OpenDirectory.open(image.resolveSibling("."))) {
+      String name = String.valueOf(image.getFileName());
+      // A file server that squashes root lets only QEMU's user read the image.
+      OptionalInt user = QemuUid.ofThisHost();
+      return user.isPresent() ? directory.readAlsoAs(name, user.getAsInt()) : directory.read(name);
+    }
+  }
+
+  private static Stream<String> imagesAbove(String image, DomainDisk disk) {
+    return Stream.concat(
+        Stream.of(disk.path()), disk.below().subList(0, disk.below().lastIndexOf(image)).stream());
+  }
+
+  private static Stream<DomainDisk> disksOf(DomainXml definition) {
+    return definition.interpret(ConfigFiles.RUNNING_GUESTS).stream()
+        .flatMap(it -> it.disks().stream());
+  }
+
+  /**
+   * Whether a backing file lies beside its disk or on shared storage, judged by the text of the
+   * paths. libvirt drops control characters from a path when it writes a status file, so with ".."
+   * the path that Leasehold sees may lead elsewhere than libvirt's.
+   */
+  private static boolean isWithinReach(String image, String disk) {
+    Path path = SymbolicLinks.pathOf(image);
+    boolean isBesideDisk =
+        Objects.equals(path.getParent(), SymbolicLinks.pathOf(disk).getParent())
+            && !path.startsWith("/dev")
+            && !path.endsWith("..");
+    return isBesideDisk
+        || SymbolicLinks.isShared(image)
+        || SymbolicLinks.isInExportsOf(image, disk, new DiskFacts());
+  }
+}

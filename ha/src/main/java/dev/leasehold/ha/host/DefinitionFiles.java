@@ -1,0 +1,247 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.host;
+
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.naming.LocalDisks;
+import dev.leasehold.ha.control.FirmwareChoice;
+import dev.leasehold.ha.control.FirmwareFiles;
+import dev.leasehold.ha.control.GuestNote;
+import dev.leasehold.ha.control.LocalDefinitions;
+import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.GuestArchive;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.lease.Clock;
+import dev.leasehold.libvirt.GuestDisks;
+import dev.leasehold.libvirt.domain.DirectoryChanges;
+import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.libvirt.domain.LibvirtFiles;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/** The persistent definitions of this host's libvirt, which only root can write. Thread-safe. */
+public final class DefinitionFiles implements LocalDefinitions {
+  /** libvirt creates a file of this name among its status files when it begins its autostart. */
+  private static final String MARKER = "autostarted";
+
+  private static final String ALWAYS = ".xml";
+  private static final String ONCE = ".xml.once";
+
+  /**
+   * How long storage counts as missing after it has appeared. Its pool is started within that time.
+   */
+  private static final Duration POOL_START = Duration.ofSeconds(15);
+
+  private final LocalDisks disks;
+  private final Map<String, Long> lackedStorageAt = new ConcurrentHashMap<>();
+  private final Path leases;
+  private final HeldGuests held;
+  private final FirmwareChoices choices;
+  private final Clock clock;
+  private final Consumer<String> log;
+
+  /** Finds the name under which a UUID is defined. Guarded by itself. */
+  private final HostInventory inventory = new HostInventory();
+
+  /**
+   * Reads nothing yet.
+   *
+   * @param state this host's state directory
+   * @param log is told of each file of a guest's firmware state that is replaced, or that cannot be
+   *     watched
+   */
+  public DefinitionFiles(LeaseholdConfig config, Path state, Clock clock, Consumer<String> log) {
+    this.leases = Path.of(config.diskLeaseDir());
+    this.disks = config.localDisks();
+    this.held = new HeldGuests(state);
+    this.choices = new FirmwareChoices(state);
+    this.clock = clock;
+    this.log = log;
+  }
+
+  @Override
+  public long version() {
+    return DirectoryChanges.versionOf(GuestFiles.DEFINITIONS)
+        + DirectoryChanges.versionOf(GuestFiles.AUTOSTART);
+  }
+
+  @Override
+  public Optional<Definition.Local> find(UUID guest, String name) {
+    return read(guest, name).or(() -> definedName(guest).flatMap(other -> read(guest, other)));
+  }
+
+  private Optional<String> definedName(UUID guest) {
+    synchronized (inventory) {
+      return inventory.next().definedName(guest);
+    }
+  }
+
+  /** Reads the definition of the named guest; empty if it is missing, or has another UUID. */
+  public static Optional<Definition.Local> read(UUID guest, String name) {
+    Optional<Instant> written = LibvirtFiles.written(GuestFiles.DEFINITIONS, name);
+    return written
+        .flatMap(_ -> LibvirtFiles.read(GuestFiles.DEFINITIONS, name))
+        .flatMap(
+            xml ->
+                Domain.parse(xml, GuestFiles.DEFINITIONS)
+                    .filter(it -> it.uuid().equals(guest))
+                    .map(
+                        it ->
+                            new Definition.Local(
+                                name,
+                                xml,
+                                GuestDisks.exclusive(it),
+                                written.orElseThrow(),
+                                GuestFiles.hasAutostart(name))));
+  }
+
+  @Override
+  public Map<UUID, GuestNote.Autostart> autostarts() throws IOException {
+    Map<UUID, GuestNote.Autostart> due = new HashMap<>();
+    if (LibvirtFiles.changed(ConfigFiles.RUNNING_GUESTS, MARKER).isPresent()) {
+      return due;
+    }
+    try (Stream<Path> links = Files.list(GuestFiles.AUTOSTART)) {
+      for (String link : links.map(it -> String.valueOf(it.getFileName())).sorted().toList()) {
+        boolean isOnce = link.endsWith(ONCE);
+        if (isOnce || link.endsWith(ALWAYS)) {
+          String name = link.substring(0, link.length() - (isOnce ? ONCE : ALWAYS).length());
+          GuestFiles.definitionOf(name)
+              .ifPresent(
+                  it ->
+                      due.put(
+                          it.uuid(),
+                          new GuestNote.Autostart(name, isOnce, !GuestDisks.leased(it).isEmpty())));
+        }
+      }
+    } catch (NoSuchFileException e) {
+      // No guest has ever had autostart on this host.
+    }
+    return due;
+  }
+
+  @Override
+  public Optional<List<String>> disksDefinedIn(GuestArchive archive) throws IOException {
+    return archive.xml(GuestArchive.DEFINED).flatMap(GuestFiles::parse).map(GuestDisks::exclusive);
+  }
+
+  @Override
+  public Optional<RecordWithArchive> withDefinition(RecordWithArchive kept, Definition.Local edited)
+      throws IOException {
+    return edit(kept, edited);
+  }
+
+  /** See {@link LocalDefinitions#withDefinition}. */
+  static Optional<RecordWithArchive> edit(RecordWithArchive kept, Definition.Local edited)
+      throws IOException {
+    GuestRecord record = kept.record();
+    byte[] xml = edited.xml().getBytes(StandardCharsets.UTF_8);
+    Optional<byte[]> keptXml = kept.archive().xml(GuestArchive.DEFINED);
+    Optional<Domain> domain =
+        GuestFiles.parse(xml)
+            .filter(
+                it ->
+                    new DiskSuccession(record)
+                        .refusal(edited.name(), it, Optional.of(edited.written()))
+                        .isEmpty());
+    if (domain.isEmpty()) {
+      return Optional.empty();
+    }
+    if (keptXml.filter(it -> Arrays.equals(it, xml)).isPresent()) {
+      return Optional.of(kept);
+    }
+    boolean hasSameDisks =
+        keptXml
+            .flatMap(GuestFiles::parse)
+            .map(DefinitionFiles::disksOf)
+            .equals(domain.map(DefinitionFiles::disksOf));
+    return Optional.of(
+        new RecordWithArchive(
+            hasSameDisks ? record : record.withDisksOf(domain.get()),
+            kept.archive().withDefinition(xml)));
+  }
+
+  private static List<List<String>> disksOf(Domain domain) {
+    return List.of(GuestDisks.exclusive(domain), domain.olderNetworkNames());
+  }
+
+  @Override
+  public GuestRecord afterPivot(GuestRecord record) {
+    return GuestFiles.definitionOf(record.guest().name())
+        .map(new DiskSuccession(record)::afterPivotTo)
+        .orElse(record);
+  }
+
+  @Override
+  public FirmwareFiles firmware(RecordWithArchive recorded) throws IOException {
+    return new FirmwareState(ranIn(recorded.archive()), Optional.of(recorded), leases, log);
+  }
+
+  @Override
+  public OpenFirmware openFirmware(GuestArchive packed) throws IOException {
+    // The paths come from the archive, whose definition has been checked. QEMU's user can forge
+    // libvirt's status file, and could name the firmware files of another guest there.
+    return new OpenFirmwareFiles(FirmwareFile.of(ranIn(packed)), log);
+  }
+
+  static Domain ranIn(GuestArchive archive) throws IOException {
+    return archive
+        .xml(GuestArchive.RUNNING)
+        .flatMap(GuestFiles::parse)
+        .orElseThrow(() -> new IOException("its saved definition is damaged; start it by hand"));
+  }
+
+  @Override
+  public Optional<FirmwareChoice> firmwareChoice(UUID guest) {
+    return choices.of(guest, clock.wallTime());
+  }
+
+  @Override
+  public void forgetFirmwareChoice(UUID guest) {
+    try {
+      choices.forget(guest);
+    } catch (IOException e) {
+      log.accept(
+          "the choice of firmware state for guest %s stays until it expires: %s"
+              .formatted(guest, Reason.of(e)));
+    }
+  }
+
+  @Override
+  public boolean lacksStorage(String name) {
+    long now = clock.bootNanos();
+    if (GuestFiles.definitionOf(name).stream()
+        .flatMap(it -> GuestDisks.images(it).stream())
+        .anyMatch(
+            it -> it.startsWith("/dev/") ? Files.notExists(Path.of(it)) : disks.lacksMount(it))) {
+      lackedStorageAt.put(name, now);
+    }
+    lackedStorageAt.values().removeIf(at -> now - at > POOL_START.toNanos());
+    return lackedStorageAt.containsKey(name);
+  }
+
+  @Override
+  public void hasStarted(UUID guest) {
+    try {
+      held.release(guest);
+    } catch (IOException e) {
+      log.accept("the autostart of guest %s stays held back: %s".formatted(guest, Reason.of(e)));
+    }
+  }
+}

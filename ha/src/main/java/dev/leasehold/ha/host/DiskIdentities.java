@@ -1,0 +1,263 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.host;
+
+import dev.leasehold.cluster.naming.DiskFacts;
+import dev.leasehold.cluster.naming.NetworkDisks;
+import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.ha.record.DiskIdentity;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.libvirt.GuestDisks;
+import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.linux.Mounts;
+import dev.leasehold.linux.Mounts.Mount;
+import dev.leasehold.linux.OpenDirectory;
+import dev.leasehold.linux.Target;
+import java.io.IOException;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.stream.Stream;
+
+/**
+ * Finds the {@link DiskIdentity} of paths on this host, and says whether they are the ones that a
+ * guest had. This class changes nothing. The mount table is read once, so an object serves one
+ * start or one check. The methods block for as long as the storage of the paths does.
+ */
+public final class DiskIdentities {
+  /**
+   * The number of bytes at the start of an ISO image that contain its volume descriptor, with its
+   * label and its time.
+   */
+  private static final int MEDIUM_HEAD = 64 << 10;
+
+  private final DiskFacts facts;
+  private final Mounts mounts;
+  private final Path leases;
+
+  /**
+   * Reads the mount table of this host.
+   *
+   * @param leases the lease store
+   */
+  public DiskIdentities(Path leases) {
+    this(new DiskFacts(), leases);
+  }
+
+  DiskIdentities(DiskFacts facts, Path leases) {
+    this.facts = facts;
+    this.mounts = Mounts.below(facts.root());
+    this.leases = leases;
+  }
+
+  /**
+   * The paths with the data of a guest: its disks with all their images, and its directories. An
+   * image on the network has no path.
+   */
+  static List<String> dataOf(Domain domain) {
+    Stream<String> images =
+        domain.disks().stream()
+            .filter(disk -> !domain.media().contains(disk.path()))
+            .flatMap(disk -> Stream.of(List.of(disk.path()), disk.dataFiles(), disk.backing()))
+            .flatMap(List::stream)
+            .filter(image -> !NetworkDisks.is(image));
+    // UEFI variables in libvirt's own directory are copied, so they need not be the same file.
+    Stream<String> variables =
+        domain
+            .nvram()
+            .filter(_ -> GuestFiles.variables(domain).isEmpty())
+            .map(Path::toString)
+            .stream();
+    return Stream.of(images, domain.directories().stream(), variables)
+        .flatMap(it -> it)
+        .distinct()
+        .toList();
+  }
+
+  /**
+   * The identities for the record of a running guest.
+   *
+   * @param known identities that are kept. QEMU still has the old file open when somebody replaces
+   *     it, or mounts something over it
+   */
+  public List<DiskIdentity> of(Domain domain, List<DiskIdentity> known) {
+    return Stream.of(dataOf(domain), domain.media(), FirmwareState.pathsOf(domain))
+        .flatMap(List::stream)
+        .distinct()
+        .flatMap(
+            path ->
+                among(known, path)
+                    .or(() -> domain.media().contains(path) ? medium(path) : find(path))
+                    .stream())
+        .toList();
+  }
+
+  /**
+   * Says why a guest must not start on the disks and directories that its paths lead to here; empty
+   * if they are the ones that it had. A logical volume that is inactive here is left to {@link
+   * LogicalVolumes}.
+   *
+   * @param domain the definition that would be started
+   * @param isHome whether the guest ran on this host
+   */
+  public Optional<String> refusal(GuestRecord record, Domain domain, boolean isHome) {
+    List<String> disks = GuestDisks.exclusive(domain);
+    for (String disk : record.guest().disks()) {
+      if (!disks.contains(disk)) {
+        return Optional.of(
+            "no storage pool of this host leads to its disk %s; define and start its pool with the path that host %s has"
+                .formatted(disk, record.run().host()));
+      }
+    }
+    for (String path : dataOf(domain)) {
+      Optional<DiskIdentity> had = among(record.guest().identities(), path);
+      Optional<DiskIdentity> here = find(path);
+      if (here.isEmpty()
+          && had.filter(DiskIdentity::isLogicalVolume).isEmpty()
+          && !isHiddenFromDaemon(path)) {
+        return Optional.of(path + " is missing on this host; mount or activate its storage");
+      }
+      if (had.isPresent() && here.isPresent() && !had.get().isSame(here.get(), isHome)) {
+        return Optional.of(
+            ("%s is not what the guest had: it was %s on host %s, and is %s on this host; mount the"
+                    + " right storage there, or start the guest by hand if this one is meant")
+                .formatted(
+                    path,
+                    had.get().description(),
+                    record.run().host(),
+                    here.get().description().replaceFirst("^a ", "another ")));
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** The recorded identities of the paths with the data of a guest, which excludes its CDs. */
+  static List<DiskIdentity> recordedData(GuestRecord record, Domain domain) {
+    return dataOf(domain).stream()
+        .flatMap(path -> among(record.guest().identities(), path).stream())
+        .toList();
+  }
+
+  /** Whether a path leads to the very file or directory that a guest had on another host. */
+  boolean isShared(List<DiskIdentity> known, String path) {
+    Optional<DiskIdentity> here = find(path);
+    return here.isPresent()
+        && among(known, path)
+            .map(had -> had.isSame(here.get(), false))
+            .orElseGet(() -> Sharing.of(here.get().type()) == Sharing.SHARED);
+  }
+
+  /** Says why a medium cannot stay in its drive, as in {@code is missing}; empty if it can. */
+  Optional<String> faultOfMedium(GuestRecord record, String path, boolean isHome) {
+    Optional<DiskIdentity> here = path.startsWith("/") ? medium(path) : Optional.empty();
+    if (here.isEmpty()) {
+      return isHiddenFromDaemon(path) ? Optional.empty() : Optional.of("is missing");
+    }
+    return among(record.guest().identities(), path)
+        .filter(had -> !had.isSame(here.get(), isHome))
+        .map(_ -> "is another medium than the guest had");
+  }
+
+  /**
+   * Whether a file exists in the host's /tmp or /var/tmp. libvirt sees such a file, but the daemon
+   * does not, because systemd gives it private directories.
+   */
+  private static boolean isHiddenFromDaemon(String path) {
+    return (path.startsWith("/tmp/") || path.startsWith("/var/tmp/"))
+        && Files.exists(Path.of("/proc/1/root" + path));
+  }
+
+  private static Optional<DiskIdentity> among(List<DiskIdentity> identities, String path) {
+    return identities.stream().filter(it -> it.path().equals(path)).findFirst();
+  }
+
+  /** The identity of a path; empty if nothing is there. */
+  Optional<DiskIdentity> find(String path) {
+    try {
+      Path real = Path.of(path).toRealPath();
+      return switch (Target.of(real)) {
+        case Target.Block _ ->
+            Optional.of(
+                new DiskIdentity(path, DiskIdentity.DEVICE, facts.key(path).orElse(""), 0, false));
+        case Target.Regular file -> inFileSystem(path, real, file.inode());
+        case Target.Other other -> inFileSystem(path, real, other.inode());
+      };
+    } catch (AccessDeniedException e) {
+      // The file server denies root the access (root_squash).
+      return inFileSystem(path, Path.of(path).normalize(), 0);
+    } catch (IOException | InvalidPathException e) {
+      return Optional.empty();
+    }
+  }
+
+  private Optional<DiskIdentity> inFileSystem(String path, Path real, long inode) {
+    return mounts
+        .above(real.toString())
+        .map(
+            mount ->
+                new DiskIdentity(
+                    path, mount.type(), idOf(mount), inode, sharesLeaseStorage(mount)));
+  }
+
+  private String idOf(Mount mount) {
+    if (Sharing.of(mount.type()) == Sharing.UNKNOWN) {
+      return mount.source();
+    }
+    return facts.fileSystemKey(mount.type(), Target.Device.parse(mount.device())).orElse("");
+  }
+
+  private boolean sharesLeaseStorage(Mount mount) {
+    Optional<Mount> store;
+    try {
+      // A lease device is in no file system, whatever /dev is.
+      Path real = leases.toRealPath();
+      store =
+          Target.of(real) instanceof Target.Block
+              ? Optional.empty()
+              : mounts.above(real.toString());
+    } catch (IOException e) {
+      return false;
+    }
+    return store
+        .filter(
+            it ->
+                it.device().equals(mount.device())
+                    || (it.isNfs()
+                        && mount.isNfs()
+                        && it.option("addr").equals(mount.option("addr")))
+                    || (Sharing.of(it.type()) == Sharing.LOCAL
+                        && Sharing.of(mount.type()) == Sharing.LOCAL))
+        .isPresent();
+  }
+
+  /** The identity of a CD: that of the host's drive, or a digest of the image's size and head. */
+  private Optional<DiskIdentity> medium(String path) {
+    return find(path)
+        .map(
+            found ->
+                found.type().equals(DiskIdentity.DEVICE)
+                    ? found
+                    : new DiskIdentity(path, DiskIdentity.MEDIUM, digestOf(path), 0, false));
+  }
+
+  private static String digestOf(String path) {
+    try {
+      Path real = Path.of(path).toRealPath();
+      try (OpenDirectory directory =
+              OpenDirectory.open(Objects.requireNonNullElse(real.getParent(), real));
+          FileChannel image = directory.read(String.valueOf(real.getFileName()))) {
+        long size = image.size();
+        byte[] head = Channels.newInputStream(image).readNBytes((int) Math.min(size, MEDIUM_HEAD));
+        return size + ":" + UUID.nameUUIDFromBytes(head);
+      }
+    } catch (IOException e) {
+      return ""; // QEMU's user may be allowed to read what root is not.
+    }
+  }
+}

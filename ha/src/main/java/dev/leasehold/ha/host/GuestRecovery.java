@@ -1,0 +1,242 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.host;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.state.RecordDirectory;
+import dev.leasehold.ha.control.FirmwareFiles;
+import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.GuestArchive;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.libvirt.client.Virsh;
+import dev.leasehold.libvirt.domain.LibvirtFiles;
+import dev.leasehold.libvirt.domain.SnapshotList;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Gives this host's guests the definitions and the firmware state that match their restored disks,
+ * as {@link RestoredGuest} decides. What it replaces is kept. No guest with a shared disk may run
+ * here, and the daemon must not have joined.
+ *
+ * @param store the restored records, of which this host refuses the outdated ones; empty without a
+ *     key or a lockspace
+ * @param unchecked the same records, read without this host's memory of newer ones
+ * @param leases the path of the lease store
+ */
+public record GuestRecovery(
+    LeaseholdConfig config,
+    Path state,
+    String machine,
+    Path leases,
+    Optional<GuestStore> store,
+    Optional<GuestStore> unchecked) {
+  /** Returns when the restored store was last written by a daemon; empty if it has no records. */
+  public Optional<Instant> restoredTo() throws IOException {
+    return unchecked.isEmpty()
+        ? Optional.empty()
+        : unchecked.get().offers().stream()
+            .map(GuestStore.Offer::at)
+            .max(Comparator.naturalOrder());
+  }
+
+  /**
+   * Examines all guests that have a record, or a definition with a shared disk on this host.
+   *
+   * @param isFinished whether the other hosts have finished the recovery while this host was off
+   * @param hasOtherBackup whether this host has the definitions of another backup, from a recovery
+   *     that was not finished
+   */
+  public List<RestoredGuest> examine(boolean isFinished, boolean hasOtherBackup)
+      throws IOException {
+    Map<UUID, GuestRecord> records = new HashMap<>();
+    Map<UUID, String> names = new HashMap<>();
+    for (GuestRecord record :
+        unchecked.isEmpty() ? List.<GuestRecord>of() : unchecked.get().records()) {
+      if (unchecked.orElseThrow().kept(record.uuid()).isEmpty()) {
+        continue; // Its archive is damaged, so no host starts the guest by it.
+      }
+      records.put(record.uuid(), record);
+      if (record.isListed() && (!isFinished || record.run().machine().equals(machine))) {
+        names.put(record.uuid(), record.guest().name());
+      }
+    }
+    for (String name : LibvirtFiles.names(GuestFiles.DEFINITIONS)) {
+      GuestFiles.definitionOf(name)
+          .filter(it -> names.containsKey(it.uuid()) || !isLocal(name))
+          .ifPresent(it -> names.put(it.uuid(), name));
+    }
+    Instant restoredTo = restoredTo().orElse(Instant.EPOCH);
+    List<RestoredGuest> guests = new ArrayList<>();
+    for (Map.Entry<UUID, String> guest : names.entrySet()) {
+      Optional<GuestRecord> record = Optional.ofNullable(records.get(guest.getKey()));
+      Optional<Definition.Local> defined = DefinitionFiles.read(guest.getKey(), guest.getValue());
+      boolean isCurrent =
+          !isFinished
+              && !hasOtherBackup
+              && store.isPresent()
+              && store.get().record(guest.getKey()).isPresent();
+      guests.add(
+          new RestoredGuest(
+              guest.getKey(),
+              guest.getValue(),
+              record,
+              isCurrent,
+              defined.isPresent() && isLocal(guest.getValue()),
+              defined,
+              modified(record, defined),
+              restoredTo));
+    }
+    guests.sort(Comparator.comparing(RestoredGuest::name));
+    return guests;
+  }
+
+  private boolean isLocal(String name) {
+    return GuestFiles.definitionOf(name)
+        .filter(it -> BackingFiles.isLocal(it, config.localDisks()))
+        .isPresent();
+  }
+
+  private Map<String, Instant> modified(
+      Optional<GuestRecord> record, Optional<Definition.Local> defined) {
+    Map<String, Instant> times = new HashMap<>();
+    boolean isBoundElsewhere =
+        record
+            .filter(it -> !it.guest().bound().isEmpty() && !it.run().machine().equals(machine))
+            .isPresent();
+    Stream.of(
+            record.map(it -> it.guest().disks()),
+            record.map(it -> it.guest().below()),
+            defined.map(Definition.Local::disks))
+        .flatMap(Optional::stream)
+        .flatMap(List::stream)
+        .forEach(
+            image ->
+                modified(image)
+                    .or(() -> Optional.of(Instant.MAX).filter(_ -> isBoundElsewhere))
+                    .ifPresent(at -> times.put(image, at)));
+    return times;
+  }
+
+  private static Optional<Instant> modified(String image) {
+    if (!image.startsWith("/") || image.startsWith("/dev/")) {
+      return Optional.of(Instant.MAX);
+    }
+    try {
+      BasicFileAttributes file = Files.readAttributes(Path.of(image), BasicFileAttributes.class);
+      return Optional.of(file.isRegularFile() ? file.lastModifiedTime().toInstant() : Instant.MAX);
+    } catch (IOException e) {
+      return Optional.of(Instant.MAX).filter(_ -> !(e instanceof NoSuchFileException));
+    }
+  }
+
+  /**
+   * Treats one guest. A call that is interrupted can be repeated.
+   *
+   * @param isFinished whether the other hosts run already, so that the guest may run there
+   * @param log is told of each file that is replaced
+   */
+  public void treat(RestoredGuest guest, boolean isFinished, Instant now, Consumer<String> log)
+      throws IOException {
+    Virsh libvirt = Virsh.at(config.libvirtUri());
+
+    boolean wasRestored = guest.defined().isPresent() && !guest.isLocal();
+    if (wasRestored) {
+      OldDefinitions.putMemoryAside(guest.name(), now);
+    }
+    switch (guest.treatment(machine)) {
+      case KEEP -> {}
+      case RESTORE -> restore(guest, libvirt, now, log);
+      case GIVE_BACK ->
+          new OldDefinitions(libvirt, state)
+              .undefine(guest.uuid(), guest.defined().orElseThrow(), now);
+      case HOLD, LOCAL -> {
+        if (wasRestored) {
+          new HeldGuests(state).hold(guest.uuid(), guest.doubt().orElseThrow());
+        }
+        if (guest
+            .record()
+            .filter(it -> it.isListed() && (!isFinished || it.run().machine().equals(machine)))
+            .isPresent()) {
+          change(guest, it -> it.forgotten().with(it.firmwareVersion().inDoubt()));
+        }
+      }
+    }
+
+    // This host's note of the guest may describe a run after the backup, so it is removed.
+    RecordDirectory.readableByAll(state.resolve("guests/notes")).remove(guest.uuid().toString());
+  }
+
+  private void restore(RestoredGuest guest, Virsh libvirt, Instant now, Consumer<String> log)
+      throws IOException {
+    GuestStore.RecordWithArchive kept = kept(guest);
+    Optional<String> xml = StartPlan.persistentIn(kept.archive());
+    boolean isSame =
+        guest
+                .defined()
+                .map(Definition.Local::xml)
+                .equals(
+                    kept.archive()
+                        .xml(GuestArchive.DEFINED)
+                        .map(it -> new String(it, StandardCharsets.UTF_8)))
+            && LibvirtFiles.count(SnapshotList.directoryOf(guest.name())) == 0
+            && kept.archive().xml(GuestArchive.SNAPSHOTS).isEmpty();
+    if (!isSame && guest.defined().isPresent()) {
+      new OldDefinitions(libvirt, state).undefine(guest.uuid(), guest.defined().get(), now);
+    }
+    if (xml.isPresent()) {
+      if (!isSame) {
+        libvirt.define(xml.get());
+        new Destination(libvirt).listSnapshots(kept).ifPresent(log);
+      }
+      libvirt.setAutostart(guest.uuid(), kept.record().guest().autostart());
+    }
+    FirmwareFiles firmware =
+        new FirmwareState(DefinitionFiles.ranIn(kept.archive()), Optional.of(kept), leases, log);
+    firmware.restore(
+        kept.archive(),
+        firmware.copies().stream()
+            .filter(it -> it.recorded() == FirmwareFiles.Recorded.PRESENT)
+            .map(FirmwareFiles.Copy::kind)
+            .collect(Collectors.toSet()));
+  }
+
+  /**
+   * Lets the guests start on the restored files. Only the last host does this, because the others
+   * would take the rewritten records for current ones.
+   */
+  public void acceptFiles(List<RestoredGuest> guests) throws IOException {
+    for (RestoredGuest guest : guests) {
+      if (guest.doubt().isEmpty()) {
+        change(guest, it -> it.with(it.guest().withoutIdentities()));
+      }
+    }
+  }
+
+  private void change(RestoredGuest guest, UnaryOperator<GuestRecord> change) throws IOException {
+    GuestStore.RecordWithArchive kept = kept(guest);
+    store.orElseThrow().keep(change.apply(kept.record()), kept.archive());
+  }
+
+  private GuestStore.RecordWithArchive kept(RestoredGuest guest) throws IOException {
+    Optional<GuestStore.RecordWithArchive> kept = unchecked.orElseThrow().kept(guest.uuid());
+    return kept.orElseThrow(
+        () -> new IOException("the record of guest " + guest.name() + " has just been changed"));
+  }
+}

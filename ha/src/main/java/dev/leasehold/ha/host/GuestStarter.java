@@ -1,0 +1,267 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.host;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.holder.HolderSnapshot;
+import dev.leasehold.engine.port.Processes;
+import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.ha.control.GuestStarts;
+import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.DiskIdentity;
+import dev.leasehold.ha.record.FailoverObstacle;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.libvirt.GuestDisks;
+import dev.leasehold.libvirt.client.Availability;
+import dev.leasehold.libvirt.client.GuestWatch;
+import dev.leasehold.libvirt.client.Libvirt;
+import dev.leasehold.libvirt.client.LibvirtException;
+import dev.leasehold.libvirt.domain.DomainXml;
+import dev.leasehold.libvirt.domain.LibvirtFiles;
+import dev.leasehold.libvirt.domain.TrustedDefinitions.Vetted;
+import dev.leasehold.libvirt.leases.DiskLeases;
+import dev.leasehold.libvirt.leases.Guest;
+import dev.leasehold.libvirt.leases.Log;
+import dev.leasehold.linux.ProcFile;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/**
+ * Has libvirt make the starts that the controllers decide on. It first saves a copy of any
+ * definition of this host that it replaces.
+ *
+ * @param state this host's state directory
+ * @param isCancelled whether the daemon is ending
+ */
+public record GuestStarter(
+    LeaseholdConfig config,
+    LeaseManager manager,
+    DiskLeases.World engine,
+    Libvirt libvirt,
+    GuestWatch watch,
+    Path state,
+    Log log,
+    BooleanSupplier isCancelled)
+    implements GuestStarts {
+  /** The time limit of a start that no other host waits for. It may wait for a lease. */
+  private static final Duration TIMEOUT = Duration.ofMinutes(10);
+
+  /** How long to wait for a QEMU to exit after it was killed because its start hung. */
+  private static final Duration EXIT = Duration.ofSeconds(10);
+
+  private static final int SIGKILL = 9;
+
+  @Override
+  public boolean canCallLibvirt() {
+    return Set.of(Availability.CONNECTED, Availability.DORMANT).contains(watch.availability());
+  }
+
+  @Override
+  public boolean hasLibvirtAnswered() {
+    return watch.wasConnected();
+  }
+
+  @Override
+  public void enableAutostart(UUID guest) throws LibvirtException {
+    libvirt.setAutostart(guest, true);
+  }
+
+  @Override
+  public void undefine(UUID guest, Definition.Local left) throws IOException {
+    new OldDefinitions(libvirt, state).undefine(guest, left, engine.clock().wallTime());
+  }
+
+  @Override
+  public void autostart(UUID guest, String name) throws IOException {
+    new HeldGuests(state).requireFree(guest);
+    libvirt.start(guest, false, newDeadline());
+  }
+
+  @Override
+  public void startAfterOutage(String name, String images) throws IOException {
+    DomainXml persistent =
+        LibvirtFiles.read(GuestFiles.DEFINITIONS, name)
+            .flatMap(GuestStarter::parse)
+            .orElseThrow(() -> new IOException("it is not defined on this host"));
+    Vetted vetted = BackingFiles.asInLastRun(persistent, parse(images));
+    if (vetted.unfit().isPresent()) {
+      throw new IOException(vetted.unfit().get() + "; start it by hand");
+    }
+    libvirt.create(vetted.xml().text(), newDeadline());
+  }
+
+  private static Optional<DomainXml> parse(String xml) {
+    return DomainXml.parse(xml.getBytes(StandardCharsets.UTF_8));
+  }
+
+  private BooleanSupplier newDeadline() {
+    long end = engine.clock().bootNanos() + TIMEOUT.toNanos();
+    return () -> isCancelled.getAsBoolean() || engine.clock().bootNanos() - end >= 0;
+  }
+
+  // ---- lost guests ----
+
+  @Override
+  public Restart prepare(RecordWithArchive kept, Origin origin, Optional<Instant> lostAt)
+      throws IOException {
+    GuestRecord record = kept.record();
+    boolean isHome = origin != Origin.OTHER_HOST;
+    // A failover never uses "virsh start", which would restore stale memory saved on this host.
+    RebootStart how = origin == Origin.REBOOT ? RebootStart.of(record) : RebootStart.CREATE;
+    Optional<DomainXml> edited = newerDefinition(record, isHome, lostAt);
+    StartPlan plan = StartPlan.of(kept, isHome, Path.of(config.diskLeaseDir()), edited);
+    HostInventory inventory = new HostInventory();
+    Optional<FailoverObstacle> obstacle = new StartCheck(record, plan).obstacle(inventory, isHome);
+    if (obstacle.isPresent()) {
+      throw new IOException(obstacle.get().message());
+    }
+    List<DiskIdentity> data = DiskIdentities.recordedData(record, plan.domain());
+    if (isHome) {
+      LogicalVolumes.HOST.activateAtHome(data);
+    } else {
+      LogicalVolumes.HOST.activate(data);
+    }
+    // This follows the activation, because a pool of logical volumes lists only the active ones.
+    Destination here = new Destination(libvirt);
+    here.refreshPools(plan.xml());
+    if (!isHome) {
+      define(record, plan, edited.isPresent());
+      here.listSnapshots(kept).ifPresent(log::warn);
+    }
+    return new Prepared(this, record, plan, how);
+  }
+
+  private record Prepared(GuestStarter starter, GuestRecord record, StartPlan plan, RebootStart how)
+      implements Restart {
+    @Override
+    public List<String> leftOut() {
+      return plan.leftOut();
+    }
+
+    @Override
+    public void run() throws LibvirtException {
+      StartDeadline deadline =
+          new StartDeadline(
+              starter.engine.clock()::bootNanos,
+              () -> starter.holdersOf(record).anyMatch(HolderSnapshot::commandActive),
+              () -> starter.usedTicks(record));
+      BooleanSupplier isGivenUp = () -> starter.isCancelled.getAsBoolean() || deadline.isOver();
+      if (how == RebootStart.CREATE) {
+        starter.libvirt.create(plan.xml(), isGivenUp);
+      } else {
+        starter.libvirt.start(record.uuid(), how == RebootStart.BOOT, isGivenUp);
+      }
+    }
+
+    @Override
+    public boolean abandon(Consumer<Guest> killing) {
+      return !starter.isCancelled.getAsBoolean() && starter.abandon(record, killing);
+    }
+  }
+
+  /** The processes that libvirt has registered for a guest. No file of QEMU's user names them. */
+  private Stream<HolderSnapshot> holdersOf(GuestRecord guest) {
+    return manager.leases().snapshot().holders().stream()
+        .filter(holder -> !holder.ended() && holder.label().name().equals(guest.guest().name()))
+        .filter(holder -> holder.label().guestUuid().equals(Optional.of(guest.uuid())));
+  }
+
+  private List<ProcessId> processesOf(GuestRecord guest) {
+    return holdersOf(guest).map(HolderSnapshot::process).toList();
+  }
+
+  private long usedTicks(GuestRecord guest) {
+    long ticks = 0;
+    for (ProcessId process : processesOf(guest)) {
+      try {
+        ticks += ProcFile.Stat.of(ProcFile.of(process.pid())).usedTicks();
+      } catch (IOException e) {
+        // The process has just ended, and libvirt is about to say so.
+      }
+    }
+    return ticks;
+  }
+
+  /** See {@link Restart#abandon}. */
+  private boolean abandon(GuestRecord guest, Consumer<Guest> killing) {
+    String name = guest.guest().name();
+    if (GuestFiles.of(name).filter(it -> !it.status().isStarting()).isPresent()) {
+      return false;
+    }
+    List<ProcessId> processes = processesOf(guest);
+    for (ProcessId process : processes) {
+      log.warn("guest %s is killed, because its start hangs".formatted(name));
+      killing.accept(new Guest(guest.uuid(), name, process.pid()));
+      Optional<Processes.Handle> found = engine.processes().find(process);
+      if (found.isPresent()) {
+        try (Processes.Handle handle = found.get()) {
+          boolean _ = handle.signal(SIGKILL);
+        }
+      }
+    }
+    long end = engine.clock().bootNanos() + EXIT.toNanos();
+    while (processes.stream().anyMatch(it -> Files.exists(ProcFile.of(it.pid())))) {
+      if (engine.clock().bootNanos() - end >= 0) {
+        return false;
+      }
+      engine.tasks().sleep(Duration.ofMillis(100));
+    }
+    return true;
+  }
+
+  /**
+   * Returns this host's definition of a guest, if it is at least as new as the definition in the
+   * guest's record. That is so on the guest's own host, and if an administrator or an earlier
+   * attempt has written the definition since the guest was lost.
+   */
+  private static Optional<DomainXml> newerDefinition(
+      GuestRecord record, boolean isHome, Optional<Instant> lostAt) {
+    String name = record.guest().name();
+    Optional<Instant> changed = GuestFiles.changed(GuestFiles.defined(name));
+    boolean isNewer = isHome || lostAt.flatMap(lost -> changed.filter(lost::isBefore)).isPresent();
+    return LibvirtFiles.read(GuestFiles.DEFINITIONS, name)
+        .filter(_ -> isNewer)
+        .flatMap(xml -> DomainXml.parse(xml.getBytes(StandardCharsets.UTF_8)));
+  }
+
+  /**
+   * Gives libvirt the persistent definition, unless this host's own definition is to stay.
+   *
+   * @param isEdited whether this host's definition was written since the guest was lost
+   */
+  private void define(GuestRecord record, StartPlan plan, boolean isEdited) throws IOException {
+    String name = record.guest().name();
+    Optional<byte[]> defined = plan.persistent().map(xml -> xml.getBytes(StandardCharsets.UTF_8));
+    List<String> kept =
+        defined.flatMap(GuestFiles::parse).map(GuestDisks::exclusive).orElse(List.of());
+    List<String> here = GuestFiles.definedDisks(name);
+    if (defined.isPresent()) {
+      // After a migration, the persistent definition in the record may be older than
+      // this host's definition.
+      List<String> disks = record.guest().disks();
+      boolean staysAsEdited = isEdited && here.equals(kept);
+      if (!staysAsEdited && (!here.containsAll(disks) || kept.containsAll(disks))) {
+        new OldDefinitions(libvirt, state)
+            .keepBeforeReplacing(name)
+            .map(ReplacedFile::message)
+            .ifPresent(log::info);
+        libvirt.define(plan.persistent().orElseThrow());
+      }
+      if (record.guest().autostart()) {
+        libvirt.setAutostart(record.uuid(), true);
+      }
+    }
+  }
+}

@@ -1,0 +1,369 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.host;
+
+import dev.leasehold.ha.record.FailoverObstacle;
+import dev.leasehold.ha.record.HugePages;
+import dev.leasehold.libvirt.domain.DirectoryScan;
+import dev.leasehold.libvirt.domain.HostNeeds.Need;
+import dev.leasehold.libvirt.domain.LibvirtFiles;
+import dev.leasehold.linux.Mounts;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.Predicate;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What this host has for guests: networks, secrets, pools and the like, and the guests that it
+ * knows already. It reads only the host's own files, each at most once, so an object serves one
+ * start or one round of checks. Not thread-safe.
+ */
+public final class HostInventory {
+  private static final List<String> PROGRAMS =
+      List.of("usr/bin", "usr/sbin", "usr/local/bin", "usr/local/sbin");
+
+  /**
+   * Matches a UUID element. The first one in a definition or a status file is that of the guest.
+   */
+  private static final Pattern UUID_ELEMENT = Pattern.compile("<uuid>([^<]*)</uuid>");
+
+  /** A line of /proc/net/tcp for a socket in the state LISTEN (proc_net(5)). */
+  private static final Pattern LISTENER =
+      Pattern.compile(" *[0-9]+: [0-9A-F]+:([0-9A-F]{4}) [0-9A-F]+:0000 0A ");
+
+  private final Path root;
+  private final Map<Need, Optional<FailoverObstacle>> lacks = new HashMap<>();
+  private final Map<Need, Optional<String>> deadLinks = new HashMap<>();
+  private final Map<String, List<String>> tables = new HashMap<>();
+
+  private final DirectoryScan<Guests> definitions;
+  private final DirectoryScan<Guests> statusFiles;
+  private @Nullable Guests defined;
+  private @Nullable Guests running;
+
+  /** The guests that have a file in one of libvirt's directories. */
+  private record Guests(Map<String, String> uuidsByName, Map<String, String> namesByUuid) {
+    static DirectoryScan<Guests> in(Path directory) {
+      return new DirectoryScan<>(directory, () -> read(directory));
+    }
+
+    private static Guests read(Path directory) {
+      Map<String, String> uuids = new HashMap<>();
+      for (String name : LibvirtFiles.names(directory)) {
+        LibvirtFiles.read(directory, name)
+            .map(UUID_ELEMENT::matcher)
+            .filter(Matcher::find)
+            .ifPresent(found -> uuids.put(name, found.group(1).strip()));
+      }
+      Map<String, String> names = new HashMap<>();
+      uuids.forEach((name, uuid) -> names.put(uuid, name));
+      return new Guests(uuids, names);
+    }
+
+    boolean has(String name) {
+      return uuidsByName.containsKey(name);
+    }
+
+    /** Whether a guest with another UUID has this name. */
+    boolean hasOtherCalled(String name, String uuid) {
+      return has(name) && !uuid.equals(uuidsByName.get(name));
+    }
+  }
+
+  /** Creates the inventory of this host. Reads nothing yet. */
+  public HostInventory() {
+    this(Path.of("/"));
+  }
+
+  HostInventory(Path root) {
+    this(
+        root,
+        Guests.in(root.resolve("etc/libvirt/qemu")),
+        Guests.in(root.resolve("run/libvirt/qemu")));
+  }
+
+  private HostInventory(
+      Path root, DirectoryScan<Guests> definitions, DirectoryScan<Guests> statusFiles) {
+    this.root = root;
+    this.definitions = definitions;
+    this.statusFiles = statusFiles;
+  }
+
+  /**
+   * Returns a new inventory, which reads the files of the guests again only if their directory has
+   * changed. One thread must make all checks of guests against this inventory and its successors.
+   */
+  public HostInventory next() {
+    return new HostInventory(root, definitions, statusFiles);
+  }
+
+  /**
+   * Says why this host does not meet a need; empty if it does. Files and directories may lie on
+   * shared storage, so {@link StartCheck} looks for those. {@link Hypervisor} knows the secrets
+   * that have no file.
+   */
+  Optional<FailoverObstacle> lacks(Need need) {
+    return lacks.computeIfAbsent(need, this::find);
+  }
+
+  private Optional<FailoverObstacle> find(Need need) {
+    String name = need.name();
+    return switch (need.kind()) {
+      case NETWORK ->
+          unless(
+                  has(networks(), name),
+                  "network " + name + " is not active",
+                  "define network " + name + " on that host, start it, and enable its autostart")
+              .or(() -> LibvirtFiles.hostBridgeOf(networks(), name).flatMap(this::lacksInterface));
+      case INTERFACE -> lacksInterface(name);
+      case FILTER ->
+          unless(
+              has(root.resolve("etc/libvirt/nwfilter"), name),
+              "network filter " + name + " is not defined",
+              "define the filter on that host: virsh nwfilter-define");
+      case SECRET ->
+          unless(
+              !has(secrets(), name) || hasValue(name),
+              "secret " + name + " has no value",
+              "set the secret's value on that host: virsh secret-set-value");
+      case POOL ->
+          Optional.of(FailoverObstacle.inactivePool(name))
+              .filter(_ -> !hasPoolState(name) && !has(root.resolve("etc/libvirt/storage"), name));
+      case PROGRAM ->
+          unless(
+              PROGRAMS.stream().anyMatch(it -> Files.exists(root.resolve(it).resolve(name))),
+              "the program " + name + " is not installed",
+              "install " + name + " on that host");
+      case PORT ->
+          unless(
+              !hasListener(Long.parseLong(name)),
+              "port " + name + " of its display is in use",
+              "give the display autoport='yes'");
+      case PROCESSOR ->
+          unless(
+              Long.parseLong(name) <= last("cpu"),
+              "it is pinned to processor " + name + ", which is missing",
+              "change its <cputune>");
+      case NUMA_NODE ->
+          unless(
+              Long.parseLong(name) <= last("node"),
+              "it is pinned to NUMA node " + name + ", which is missing",
+              "change its <numatune>");
+      case FILE, DIRECTORY -> Optional.empty();
+    };
+  }
+
+  private static Optional<FailoverObstacle> unless(boolean isMet, String cause, String remedy) {
+    return isMet ? Optional.empty() : Optional.of(new FailoverObstacle(cause, remedy));
+  }
+
+  private static boolean has(Path directory, String name) {
+    return LibvirtFiles.written(directory, name).isPresent();
+  }
+
+  private Path networks() {
+    return root.resolve("run/libvirt/network");
+  }
+
+  private Path secrets() {
+    return root.resolve("etc/libvirt/secrets");
+  }
+
+  /**
+   * Whether libvirt has the state file of an active pool. It keeps none for a pool that it has
+   * found active at boot, so only {@link Hypervisor} knows whether another defined pool is active.
+   */
+  boolean hasPoolState(String name) {
+    return has(root.resolve("run/libvirt/storage"), name);
+  }
+
+  /** Whether libvirt has a file for the secret with this UUID. */
+  boolean hasSecretFile(String uuid) {
+    return has(secrets(), uuid);
+  }
+
+  /**
+   * Whether a secret has a value. The value's file lies beside the definition, under a suffix that
+   * depends on libvirt's version.
+   */
+  private boolean hasValue(String uuid) {
+    return tables.computeIfAbsent("secrets", _ -> namesIn(secrets())).stream()
+        .anyMatch(file -> file.startsWith(uuid + ".") && !file.endsWith(".xml"));
+  }
+
+  private static List<String> namesIn(Path directory) {
+    return Stream.ofNullable(directory.toFile().list()).flatMap(Stream::of).toList();
+  }
+
+  private Optional<FailoverObstacle> lacksInterface(String name) {
+    return unless(
+        lines("proc/net/dev").stream().anyMatch(line -> line.strip().startsWith(name + ":")),
+        "the bridge or interface " + name + " is missing",
+        "create " + name + " on that host");
+  }
+
+  /** Names a bridge or an interface among these needs that has no carrier. */
+  Optional<String> deadLink(List<Need> needs) {
+    for (Need need : needs) {
+      Optional<String> link =
+          deadLinks.computeIfAbsent(need, it -> linkOf(it).filter(this::lacksCarrier));
+      if (link.isPresent()) {
+        return link;
+      }
+    }
+    return Optional.empty();
+  }
+
+  private Optional<String> linkOf(Need need) {
+    return switch (need.kind()) {
+      case NETWORK -> LibvirtFiles.hostBridgeOf(networks(), need.name());
+      case INTERFACE -> Optional.of(need.name());
+      default -> Optional.empty();
+    };
+  }
+
+  /**
+   * Whether an interface, or each uplink of a bridge, lacks its carrier. The bridge's own carrier
+   * says nothing, because the tap of any guest keeps it up. A bridge without an uplink is isolated
+   * on purpose.
+   */
+  private boolean lacksCarrier(String link) {
+    String devices = "sys/class/net/";
+    if (!link.matches("[!-.0-~]{1,15}")) {
+      return false;
+    }
+    Predicate<String> isTap = name -> !lines(devices + name + "/tun_flags").isEmpty();
+    Path ports = root.resolve(devices + link + "/brif");
+    if (!Files.isDirectory(ports)) {
+      return lines(devices + link + "/carrier").contains("0") && !isTap.test(link);
+    }
+    List<String> uplinks = namesIn(ports).stream().filter(isTap.negate()).toList();
+    return !uplinks.isEmpty()
+        && uplinks.stream().noneMatch(it -> lines(devices + it + "/carrier").contains("1"));
+  }
+
+  private boolean hasListener(long port) {
+    return Stream.of("proc/net/tcp", "proc/net/tcp6")
+        .flatMap(table -> lines(table).stream())
+        .map(LISTENER::matcher)
+        .anyMatch(line -> line.lookingAt() && Long.parseLong(line.group(1), 16) == port);
+  }
+
+  /**
+   * The highest number of a processor or a NUMA node; {@link Long#MAX_VALUE} if the kernel does not
+   * report it.
+   */
+  private long last(String kind) {
+    return lines("sys/devices/system/" + kind + "/online").stream()
+        .map(ranges -> ranges.replaceAll(".*[-,]", ""))
+        .filter(number -> number.matches("[0-9]{1,9}"))
+        .mapToLong(Long::parseLong)
+        .findFirst()
+        .orElse(Long.MAX_VALUE);
+  }
+
+  private List<String> lines(String file) {
+    return tables.computeIfAbsent(
+        file,
+        _ -> {
+          try {
+            return Files.readAllLines(root.resolve(file), StandardCharsets.ISO_8859_1);
+          } catch (IOException e) {
+            return List.of(); // The kernel lacks IPv6, NUMA or huge pages, or an interface is down.
+          }
+        });
+  }
+
+  /** Returns the free huge pages of each size. */
+  public List<HugePages> freeHugePages() {
+    String directory = "sys/kernel/mm/hugepages/";
+    return namesIn(root.resolve(directory)).stream()
+        .filter(name -> name.matches("hugepages-[0-9]{1,18}kB"))
+        .sorted()
+        .map(
+            name ->
+                new HugePages(
+                    digits(name),
+                    number(directory + name + "/free_hugepages", "")
+                        - number(directory + name + "/resv_hugepages", "")))
+        .filter(pages -> pages.count() > 0)
+        .toList();
+  }
+
+  /** Returns the size of the huge pages of a guest that names none, in KiB. */
+  long defaultHugePageKiB() {
+    return number("proc/meminfo", "Hugepagesize:");
+  }
+
+  private long number(String file, String key) {
+    return lines(file).stream()
+        .filter(line -> line.startsWith(key))
+        .mapToLong(HostInventory::digits)
+        .sum();
+  }
+
+  private static long digits(String text) {
+    return Long.parseLong("0" + text.replaceAll("[^0-9]", ""));
+  }
+
+  /** Whether a guest with this name has a process here. */
+  boolean runs(String name) {
+    return running().has(name) && GuestFiles.of(name).isPresent();
+  }
+
+  /** Whether a guest with this name is defined here. */
+  boolean defines(String name) {
+    return defined().has(name);
+  }
+
+  /** Returns the name under which a UUID is defined here. */
+  Optional<String> definedName(UUID uuid) {
+    return Optional.ofNullable(defined().namesByUuid().get(uuid.toString()));
+  }
+
+  /** Whether libvirt would refuse a guest, because another guest has its name or its UUID. */
+  boolean conflictsWith(UUID uuid, String name) {
+    String id = uuid.toString();
+    return defined().hasOtherCalled(name, id)
+        || running().hasOtherCalled(name, id)
+        || !name.equals(definedName(uuid).orElse(name))
+        || !name.equals(running().namesByUuid().getOrDefault(id, name));
+  }
+
+  private Guests defined() {
+    if (defined == null) {
+      defined = definitions.current();
+    }
+    return defined;
+  }
+
+  private Guests running() {
+    if (running == null) {
+      running = statusFiles.current();
+    }
+    return running;
+  }
+
+  /** A value that changes when file systems are mounted, or when storage pools are started. */
+  public Object storageVersion() {
+    Set<String> volatileTypes = Set.of("tmpfs", "overlay", "squashfs", "nsfs", "autofs");
+    return List.of(
+        LibvirtFiles.names(root.resolve("run/libvirt/storage")),
+        Mounts.below(root).byId().values().stream()
+            .filter(mount -> !volatileTypes.contains(mount.type()))
+            .filter(mount -> !mount.point().startsWith("/run/"))
+            .map(mount -> List.of(mount.point(), mount.type(), mount.source()))
+            .collect(Collectors.toSet()));
+  }
+}

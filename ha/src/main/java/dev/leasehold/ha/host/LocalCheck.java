@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.host;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.ha.host.GuestChecker.Examination;
+import dev.leasehold.ha.record.FailoverObstacle;
+import dev.leasehold.ha.record.GuestArchive;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.Verdicts.Verdict;
+import dev.leasehold.libvirt.client.Capabilities;
+import dev.leasehold.libvirt.domain.HostNeeds;
+import dev.leasehold.linux.Mounts;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
+
+/** Connects the {@link GuestChecker} to this host, its storage and its libvirt. Not thread-safe. */
+public final class LocalCheck implements GuestChecker.Site {
+  private static final Duration EXAMINATION = Duration.ofSeconds(10);
+
+  private final GuestStore store;
+  private final String machine;
+  private final Path leases;
+  private final LongSupplier nanos;
+  private final Hypervisor libvirt;
+  private final HostInventory firstInventory = new HostInventory();
+  private final Examinations examinations = new Examinations();
+
+  /** Reads nothing yet. */
+  public LocalCheck(
+      LeaseholdConfig config,
+      GuestStore store,
+      String machine,
+      Capabilities libvirt,
+      LongSupplier nanos) {
+    this.store = store;
+    this.machine = machine;
+    this.leases = Path.of(config.diskLeaseDir());
+    this.nanos = nanos;
+    this.libvirt = new Hypervisor(libvirt, nanos);
+  }
+
+  @Override
+  public long nanos() {
+    return nanos.getAsLong();
+  }
+
+  @Override
+  public Optional<RecordWithArchive> kept(UUID guest) throws IOException {
+    return store.kept(guest);
+  }
+
+  @Override
+  public Examination examine(RecordWithArchive guest) {
+    try {
+      return examinations.run(() -> mountsOf(guest.record()), EXAMINATION, () -> onStorage(guest));
+    } catch (IOException e) {
+      Verdict failed = Verdict.on(guest.record(), Optional.of(FailoverObstacle.of(Reason.of(e))));
+      return _ -> failed;
+    }
+  }
+
+  private Examination onStorage(RecordWithArchive guest) throws IOException {
+    GuestRecord record = guest.record();
+    if (record.run().machine().equals(machine)) {
+      Verdict own = OwnGuestCheck.of(guest, Mounts.own(), inventory());
+      List<HostNeeds.Need> needs =
+          guest
+              .archive()
+              .xml(GuestArchive.RUNNING)
+              .flatMap(it -> HostNeeds.parse(new String(it, StandardCharsets.UTF_8)))
+              .map(HostNeeds::needs)
+              .orElse(List.of());
+      return host -> own.withDeadLink(host.deadLink(needs));
+    }
+    StartPlan plan = StartPlan.of(guest, false, leases);
+    StartCheck check = new StartCheck(record, plan);
+    boolean ejects = plan.ejects();
+    Optional<FailoverObstacle> ofVolumes =
+        LogicalVolumes.HOST.obstacle(DiskIdentities.recordedData(record, plan.domain()));
+    return host ->
+        Verdict.on(record, check.forecast(host, libvirt).or(() -> ofVolumes))
+            .ejecting(ejects)
+            .withDeadLink(check.deadLink(host));
+  }
+
+  private static Set<String> mountsOf(GuestRecord guest) {
+    Mounts table = Mounts.own();
+    return guest.guest().paths().stream()
+        .flatMap(path -> table.above(path.path()).stream())
+        .map(Mounts.Mount::point)
+        .collect(Collectors.toSet());
+  }
+
+  @Override
+  public HostInventory inventory() {
+    return firstInventory.next();
+  }
+
+  @Override
+  public Object storageVersion() {
+    return List.of(inventory().storageVersion(), examinations.hanging());
+  }
+}

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.host;
+
+import dev.leasehold.cluster.naming.Sharing;
+import dev.leasehold.cluster.state.AtomicFile;
+import dev.leasehold.ha.record.Definition;
+import dev.leasehold.libvirt.client.Libvirt;
+import dev.leasehold.libvirt.domain.LibvirtFiles;
+import dev.leasehold.libvirt.domain.SnapshotList;
+import dev.leasehold.linux.OpenDirectory;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Puts aside what this host has of a guest that lives on another host, and undefines that guest.
+ *
+ * <p>The definition and the metadata of snapshots and checkpoints are copied to {@code
+ * guests/replaced} in the state directory. They are small and may be the only copy, so they stay
+ * there. Saved memory is renamed, and removed after 30 days. UEFI variables and TPM state are not
+ * touched, because other hosts may share those files. Thread-safe.
+ *
+ * @param state this host's state directory
+ */
+public record OldDefinitions(Libvirt libvirt, Path state) {
+
+  private static final Duration MEMORY_KEPT = Duration.ofDays(30);
+  private static final Pattern STALE_MEMORY_FILE =
+      Pattern.compile(".*\\.save\\.left-([0-9]{1,12})");
+  private static final int MAX_SAVED_FILES = 20_000;
+
+  /**
+   * Undefines a guest, unless it has a process here or its definition has changed. Does nothing if
+   * the guest is not defined any more.
+   *
+   * @throws IOException if the definition stays
+   */
+  public void undefine(UUID guest, Definition.Local left, Instant now) throws IOException {
+    String name = left.name();
+    try {
+      requireLocal(GuestFiles.defined(name));
+      Path _ = keep(name + ".xml", left.xml());
+      keepAll(name + ".snapshots", SnapshotList.directoryOf(name));
+      keepAll(name + ".checkpoints", checkpointsOf(name));
+      if (GuestFiles.of(name).isPresent()
+          || DefinitionFiles.read(guest, name)
+              .filter(it -> it.written().equals(left.written()))
+              .isEmpty()) {
+        throw new IOException("the guest has just been started or edited here");
+      }
+      putMemoryAside(name, now);
+      libvirt.undefine(guest, left.xml().contains("<tpm"));
+    } catch (IOException e) {
+      // After a cold move, the command and the daemon both remove the definition.
+      if (DefinitionFiles.read(guest, name).isPresent()) {
+        throw e;
+      }
+    }
+  }
+
+  /** Keeps a copy of this host's definition of a guest, if there is one. */
+  public Optional<ReplacedFile> keepBeforeReplacing(String name) throws IOException {
+    Optional<String> old = LibvirtFiles.read(GuestFiles.DEFINITIONS, name);
+    return old.isEmpty()
+        ? Optional.empty()
+        : Optional.of(new ReplacedFile(GuestFiles.defined(name), keep(name + ".xml", old.get())));
+  }
+
+  /** Returns the directory in which libvirt keeps the metadata of a guest's checkpoints. */
+  public static Path checkpointsOf(String guest) {
+    return Path.of("/var/lib/libvirt/qemu/checkpoint", guest);
+  }
+
+  private static void requireLocal(Path file) throws IOException {
+    if (Sharing.ofFile(file.toString()) != Sharing.LOCAL) {
+      throw new IOException("other hosts may share " + file);
+    }
+  }
+
+  /**
+   * Keeps a text under a name that depends on it, so that a guest which moves often leaves one
+   * copy.
+   */
+  private Path keep(String name, String text) throws IOException {
+    byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
+    try (OpenDirectory directory =
+        OpenDirectory.createWithParents(state.resolve("guests/replaced"))) {
+      String file = "%s.%08x".formatted(name, Arrays.hashCode(bytes));
+      AtomicFile.replace(directory, file, out -> out.write(bytes), 0600);
+      return directory.path().resolve(file);
+    }
+  }
+
+  private void keepAll(String name, Path directory) throws IOException {
+    List<String> texts =
+        LibvirtFiles.names(directory).stream()
+            .flatMap(it -> LibvirtFiles.read(directory, it).stream())
+            .toList();
+    if (texts.size() != LibvirtFiles.count(directory)) {
+      throw new IOException("not all files in " + directory + " can be copied");
+    }
+    if (!texts.isEmpty()) {
+      requireLocal(directory);
+      Path _ = keep(name, String.join("\n", texts));
+    }
+  }
+
+  static void putMemoryAside(String guest, Instant now) throws IOException {
+    String file = guest + ".save";
+    try (OpenDirectory saved = OpenDirectory.byRootsLinks(RebootStart.SAVED)) {
+      if (saved.find(file).isPresent()) {
+        requireLocal(RebootStart.SAVED);
+        saved.rename(file, file + ".left-" + now.getEpochSecond());
+      }
+    }
+  }
+
+  /** Removes the saved memory that was put aside more than 30 days ago. */
+  public static void expireMemory(Instant now) {
+    try (OpenDirectory saved = OpenDirectory.byRootsLinks(RebootStart.SAVED)) {
+      for (String file : saved.names(_ -> true, MAX_SAVED_FILES)) {
+        Matcher old = STALE_MEMORY_FILE.matcher(file);
+        if (old.matches()
+            && Long.parseLong(old.group(1)) < now.minus(MEMORY_KEPT).getEpochSecond()) {
+          boolean _ = saved.remove(file);
+        }
+      }
+    } catch (IOException e) {
+      // libvirt has not made the directory yet. After any other fault, the next call tries again.
+    }
+  }
+}

@@ -1,0 +1,279 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.host;
+
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.ha.control.FirmwareFiles;
+import dev.leasehold.ha.control.GuestProcess;
+import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.DiskIdentity;
+import dev.leasehold.ha.record.GuestArchive;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestRecord.RecordedLease;
+import dev.leasehold.ha.record.GuestRecord.Traits;
+import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.PathLinks;
+import dev.leasehold.ha.record.RunId;
+import dev.leasehold.libvirt.GuestDisks;
+import dev.leasehold.libvirt.domain.DomainStatus;
+import dev.leasehold.libvirt.domain.DomainXml;
+import dev.leasehold.libvirt.domain.Hardware;
+import dev.leasehold.libvirt.leases.Guest;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/**
+ * A QEMU process of this host, as libvirt's files describe it.
+ *
+ * @param log is told of each file of the firmware state that is replaced
+ */
+record QemuProcess(GuestFiles files, LeaseholdConfig config, Consumer<String> log)
+    implements GuestProcess {
+
+  private DomainStatus status() {
+    return files.status();
+  }
+
+  private Path leaseDirectory() {
+    return Path.of(config.diskLeaseDir());
+  }
+
+  @Override
+  public Guest guest() {
+    return new Guest(files.uuid(), files.name(), files.pid());
+  }
+
+  @Override
+  public RunId id() {
+    return files.id();
+  }
+
+  @Override
+  public boolean isStarting() {
+    return status().isStarting();
+  }
+
+  @Override
+  public boolean migrates() {
+    return status().migrates();
+  }
+
+  @Override
+  public boolean isArriving() {
+    return status().is(DomainStatus.Operation.MIGRATION_IN);
+  }
+
+  @Override
+  public boolean copiesStorage() {
+    return status().job().copiesStorage();
+  }
+
+  @Override
+  public boolean isRunning() {
+    return status().isRunning();
+  }
+
+  @Override
+  public boolean isPaused() {
+    return status().isPaused();
+  }
+
+  @Override
+  public boolean isSuspended() {
+    return status().isSuspended();
+  }
+
+  @Override
+  public boolean hasFirmware() {
+    return FirmwareState.isUsedBy(files.domain());
+  }
+
+  @Override
+  public List<String> disks() {
+    return files.disks();
+  }
+
+  @Override
+  public List<String> below() {
+    return files.below();
+  }
+
+  @Override
+  public Hardware hardware() {
+    return Hardware.of(status().domainXml());
+  }
+
+  /**
+   * Leaves out the files of a backup, which are no disks of the guest, and the external data files
+   * of qcow2 images, for which the leases of those images stand. A lease element of version 0.2.0
+   * stands for the network disks in the same way.
+   */
+  @Override
+  public List<RecordedLease> neededForRestart(List<RecordedLease> held) {
+    return held.stream()
+        .filter(it -> !status().backupFiles().contains(it.disk()) && !files.isDataFile(it.disk()))
+        .filter(it -> !GuestDisks.isRecordedAsGuestLease(files.domain(), it.disk()))
+        .toList();
+  }
+
+  @Override
+  public boolean isHelper() {
+    return files.isHelper();
+  }
+
+  @Override
+  public Object outline() {
+    return files.outline();
+  }
+
+  @Override
+  public Object details() {
+    return files.details();
+  }
+
+  @Override
+  public Traits describe(History history) throws IOException {
+    files.requireOrdinarySize();
+    Optional<GuestRecord> before = history.before();
+    // The known identity of a CD is kept: a CD has no lease, and libvirt must not wait for a CD
+    // whose storage hangs.
+    List<DiskIdentity> known =
+        before
+            .filter(_ -> history.isSameProcess())
+            .map(it -> it.guest().identities())
+            .orElse(List.of())
+            .stream()
+            .filter(it -> !history.hasNewLease() || files.domain().media().contains(it.path()))
+            .toList();
+    List<String> had = before.map(it -> it.guest().disks()).orElse(List.of());
+    Definition definition =
+        history
+            .defined()
+            .map(it -> afterUnplugging(history.definition(), had, it.xml(), status().domainXml()))
+            .orElse(history.definition());
+    return new Traits(
+        files.uuid(),
+        files.name(),
+        false,
+        definition,
+        files.memory(),
+        disks(),
+        GuestDisks.unleased(files.domain(), config.localDisks()::declares),
+        below(),
+        before.map(record -> record.leftFor(disks())).orElse(List.of()),
+        new DiskIdentities(leaseDirectory()).of(files.domain(), known),
+        pathsOf(history),
+        files.bound(config),
+        files.unfit(),
+        0);
+  }
+
+  /**
+   * Returns a definition with the disks that are {@linkplain Definition#unplugged unplugged} from
+   * now on. A snapshot or a block job puts another image into the drive of a disk, whereas a detach
+   * removes the drive.
+   *
+   * @param had the disks of the guest's last record
+   */
+  static Definition afterUnplugging(
+      Definition before, List<String> had, String definedXml, String runningXml) {
+    Map<String, String> defined = drivesIn(definedXml);
+    Map<String, String> live = drivesIn(runningXml);
+    return before.withUnplugged(
+        defined.keySet().stream()
+            .filter(
+                drive ->
+                    before.unplugged().contains(defined.get(drive))
+                        || (had.contains(defined.get(drive)) && !live.containsKey(drive)))
+            .map(defined::get)
+            .filter(disk -> !live.containsValue(disk))
+            .toList());
+  }
+
+  private static Map<String, String> drivesIn(String xml) {
+    return DomainXml.parse(xml.getBytes(StandardCharsets.UTF_8))
+        .map(it -> it.pathsByDrive(ConfigFiles.RUNNING_GUESTS))
+        .orElse(Map.of());
+  }
+
+  /**
+   * Returns the symbolic links for the guest's next record. The links of a path are resolved only
+   * if the path is known to be new in this process, because an administrator has then just given it
+   * to libvirt.
+   */
+  private List<PathLinks> pathsOf(History history) throws IOException {
+    List<PathLinks> recorded = history.before().map(it -> it.guest().paths()).orElse(List.of());
+    if (history.linksAtStart().isEmpty() && !history.isSameProcess()) {
+      // The guest has migrated here, or it is older than this daemon.
+      return SymbolicLinks.onlyKnown(files.domain(), recorded);
+    }
+    List<PathLinks> known =
+        Stream.concat(
+                history.linksAtStart().orElse(List.of()).stream(),
+                recorded.stream().filter(_ -> history.isSameProcess()))
+            .toList();
+    return new SymbolicLinks(leaseDirectory())
+        .ofRunning(files.domain(), known, QemuUid.ofThisHost());
+  }
+
+  @Override
+  public Packed pack(GuestArchive recorded, boolean withFirmware) throws IOException {
+    return files.pack(recorded, withFirmware);
+  }
+
+  @Override
+  public String images(String earlier) {
+    return BackingFiles.lastRun(status()).orElse(earlier);
+  }
+
+  @Override
+  public List<PathLinks> links(boolean isUnattended, Optional<GuestRecord> last)
+      throws LeaseFailure {
+    List<PathLinks> found = new SymbolicLinks(leaseDirectory()).of(files.domain(), List.of());
+    if (!isUnattended) {
+      return found;
+    }
+    List<PathLinks> recorded = last.map(it -> it.guest().paths()).orElse(List.of());
+    Optional<String> refusal;
+    try {
+      refusal = new SymbolicLinks(leaseDirectory()).refusal(found, recorded, QemuUid.ofThisHost());
+    } catch (IOException e) {
+      refusal =
+          Optional.of("QEMU's user is not known: " + Reason.of(e) + "; start the guest by hand");
+    }
+    if (refusal.isPresent()) {
+      throw LeaseFailure.unavailable(refusal.get());
+    }
+    // A recorded link may be missing on this host, and still be right on the guest's former host.
+    return SymbolicLinks.onlyKnown(
+        files.domain(), Stream.concat(recorded.stream(), found.stream()).toList());
+  }
+
+  @Override
+  public Optional<String> unknownBackingFile(GuestArchive recorded) throws IOException {
+    return files.unknownBackingFile(recorded, leaseDirectory());
+  }
+
+  @Override
+  public Optional<String> olderDisks(GuestRecord record) {
+    return new DiskSuccession(record).refusal(files.name(), files.domain());
+  }
+
+  @Override
+  public FirmwareFiles firmware(Optional<RecordWithArchive> recorded) throws IOException {
+    return new FirmwareState(files.domain(), recorded, leaseDirectory(), log);
+  }
+
+  @Override
+  public boolean isLocal() {
+    return !disks().isEmpty() && GuestDisks.isLocal(files.domain(), config.localDisks());
+  }
+}

@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.host;
+
+import dev.leasehold.ha.record.FailoverObstacle;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.libvirt.GuestDisks;
+import dev.leasehold.libvirt.domain.HostNeeds;
+import dev.leasehold.libvirt.domain.HostNeeds.Kind;
+import dev.leasehold.libvirt.domain.HostNeeds.Need;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+
+/**
+ * Decides why this host cannot start a guest. The failover check and the real failover both use
+ * this class, so they cannot differ. An instance holds what was found on the guest's storage, which
+ * is slow to ask. It can be compared with the {@link HostInventory} as often as needed. Immutable.
+ */
+public final class StartCheck {
+  private final GuestRecord record;
+  private final HostNeeds needs;
+  private final Optional<FailoverObstacle> refusal;
+  private final Optional<FailoverObstacle> missingFile;
+
+  /** The disks of the persistent definition that the guest had. */
+  private final List<String> definedDisks;
+
+  /**
+   * Checks that the files which a plan needs exist. Blocks for as long as their storage does.
+   *
+   * @throws IOException if the plan has no valid definition
+   */
+  public StartCheck(GuestRecord record, StartPlan plan) throws IOException {
+    this.record = record;
+    this.needs =
+        HostNeeds.parse(plan.xml())
+            .orElseThrow(
+                () -> new IOException("its saved definition is damaged; start it by hand"));
+    this.refusal = plan.refusal().map(FailoverObstacle::of);
+    this.missingFile = needs.needs().stream().flatMap(need -> missing(need).stream()).findFirst();
+    this.definedDisks =
+        plan.persistent()
+            .flatMap(xml -> GuestFiles.parse(xml.getBytes(StandardCharsets.UTF_8)))
+            .map(GuestDisks::exclusive)
+            .orElse(List.of());
+  }
+
+  private static Optional<FailoverObstacle> missing(Need need) {
+    if (need.kind() != Kind.FILE && need.kind() != Kind.DIRECTORY) {
+      return Optional.empty();
+    }
+    // systemd gives the daemon a /tmp of its own, and libvirt sees that of the host.
+    if (!isMissing(need.name()) || Files.exists(Path.of("/proc/1/root" + need.name()))) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        need.kind() == Kind.FILE
+            ? new FailoverObstacle(
+                "the file " + need.name() + " is missing", "install the file on that host")
+            : new FailoverObstacle(
+                "the directory " + need.name() + " is missing",
+                "create the directory on that host"));
+  }
+
+  private static boolean isMissing(String path) {
+    try {
+      return Files.notExists(Path.of(path));
+    } catch (InvalidPathException e) {
+      return false; // This locale cannot encode the path.
+    }
+  }
+
+  /**
+   * Says why a failover does not even ask libvirt to start the guest here.
+   *
+   * @param isHome whether the guest ran on this host, which is assumed to still have what the guest
+   *     needs
+   */
+  public Optional<FailoverObstacle> obstacle(HostInventory host, boolean isHome) {
+    String name = record.guest().name();
+    if (host.runs(name)) {
+      return Optional.of(
+          new FailoverObstacle(
+              "a guest of that name is running or paused already",
+              "if that is a suspended old copy, end its QEMU with \"kill -9\", because \"virsh"
+                  + " destroy\" lets it write to the disks"));
+    }
+    if (isHome || refusal.isPresent()) {
+      return refusal;
+    }
+    if (host.defines(name) && hasOtherDisksHere()) {
+      return Optional.of(
+          new FailoverObstacle("its definition here has other disks by now", "start it by hand"));
+    }
+    if (host.conflictsWith(record.uuid(), name)) {
+      return Optional.of(
+          new FailoverObstacle(
+              "another guest here has its name or its UUID", "undefine or rename the other guest"));
+    }
+    return missingFile.or(() -> firstUnmet(host::lacks));
+  }
+
+  /**
+   * Names a bridge or an interface of the guest that has no carrier here, which makes this host the
+   * last choice.
+   */
+  Optional<String> deadLink(HostInventory host) {
+    return host.deadLink(needs.needs());
+  }
+
+  private Optional<FailoverObstacle> firstUnmet(Function<Need, Optional<FailoverObstacle>> lack) {
+    // The daemon asks this for all guests every few seconds, and a loop costs less than a stream.
+    for (Need need : needs.needs()) {
+      Optional<FailoverObstacle> obstacle = lack.apply(need);
+      if (obstacle.isPresent()) {
+        return obstacle;
+      }
+    }
+    return Optional.empty();
+  }
+
+  /**
+   * Whether an administrator has changed the guest's disks on this host since its last run began,
+   * and so has taken charge of it.
+   */
+  private boolean hasOtherDisksHere() {
+    GuestRecord.Traits last = record.guest();
+    if (GuestFiles.changed(GuestFiles.defined(last.name()))
+        .filter(record.run().noted()::isBefore)
+        .isEmpty()) {
+      return false;
+    }
+    List<String> here = GuestFiles.definedDisks(last.name());
+    return !here.equals(definedDisks)
+        && here.stream().anyMatch(it -> !last.disks().contains(it) && !last.below().contains(it));
+  }
+
+  /**
+   * Says why the failover of another host's guest would fail here. That is an {@link #obstacle}, or
+   * a refusal by libvirt, which a real failover gets from the start itself. Blocks while libvirt
+   * does.
+   */
+  public Optional<FailoverObstacle> forecast(HostInventory host, Hypervisor libvirt) {
+    return obstacle(host, false)
+        .or(() -> libvirt.lacks(needs.emulation()))
+        .or(() -> firstUnmet(need -> unknownToFiles(need, host, libvirt)))
+        .or(() -> libvirt.refuses(needs.hardware()));
+  }
+
+  /** Asks libvirt about a need on which its files say nothing. */
+  private static Optional<FailoverObstacle> unknownToFiles(
+      Need need, HostInventory host, Hypervisor libvirt) {
+    if (need.kind() == Kind.SECRET && !host.hasSecretFile(need.name())) {
+      return libvirt.lacksSecret(need.name());
+    }
+    if (need.kind() == Kind.POOL && !host.hasPoolState(need.name())) {
+      return libvirt.lacksPool(need.name());
+    }
+    return Optional.empty();
+  }
+}

@@ -1,0 +1,333 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.maintenance;
+
+import dev.leasehold.ha.maintenance.DrainPlan.Migrate;
+import dev.leasehold.ha.maintenance.DrainPlan.MoveCold;
+import dev.leasehold.ha.maintenance.DrainPlan.Request;
+import dev.leasehold.ha.maintenance.DrainPlan.Stay;
+import dev.leasehold.ha.maintenance.DrainPlan.Step;
+import dev.leasehold.ha.placement.FailoverFacts;
+import dev.leasehold.ha.record.GuestRecord;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.BooleanSupplier;
+
+/**
+ * Moves all guests off this host, one after the other (docs/guide/maintenance.md). The {@link
+ * DrainPlan} for a guest is made just before it moves, because a job may begin, and other hosts may
+ * be drained, fill up or die meanwhile.
+ *
+ * <p>Safety does not depend on this class: the leases follow each guest as in any migration or
+ * start. An instance is used once, by one thread.
+ */
+public final class Drain {
+  /** A migration may fail only after minutes, so a guest is offered to at most this many hosts. */
+  private static final int MAX_HOSTS = 2;
+
+  /**
+   * The most calls of {@link Site#pause} for which a guest waits until the other hosts have checked
+   * it.
+   */
+  private static final int MAX_PAUSES = 30;
+
+  /**
+   * A guest that has a process on this host.
+   *
+   * @param memory its memory in MiB
+   * @param isBusy whether it is starting or migrating
+   */
+  public record HostedGuest(UUID uuid, String name, int pid, long memory, boolean isBusy) {}
+
+  /** The check that a cold move makes right before it shuts its guest down. */
+  @FunctionalInterface
+  public interface LastCheck {
+    /** Says why the guest must keep running after all; empty if it may be shut down. */
+    Optional<String> objection() throws IOException;
+  }
+
+  /** The port through which a drain reaches libvirt, the cluster's records and its user. */
+  public interface Site {
+    /** Lists the guests that have a process on this host. */
+    List<HostedGuest> guests();
+
+    /** Examines a guest as it is now; empty if its process has ended. */
+    Optional<Mobility> mobility(HostedGuest guest);
+
+    /** Asks the libvirt of a host why it might not start a guest that has no record. */
+    Optional<String> obstacleOn(HostedGuest guest, String host);
+
+    /** Reads what is known of all guests and hosts; empty in a cluster without HA. */
+    Optional<FailoverFacts> facts() throws IOException;
+
+    /**
+     * Migrates a running guest.
+     *
+     * @param isCancelled is polled; the migration is aborted when it returns true
+     * @return why the guest has not moved; empty if it has
+     */
+    Optional<String> migrate(HostedGuest guest, String host, BooleanSupplier isCancelled)
+        throws IOException;
+
+    /**
+     * Shuts a guest down, and starts it on another host. If that fails, starts it here again.
+     *
+     * @param record the record of the guest's run, from which that host starts it; empty if the
+     *     guest has none, and is started from its definition
+     * @return why the guest has not moved; empty if it has
+     */
+    Optional<String> moveCold(
+        HostedGuest guest, String host, Optional<GuestRecord> record, LastCheck check)
+        throws IOException;
+
+    /** Whether the user wants the drain to stop. */
+    boolean isInterrupted();
+
+    /** Pauses for about half a second, and shows what is waited for. */
+    void pause(String waitingFor);
+
+    /** Tells the user what has become of a guest. */
+    void report(HostedGuest guest, String outcome);
+  }
+
+  /** The facts of a cluster without HA, which has no records, offers or policies. */
+  private static final FailoverFacts NO_FACTS =
+      new FailoverFacts(List.of(), List.of(), Map.of(), _ -> false, _ -> 0, Instant.EPOCH);
+
+  private static final String INTERRUPTED = "the command was interrupted";
+
+  private final Site site;
+  private final String machine;
+  private final Optional<String> target;
+  private final boolean mayMoveCold;
+
+  /** The memory in MiB of the guests without records that were moved to each host, by host name. */
+  private final Map<String, Long> unrecorded = new HashMap<>();
+
+  /**
+   * Prepares a drain.
+   *
+   * @param machine the id of this host
+   * @param target the only host that is to get guests, if the user has named one
+   * @param mayMoveCold whether a guest that cannot migrate is shut down and started elsewhere
+   */
+  public Drain(Site site, String machine, Optional<String> target, boolean mayMoveCold) {
+    this.site = site;
+    this.machine = machine;
+    this.target = target;
+    this.mayMoveCold = mayMoveCold;
+  }
+
+  /** Tells what would happen to each guest, and returns the names of those that would stay. */
+  public List<String> dryRun() throws IOException {
+    List<HostedGuest> guests = site.guests().stream().sorted(order()).toList();
+    List<Step> steps = plan(guests, request(Set.of()), Optional.empty());
+    List<String> staying = new ArrayList<>();
+    for (int i = 0; i < guests.size(); i++) {
+      site.report(guests.get(i), forecast(steps.get(i)));
+      if (steps.get(i) instanceof Stay) {
+        staying.add(guests.get(i).name());
+      }
+    }
+    return staying.stream().sorted().toList();
+  }
+
+  private static String forecast(Step step) {
+    return switch (step) {
+      case Migrate move ->
+          "would migrate to "
+              + move.host()
+              + move.uncheckedMedium().map(", if that host has its CD "::concat).orElse("");
+      case MoveCold move -> "would move cold " + details(move, move.host());
+      case Stay stay -> "would stay: " + stay.message();
+    };
+  }
+
+  private static String details(MoveCold move, String host) {
+    return "to %s%s, because %s"
+        .formatted(host, move.ejects() ? " with an empty CD drive" : "", move.cause());
+  }
+
+  /**
+   * Moves the guests, also those that arrive meanwhile, and returns the names of those that stay.
+   */
+  public List<String> run() throws IOException {
+    Set<UUID> tried = new HashSet<>();
+    while (!site.isInterrupted()) {
+      List<HostedGuest> left =
+          site.guests().stream().filter(it -> !tried.contains(it.uuid())).toList();
+      if (left.isEmpty()) {
+        break;
+      }
+      Optional<HostedGuest> next = left.stream().filter(it -> !it.isBusy()).min(order());
+      if (next.isPresent()) {
+        tried.add(next.get().uuid());
+        site.report(next.get(), move(next.get()));
+      } else {
+        site.pause("the end of the start or migration of " + left.getFirst().name());
+      }
+    }
+    return site.guests().stream().map(HostedGuest::name).sorted().toList();
+  }
+
+  /** The order of a failover, so that the most important guests get the free memory. */
+  private Comparator<HostedGuest> order() throws IOException {
+    FailoverFacts facts = facts();
+    return Comparator.<HostedGuest, Boolean>comparing(guest -> !hasRecord(guest, facts))
+        .thenComparingInt(guest -> facts.rank().applyAsInt(guest.name()))
+        .thenComparing(HostedGuest::name);
+  }
+
+  private FailoverFacts facts() throws IOException {
+    return site.facts().orElse(NO_FACTS);
+  }
+
+  private boolean hasRecord(HostedGuest guest, FailoverFacts facts) {
+    return DrainPlan.recordOf(guest, facts, machine).isPresent();
+  }
+
+  /** Moves one guest, and returns what has become of it. */
+  private String move(HostedGuest guest) throws IOException {
+    long unpublished = hasRecord(guest, facts()) ? 0 : guest.memory();
+    Set<String> failed = new HashSet<>();
+    List<String> causes = new ArrayList<>();
+    while (true) {
+      Step step = plan(guest, request(failed), Optional.empty());
+      if (!failed.isEmpty() && (failed.size() >= MAX_HOSTS || !(step instanceof Migrate))) {
+        // A host to which the guest could not migrate may still be able to start it.
+        step = plan(guest, request(Set.of()), Optional.of(String.join("; ", causes)));
+      }
+      if (site.isInterrupted()) {
+        return "stays: " + INTERRUPTED;
+      }
+      switch (step) {
+        case Stay stay -> {
+          return "stays: " + stay.message();
+        }
+        case MoveCold move -> {
+          return moveCold(guest, move);
+        }
+        case Migrate(String host, _) -> {
+          Optional<String> failure =
+              site.migrate(guest, host, () -> site.isInterrupted() || isDrained(host));
+          if (failure.isEmpty()) {
+            unrecorded.merge(host, unpublished, Long::sum);
+            return "migrated to " + host + warningAbout(host);
+          }
+          failed.add(host);
+          causes.add(
+              isDrained(host)
+                  ? "host " + host + " is being drained too"
+                  : "the migration to " + host + " failed: " + failure.get());
+        }
+      }
+      if (site.guests().stream().noneMatch(it -> it.uuid().equals(guest.uuid()))) {
+        return "has ended here: " + causes.getLast() + "; see \"leasehold why GUEST\"";
+      }
+    }
+  }
+
+  private String warningAbout(String host) {
+    return isDrained(host)
+        ? ", which was drained meanwhile; run \"leasehold drain\" there again"
+        : "";
+  }
+
+  private String moveCold(HostedGuest guest, MoveCold move) throws IOException {
+    Optional<String> failure =
+        site.moveCold(guest, move.host(), move.record(), () -> objection(guest, move));
+    if (failure.isPresent()) {
+      return "was not moved: " + move.cause() + "; its cold move failed: " + failure.get();
+    }
+    if (move.record().isEmpty()) {
+      unrecorded.merge(move.host(), guest.memory(), Long::sum);
+    }
+    // Any other host starts a guest with a record if the chosen host dies meanwhile.
+    String host =
+        facts().running().stream()
+            .filter(it -> it.uuid().equals(guest.uuid()) && !it.run().machine().equals(machine))
+            .map(it -> it.run().host())
+            .findAny()
+            .orElse(move.host());
+    return "moved cold " + details(move, host);
+  }
+
+  /** Plans a cold move once more, and says why it must not happen after all; empty if it may. */
+  private Optional<String> objection(HostedGuest guest, MoveCold move) throws IOException {
+    Request request = new Request(machine, Optional.of(move.host()), Set.of(), true);
+    Step step = plan(guest, request, Optional.of(move.cause()));
+    if (site.isInterrupted()) {
+      return Optional.of(INTERRUPTED);
+    }
+    if (step instanceof Stay stay) {
+      return Optional.of(stay.obstacle());
+    }
+    return step instanceof MoveCold now && runOf(now).equals(runOf(move))
+        ? Optional.empty()
+        : Optional.of("its record has just changed; try again");
+  }
+
+  private static Optional<Instant> runOf(MoveCold move) {
+    return move.record().map(it -> it.run().noted());
+  }
+
+  private Request request(Set<String> excluded) {
+    return new Request(machine, target, Set.copyOf(excluded), mayMoveCold);
+  }
+
+  private Step plan(HostedGuest guest, Request request, Optional<String> failure)
+      throws IOException {
+    return plan(List.of(guest), request, failure).getFirst();
+  }
+
+  /**
+   * Returns a step for each guest, in their order. Waits a while for obstacles that may vanish.
+   *
+   * @param failure see {@link DrainPlan#next}
+   */
+  private List<Step> plan(List<HostedGuest> guests, Request request, Optional<String> failure)
+      throws IOException {
+    for (int pauses = 0; ; pauses++) {
+      DrainPlan plan = new DrainPlan(request, facts(), unrecorded, site::obstacleOn);
+      List<Step> steps = new ArrayList<>();
+      for (HostedGuest guest : guests) {
+        steps.add(
+            site.mobility(guest)
+                .map(mobility -> plan.next(guest, mobility, failure))
+                .orElse(new Stay(Optional.empty(), "it has just ended or was restarted", false)));
+      }
+      boolean isPending =
+          steps.stream().anyMatch(it -> it instanceof Stay stay && stay.isPending());
+      if (!isPending || pauses == MAX_PAUSES || site.isInterrupted()) {
+        return steps;
+      }
+      site.pause("the other hosts to check the guests");
+    }
+  }
+
+  /**
+   * Whether a host has begun a drain of its own. Each drain first marks its host as drained and
+   * then lists its guests. So either that list has the guest that is on its way there, or this
+   * method sees that the host is drained.
+   */
+  private boolean isDrained(String host) {
+    try {
+      return site.facts().stream()
+          .anyMatch(
+              facts ->
+                  facts.liveOffers().stream()
+                      .filter(offer -> offer.host().equalsIgnoreCase(host))
+                      .anyMatch(offer -> facts.policyOf(offer.machine()).drained()));
+    } catch (IOException e) {
+      return false; // The placement of the next guest reports the fault of the storage.
+    }
+  }
+}

@@ -1,0 +1,295 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.maintenance;
+
+import dev.leasehold.ha.maintenance.Drain.HostedGuest;
+import dev.leasehold.ha.maintenance.Mobility.Limit;
+import dev.leasehold.ha.placement.FailoverFacts;
+import dev.leasehold.ha.placement.Placement;
+import dev.leasehold.ha.placement.Placement.Choice;
+import dev.leasehold.ha.placement.Veto;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestStore.Offer;
+import dev.leasehold.ha.record.RunId;
+import dev.leasehold.ondisk.ShellWord;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.BiFunction;
+
+/**
+ * Decides for one guest after the other whether it migrates, moves cold or stays, and to which host
+ * it goes. A dry run prints these decisions, and a drain carries them out.
+ *
+ * <p>A guest with a record is placed as in a failover ({@link Placement}). A guest without a
+ * record, such as a guest without leases, goes to the host with the most free memory. Does no I/O
+ * of its own. Not thread-safe.
+ */
+final class DrainPlan {
+  /** What is to happen to one guest. */
+  sealed interface Step {}
+
+  /**
+   * The guest migrates while it runs.
+   *
+   * @param uncheckedMedium a CD that the host may lack, in which case libvirt refuses the migration
+   */
+  record Migrate(String host, Optional<String> uncheckedMedium) implements Step {}
+
+  /**
+   * The guest is shut down, and another host starts it.
+   *
+   * @param cause why it does not migrate
+   * @param record the record from which that host starts it; empty if the guest has none
+   * @param ejects whether that host starts it without one of its CDs
+   */
+  record MoveCold(String host, String cause, Optional<GuestRecord> record, boolean ejects)
+      implements Step {}
+
+  /**
+   * The guest keeps running here.
+   *
+   * @param noMigration why the guest does not migrate; present if {@code obstacle} only says why it
+   *     is not moved cold either
+   * @param isPending whether the obstacle may vanish within seconds
+   */
+  record Stay(Optional<String> noMigration, String obstacle, boolean isPending) implements Step {
+    String message() {
+      return noMigration.map(cause -> cause + "; it cannot be moved cold: ").orElse("") + obstacle;
+    }
+  }
+
+  /**
+   * What the user has asked for.
+   *
+   * @param machine the id of the host that is drained
+   * @param target the only host that is to get guests, if the user has named one
+   * @param excluded the names of the hosts that are not to be chosen
+   */
+  record Request(
+      String machine, Optional<String> target, Set<String> excluded, boolean mayMoveCold) {
+    boolean allows(String host) {
+      return !excluded.contains(host) && target.map(host::equalsIgnoreCase).orElse(true);
+    }
+  }
+
+  private final Request request;
+  private final FailoverFacts facts;
+  private final Placement.Round round;
+  private final BiFunction<HostedGuest, String, Optional<String>> remoteCheck;
+
+  /**
+   * The host that the user has named, if it has published no offer. Only the user can name such a
+   * host, because any other name on the storage may be forged.
+   */
+  private final Optional<String> unknownTarget;
+
+  /**
+   * Prepares the decisions.
+   *
+   * @param all has no records and no offers in a cluster without HA
+   * @param unpublished for each host name, the MiB of guests without records that the host's offer
+   *     may not count yet
+   * @param remoteCheck see {@link Drain.Site#obstacleOn}
+   */
+  DrainPlan(
+      Request request,
+      FailoverFacts all,
+      Map<String, Long> unpublished,
+      BiFunction<HostedGuest, String, Optional<String>> remoteCheck) {
+    List<Offer> offers =
+        all.offers().stream()
+            .filter(it -> it.machine().equals(request.machine()) || request.allows(it.host()))
+            .map(offer -> minusArrivals(offer, all, unpublished.getOrDefault(offer.host(), 0L)))
+            .toList();
+    this.request = request;
+    this.remoteCheck = remoteCheck;
+    this.facts =
+        new FailoverFacts(
+            all.records(), offers, all.policies(), all.isAlive(), all.rank(), all.now());
+    this.round = new Placement(facts).newRound();
+    this.unknownTarget =
+        request
+            .target()
+            .filter(request::allows)
+            .filter(host -> offers.stream().noneMatch(it -> it.host().equalsIgnoreCase(host)));
+  }
+
+  /**
+   * Subtracts from a host's free memory the guests that any drain has brought to it since it
+   * published its offer.
+   */
+  private static Offer minusArrivals(Offer offer, FailoverFacts facts, long unpublished) {
+    long arrived =
+        facts.running().stream()
+            .filter(guest -> guest.run().machine().equals(offer.machine()))
+            .filter(guest -> guest.run().since().isAfter(offer.at()))
+            .mapToLong(guest -> guest.guest().memory())
+            .sum();
+    return offer.withRoom(offer.room().less(arrived + unpublished, Optional.empty()));
+  }
+
+  /** Returns the record of a guest's present run on a machine, if it has one. */
+  static Optional<GuestRecord> recordOf(HostedGuest guest, FailoverFacts facts, String machine) {
+    return facts.running().stream()
+        .filter(it -> it.uuid().equals(guest.uuid()) && it.isOf(machine, RunId.ofPid(guest.pid())))
+        .findAny();
+  }
+
+  /**
+   * Decides about the next guest. If the guest is to leave, its memory is reserved on its new host.
+   *
+   * @param failure why the guest does not migrate, if that is known already
+   */
+  Step next(HostedGuest guest, Mobility mobility, Optional<String> failure) {
+    Optional<GuestRecord> record = recordOf(guest, facts, request.machine());
+    Optional<String> obstacle =
+        mobility
+            .obstacleToAnyMove()
+            .or(
+                () ->
+                    record
+                        .map(it -> it.guest().bound())
+                        .filter(it -> !it.isEmpty())
+                        .map("it has "::concat));
+    if (obstacle.isPresent()) {
+      return new Stay(failure, obstacle.get(), false);
+    }
+    Optional<String> cause = failure.or(mobility::obstacleToMigration);
+    if (unknownTarget.isPresent()) {
+      return toUnknownHost(guest, mobility, record.isPresent(), cause, unknownTarget.get());
+    }
+    return record.isPresent()
+        ? withRecord(record.get(), mobility, cause)
+        : withoutRecord(guest, mobility, cause);
+  }
+
+  // ---- guests with records, which the other hosts have checked ----
+
+  private Step withRecord(GuestRecord record, Mobility mobility, Optional<String> noMigration) {
+    Choice best = round.choose(record, host -> !host.verdicts().ejects(record));
+    Choice choice = best.target().isPresent() ? best : round.choose(record, _ -> true);
+    if (choice.target().isEmpty() || best.isPending()) {
+      // A host that has yet to check the guest may have the CD that the others lack.
+      return new Stay(noMigration, best.obstacle().orElseThrow().message(), best.isPending());
+    }
+    String host = choice.target().get().host();
+    Optional<String> deadLink = choice.target().get().verdicts().deadLink(record);
+    boolean isConnectedHere =
+        facts.offerOf(request.machine()).flatMap(it -> it.verdicts().deadLink(record)).isEmpty();
+    if (deadLink.isPresent() && isConnectedHere && request.target().isEmpty()) {
+      return new Stay(
+          noMigration,
+          "%s has no carrier on %s; to move the guest there all the same: leasehold migrate %s %2$s"
+              .formatted(deadLink.get(), host, ShellWord.of(record.guest().name())),
+          false);
+    }
+    boolean ejects = best.target().isEmpty();
+    Optional<String> cause =
+        noMigration.or(
+            () ->
+                Optional.of("host " + host + " lacks a CD that is in its drive")
+                    .filter(_ -> ejects && mobility.has(Limit.REQUIRED_MEDIUM)));
+    Step step =
+        cause.isEmpty()
+            ? new Migrate(host, Optional.empty())
+            : coldByRecord(
+                new MoveCold(host, cause.get(), Optional.of(record), ejects), record, mobility);
+    if (!(step instanceof Stay)) {
+      round.take(choice);
+    }
+    return step;
+  }
+
+  private Step coldByRecord(MoveCold move, GuestRecord record, Mobility mobility) {
+    // No job is under way, so if the record names other disks than the guest has, the daemon is
+    // about to update it.
+    if (!record.isConsistent()
+        || !Set.copyOf(record.guest().disks()).equals(Set.copyOf(mobility.disks()))) {
+      return noColdMove(move, "its record does not name its present disks yet", true);
+    }
+    Veto.Loss shutDown = new Veto.Loss(false, false, true, true);
+    return cold(
+        move,
+        mobility,
+        Veto.of(record.ended(GuestRecord.End.DRAINED), shutDown, facts.now())
+            .map(veto -> veto.beforeLoss(record).message()));
+  }
+
+  // ---- guests that no other host has checked ----
+
+  private Step withoutRecord(HostedGuest guest, Mobility mobility, Optional<String> noMigration) {
+    List<Offer> takers =
+        round.offers().stream()
+            .filter(host -> !host.machine().equals(request.machine()) && host.obstacle().isEmpty())
+            .toList();
+    Optional<Offer> best =
+        takers.stream()
+            .filter(host -> guest.memory() <= Math.max(0, host.room().memory()))
+            .max(Comparator.comparingLong(host -> host.room().memory()));
+    if (best.isEmpty()) {
+      return new Stay(
+          noMigration,
+          takers.isEmpty()
+              ? Placement.NO_HOST.message()
+              : "it needs %d MiB, and no other host has that much free".formatted(guest.memory()),
+          false);
+    }
+    Step step = unchecked(guest, mobility, noMigration, best.get().host());
+    if (!(step instanceof Stay)) {
+      round.reserve(best.get().machine(), guest.memory());
+    }
+    return step;
+  }
+
+  private Step toUnknownHost(
+      HostedGuest guest,
+      Mobility mobility,
+      boolean hasRecord,
+      Optional<String> cause,
+      String host) {
+    return hasRecord && cause.isPresent()
+        ? new Stay(
+            cause,
+            "host %s has no HA, so it cannot start the guest from its record".formatted(host),
+            false)
+        : unchecked(guest, mobility, cause, host);
+  }
+
+  private Step unchecked(
+      HostedGuest guest, Mobility mobility, Optional<String> cause, String host) {
+    if (cause.isEmpty()) {
+      return new Migrate(
+          host, mobility.localMedium().filter(_ -> mobility.has(Limit.REQUIRED_MEDIUM)));
+    }
+    return cold(
+        new MoveCold(host, cause.get(), Optional.empty(), false),
+        mobility,
+        mobility
+            .obstacleWithoutRecord()
+            .or(() -> remoteCheck.apply(guest, host).map(it -> "on " + host + ": " + it)));
+  }
+
+  // ---- the outcomes ----
+
+  /** Returns a cold move, unless it has an obstacle or the user has not allowed cold moves. */
+  private Step cold(MoveCold move, Mobility mobility, Optional<String> obstacle) {
+    if (obstacle.isPresent()) {
+      return noColdMove(move, obstacle.get(), false);
+    }
+    if (mobility.has(Limit.PAUSED)) {
+      return noColdMove(move, "it is paused, and so cannot shut down", false);
+    }
+    return request.mayMoveCold()
+        ? move
+        : new Stay(
+            Optional.empty(),
+            move.cause() + "; to shut it down and start it elsewhere, add --cold",
+            false);
+  }
+
+  private static Stay noColdMove(MoveCold move, String obstacle, boolean isPending) {
+    return new Stay(Optional.of(move.cause()), obstacle, isPending);
+  }
+}

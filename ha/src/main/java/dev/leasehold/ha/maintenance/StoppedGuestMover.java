@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.maintenance;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.ha.host.DefinitionFiles;
+import dev.leasehold.ha.host.Destination;
+import dev.leasehold.ha.host.DiskIdentities;
+import dev.leasehold.ha.host.DiskSuccession;
+import dev.leasehold.ha.host.GuestFiles;
+import dev.leasehold.ha.host.OldDefinitions;
+import dev.leasehold.ha.host.ReplacedFile;
+import dev.leasehold.ha.host.StartPlan;
+import dev.leasehold.ha.host.ThisMachine;
+import dev.leasehold.ha.record.Definition;
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestRecord.End;
+import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.GuestStore.Offer;
+import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
+import dev.leasehold.ha.record.UnfitReason;
+import dev.leasehold.libvirt.client.LibvirtException;
+import dev.leasehold.libvirt.client.Virsh;
+import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.ondisk.ShellWord;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.Consumer;
+
+/**
+ * Moves the definition of a stopped guest to this host, even from a dead host. The methods block on
+ * storage and on libvirt.
+ *
+ * @param state this host's state directory
+ */
+public record StoppedGuestMover(
+    LeaseholdConfig config, ThisMachine machine, Path state, GuestStore store, Evidence evidence) {
+
+  /** What this host's daemon knows of the guest and of its former host. */
+  public interface Evidence {
+    /** Whether the guest's controller has it in a state in which no host restarts it. */
+    boolean isStoppedOrFailed(UUID guest) throws IOException;
+
+    /** Whether the last owner of a host id has released it. */
+    boolean isReleased(long hostId) throws IOException;
+
+    /** Returns the offers of the hosts that are alive. */
+    List<Offer> liveOffers() throws IOException;
+  }
+
+  /** Says why the guest must stay on its host; empty if it may move. Changes nothing. */
+  public Optional<String> obstacle(GuestRecord record) throws IOException {
+    Optional<String> xml = StartPlan.persistentIn(unchanged(record).archive());
+    return notStoppedReason(record).or(() -> obstacleHere(record, xml));
+  }
+
+  /**
+   * Defines a guest that has no {@link #obstacle} on this host, and names this host in its record.
+   *
+   * @param notice takes lines for the administrator
+   * @throws IOException if libvirt or the storage fails, or the record has changed
+   */
+  public void fetch(GuestRecord record, Consumer<String> notice) throws IOException {
+    Definition.Local defined = define(unchanged(record), notice);
+    store.keep(
+        record.fetchedBy(machine.id(), machine.name(), defined), unchanged(record).archive());
+  }
+
+  private RecordWithArchive unchanged(GuestRecord record) throws IOException {
+    return store
+        .kept(record.uuid())
+        .filter(it -> it.record().equals(record))
+        .orElseThrow(
+            () ->
+                new IOException(
+                    "the record of guest "
+                        + record.guest().name()
+                        + " has just changed, or is damaged"));
+  }
+
+  private Optional<String> notStoppedReason(GuestRecord record) throws IOException {
+    boolean isDown =
+        record.run().end() == End.ON_PURPOSE
+            || (record.starter().isEmpty()
+                && record.run().halt().isEmpty()
+                && evidence.isStoppedOrFailed(record.uuid()));
+    if (isDown
+        && Set.of(End.NONE, End.STORE_LOST).contains(record.run().end())
+        && !record.run().watchdog()
+        && !record.tried()
+        && !hasEnded(record.run())) {
+      return Optional.of(
+          "that host has no watchdog, so the guest may still run there. Once its power is off:"
+              + " leasehold retire --force "
+              + ShellWord.of(record.run().host()));
+    }
+    if (!isDown) {
+      return Optional.of("it may still run, or is about to be restarted; see \"leasehold guests\"");
+    }
+    boolean isHostUp = liveOfferOf(record.run()).isPresent();
+    try {
+      return isHostUp
+              && Virsh.at(config.maintenance().uriOf(record.run().host()))
+                  .hasSavedMemory(record.uuid())
+          ? Optional.of("it has saved memory there; start it there, and then migrate it")
+          : Optional.empty();
+    } catch (LibvirtException e) {
+      return Optional.empty(); // That host keeps any saved memory for 30 days.
+    }
+  }
+
+  private Optional<Offer> liveOfferOf(GuestRecord.Run run) throws IOException {
+    return evidence.liveOffers().stream()
+        .filter(it -> it.machine().equals(run.machine()))
+        .findFirst();
+  }
+
+  /** Whether the host of a lost run has released its host id, or has joined anew. */
+  private boolean hasEnded(GuestRecord.Run run) throws IOException {
+    return liveOfferOf(run).filter(it -> !it.member().equals(run.member())).isPresent()
+        || evidence.isReleased(run.member().hostId());
+  }
+
+  private Optional<String> obstacleHere(GuestRecord record, Optional<String> xml) {
+    Optional<Domain> domain =
+        xml.flatMap(it -> GuestFiles.parse(it.getBytes(StandardCharsets.UTF_8)));
+    if (domain.isEmpty()) {
+      return Optional.of(
+          "it ran there without a persistent definition; to define it here: leasehold guests %s --xml | virsh define /dev/stdin"
+              .formatted(ShellWord.of(record.guest().name())));
+    }
+    if (record.run().end() != End.ON_PURPOSE && !record.isConsistent()) {
+      return Optional.of("it was lost while its disks were changing; see \"leasehold why\"");
+    }
+    return record
+        .guest()
+        .unfit()
+        .map(UnfitReason::message)
+        .or(
+            () ->
+                Optional.of("it has " + record.guest().bound())
+                    .filter(_ -> !record.guest().bound().isEmpty()))
+        .or(() -> new DiskSuccession(record).refusal(record.guest().name(), domain.get()))
+        .or(
+            () ->
+                new DiskIdentities(Path.of(config.diskLeaseDir()))
+                    .refusal(record.withDisksOf(domain.get()), domain.get(), false));
+  }
+
+  private Definition.Local define(RecordWithArchive kept, Consumer<String> notice)
+      throws IOException {
+    String xml = StartPlan.persistentIn(kept.archive()).orElseThrow();
+    GuestRecord record = kept.record();
+    String name = record.guest().name();
+    Virsh libvirt = Virsh.at(config.libvirtUri());
+    Destination here = new Destination(libvirt);
+    Destination.activateVolumes(record);
+    here.refreshPools(xml);
+    new OldDefinitions(libvirt, state)
+        .keepBeforeReplacing(name)
+        .map(ReplacedFile::message)
+        .ifPresent(notice);
+    libvirt.define(xml);
+    // A guest whose failover was held back gets its autostart when a person has started it.
+    libvirt.setAutostart(record.uuid(), record.guest().autostart() && !record.wantsFailover());
+    here.listSnapshots(kept).ifPresent(notice);
+    return DefinitionFiles.read(record.uuid(), name)
+        .orElseThrow(() -> new IOException("libvirt has not written " + GuestFiles.defined(name)));
+  }
+}

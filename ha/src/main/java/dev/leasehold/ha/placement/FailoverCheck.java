@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.placement;
+
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.ha.placement.Placement.Choice;
+import dev.leasehold.ha.record.GuestRecord;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+
+/** Turns a {@link FailoverForecast} into the findings of {@code leasehold check}. Does no I/O. */
+public final class FailoverCheck {
+  private final FailoverFacts facts;
+  private final FailoverForecast forecast;
+
+  /** Checks all guests of the cluster. */
+  public FailoverCheck(FailoverFacts facts) {
+    this.facts = facts;
+    this.forecast = new FailoverForecast(facts);
+  }
+
+  /** Whether the result may change within seconds, because a host has yet to check a guest. */
+  public boolean isPending() {
+    return forecast.choices().stream().anyMatch(Choice::isPending);
+  }
+
+  /** Says whether the cluster can lose any one host, and names each guest that would stay down. */
+  public List<Finding> findings() {
+    List<Finding> findings = new ArrayList<>();
+    Map<String, List<Choice>> byHost =
+        forecast.choices().stream()
+            .collect(
+                Collectors.groupingBy(
+                    choice -> choice.guest().run().host(), TreeMap::new, Collectors.toList()));
+    byHost.forEach((host, choices) -> findings.addAll(ofHost(host, choices)));
+    List<String> withoutHa =
+        facts.running().stream()
+            .filter(guest -> !guest.wantsFailover())
+            .map(guest -> guest.guest().name())
+            .sorted()
+            .toList();
+    findings.addFirst(summary(withoutHa.size()));
+    if (!withoutHa.isEmpty() && !byHost.isEmpty()) {
+      findings.add(
+          ok(
+              "guests that do not fail over, because their HA is off or they are suspended: "
+                  + Placement.listed(withoutHa)));
+    }
+    findings.addAll(groupsTogether());
+    return findings;
+  }
+
+  private Finding summary(int withoutHa) {
+    int all = forecast.choices().size();
+    long placed = forecast.choices().stream().filter(it -> it.target().isPresent()).count();
+    if (all == 0) {
+      return withoutHa == 0
+          ? ok("no guest runs that would have to fail over")
+          : warning(
+              "no guest would fail over, because no running guest has HA on",
+              "enable HA for each guest that needs it: leasehold ha GUEST on");
+    }
+    if (placed == all) {
+      return ok(
+          "the cluster can lose any one host: %d of %d HA guests would fail over"
+              .formatted(placed, all));
+    }
+    long down =
+        forecast.choices().stream().filter(it -> it.target().isEmpty() && !it.isPending()).count();
+    String count = "%d of %d HA guests would fail over".formatted(placed, all);
+    return warning(
+        down > 0
+            ? "the cluster is not ready to lose a host: %s, and %d would stay down"
+                .formatted(count, down)
+            : "it is not known yet whether the cluster can lose any one host: so far " + count,
+        "");
+  }
+
+  private List<Finding> ofHost(String host, List<Choice> choices) {
+    List<Finding> findings = new ArrayList<>();
+    for (Choice choice : choices) {
+      String guest = "guest %s on %s".formatted(choice.guest().guest().name(), host);
+      String verdict = choice.isPending() ? " may not fail over: " : " would not fail over: ";
+      choice
+          .obstacle()
+          .ifPresent(it -> findings.add(warning(guest + verdict + it.cause(), it.remedy())));
+      choice
+          .target()
+          .filter(target -> target.verdicts().ejects(choice.guest()))
+          .ifPresent(
+              target ->
+                  findings.add(
+                      ok(
+                          ("%s would fail over to %s with an empty CD drive, because that host"
+                               + " lacks the CD image; if the guest needs the CD, put its image on"
+                               + " the shared storage")
+                              .formatted(guest, target.host()))));
+      if (choice.isBesideMate()) {
+        findings.add(
+            ok(
+                "%s would fail over to %s, although that host has another guest of the group %s"
+                    .formatted(
+                        guest,
+                        choice.target().orElseThrow().host(),
+                        facts.policyOf(choice.guest()).apart())));
+      }
+    }
+    return findings;
+  }
+
+  /** Names the guests that should be kept apart, and share a host now. */
+  private List<Finding> groupsTogether() {
+    Map<String, List<String>> guests = new TreeMap<>();
+    for (GuestRecord guest : facts.running()) {
+      String group = facts.policyOf(guest).apart();
+      if (!group.isEmpty()) {
+        String where = "of the group %s share the host %s".formatted(group, guest.run().host());
+        guests.computeIfAbsent(where, _ -> new ArrayList<>()).add(guest.guest().name());
+      }
+    }
+    return guests.entrySet().stream()
+        .filter(entry -> entry.getValue().size() > 1)
+        .map(
+            entry ->
+                warning(
+                    "guests %s %s"
+                        .formatted(
+                            Placement.listed(entry.getValue().stream().sorted().toList()),
+                            entry.getKey()),
+                    "migrate one of them; Leasehold moves no guest that runs"))
+        .toList();
+  }
+
+  private static Finding ok(String message) {
+    return Finding.ok(Topic.FAILOVER, message);
+  }
+
+  private static Finding warning(String message, String remedy) {
+    return Finding.warning(Topic.FAILOVER, message, remedy);
+  }
+}

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.placement;
+
+import dev.leasehold.ha.record.GuestRecord;
+import dev.leasehold.ha.record.GuestStore.Offer;
+import dev.leasehold.ha.record.Policy;
+import dev.leasehold.lease.Member;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.function.ToIntFunction;
+
+/**
+ * What is known of all guests and hosts at one moment. {@link Placement} and {@link
+ * FailoverForecast} work on this alone, and do no I/O.
+ *
+ * @param policies the policies, by the UUID of a guest or by a machine id; see {@link
+ *     GuestStore#policies}
+ * @param isAlive whether a generation of a host still renews its lease
+ * @param rank ranks the guests by name, as {@code restart_first} says
+ */
+public record FailoverFacts(
+    List<GuestRecord> records,
+    List<Offer> offers,
+    Map<String, Policy> policies,
+    Predicate<Member> isAlive,
+    ToIntFunction<String> rank,
+    Instant now) {
+  /** Returns the order in which all hosts go through the lost guests. */
+  static Comparator<GuestRecord> order(ToIntFunction<String> rank) {
+    Map<String, Integer> ranks = new HashMap<>(); // Ranking matches patterns, which is slow.
+    return Comparator.comparing(
+        record -> record.guest().name(),
+        Comparator.<String>comparingInt(name -> ranks.computeIfAbsent(name, rank::applyAsInt))
+            .thenComparing(Comparator.naturalOrder()));
+  }
+
+  /** Whether no guest and no policy has changed since earlier facts, and no pause has ended. */
+  public boolean hasSameGuestsAndPolicies(FailoverFacts earlier) {
+    return records.equals(earlier.records)
+        && policies.equals(earlier.policies)
+        && policies.values().stream()
+            .allMatch(it -> it.pauseAt(now).equals(it.pauseAt(earlier.now)));
+  }
+
+  /** Returns the policy of a machine. */
+  public Policy policyOf(String machine) {
+    return policies.getOrDefault(machine, Policy.DEFAULT);
+  }
+
+  /** Returns the policy of a guest. */
+  public Policy policyOf(GuestRecord guest) {
+    return policyOf(guest.uuid().toString());
+  }
+
+  /** Returns the last offer of a machine, however old it is. */
+  public Optional<Offer> offerOf(String machine) {
+    for (Offer offer : offers) {
+      if (offer.machine().equals(machine)) {
+        return Optional.of(offer);
+      }
+    }
+    return Optional.empty();
+  }
+
+  /** Returns the offers of the hosts on which failover works now, sorted by name. */
+  public List<Offer> liveOffers() {
+    return offers.stream()
+        .filter(offer -> offer.isFresh(now) && isAlive.test(offer.member()))
+        .sorted(Comparator.comparing(Offer::host).thenComparing(Offer::machine))
+        .toList();
+  }
+
+  /** Returns the guests that run on live hosts, with or without HA. */
+  public List<GuestRecord> running() {
+    return records.stream()
+        .filter(guest -> guest.run().end() == GuestRecord.End.NONE && !guest.tried())
+        .filter(guest -> isAlive.test(guest.run().member()))
+        .toList();
+  }
+}

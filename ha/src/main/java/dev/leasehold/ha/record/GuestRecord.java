@@ -1,0 +1,566 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.record;
+
+import dev.leasehold.cluster.naming.GuestLease;
+import dev.leasehold.lease.Member;
+import dev.leasehold.libvirt.GuestDisks;
+import dev.leasehold.libvirt.client.Halt;
+import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.ondisk.ShellWord;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * What all hosts know of the last run of a guest, which is the life of one QEMU process. The leases
+ * say whether the guest is lost, so a record of an earlier run causes no failover, because its
+ * lease versions are old. Leases can be forged, however. That is why the record also says when the
+ * run has {@linkplain Run#end ended}.
+ *
+ * @param leases the exclusive leases of the guest's disks
+ * @param restarts the times of the last few failovers of the guest
+ * @param tried whether a host has found the guest lost and has tried to start it, without success
+ *     so far
+ * @param starter the host that is trying to start the guest, or that has died in that attempt
+ * @param firmware the run that has written the guest's UEFI variables and TPM state; empty if the
+ *     guest has never had either, or if version 0.2.0 has written the record
+ */
+public record GuestRecord(
+    Traits guest,
+    Run run,
+    List<RecordedLease> leases,
+    List<Instant> restarts,
+    boolean tried,
+    Optional<Member> starter,
+    Optional<FirmwareVersion> firmware) {
+
+  /** The most restarts of one guest within an hour. */
+  public static final int MAX_RESTARTS = 3;
+
+  private static final int MAX_FORMER = 64;
+
+  /** Copies the lists. */
+  public GuestRecord {
+    leases = List.copyOf(leases);
+    restarts = List.copyOf(restarts);
+  }
+
+  /**
+   * What the definition of the guest says.
+   *
+   * @param wanted whether the guest is to be restarted: it has high availability, and no person has
+   *     suspended it
+   * @param memory the MiB that the guest takes of a host's free memory
+   * @param disks the disks that only this guest writes to
+   * @param unleased the writable disks that have no lease of their own: those that can have none,
+   *     and the network disks of a guest that has a {@link GuestLease} or runs on a host of version
+   *     0.2.0
+   * @param below the images that its disks are based on
+   * @param former the disks that it had earlier, the latest first
+   * @param identities what its disks, directories and media were on its host
+   * @param paths where each path of the definition led when libvirt opened it
+   * @param bound what binds the guest to its host, such as a local disk; empty if nothing does
+   * @param unfit why the definition might not name the images with the guest's data, as during a
+   *     block job; empty if it names them
+   * @param digest the digest of the archive that was last packed while the guest ran
+   */
+  public record Traits(
+      UUID uuid,
+      String name,
+      boolean wanted,
+      Definition definition,
+      long memory,
+      List<String> disks,
+      List<String> unleased,
+      List<String> below,
+      List<String> former,
+      List<DiskIdentity> identities,
+      List<PathLinks> paths,
+      String bound,
+      Optional<UnfitReason> unfit,
+      long digest) {
+    /** Whether the guest has autostart enabled. */
+    public boolean autostart() {
+      return definition.autostart();
+    }
+
+    /** Returns these traits with another name and definition. */
+    public Traits defined(String newName, Definition next) {
+      return new Traits(
+          uuid,
+          newName,
+          wanted,
+          next,
+          memory,
+          disks,
+          unleased,
+          below,
+          former,
+          identities,
+          paths,
+          bound,
+          unfit,
+          digest);
+    }
+
+    /**
+     * Returns these traits without the {@link #identities} on the store's storage, because restored
+     * disks are other files.
+     */
+    public Traits withoutIdentities() {
+      return new Traits(
+          uuid,
+          name,
+          wanted,
+          definition,
+          memory,
+          disks,
+          unleased,
+          below,
+          former,
+          identities.stream().filter(it -> !it.withLeases()).toList(),
+          paths,
+          bound,
+          unfit,
+          digest);
+    }
+
+    /** Returns these traits with another value of {@link #unfit}. */
+    public Traits withUnfit(Optional<UnfitReason> why) {
+      return new Traits(
+          uuid,
+          name,
+          wanted,
+          definition,
+          memory,
+          disks,
+          unleased,
+          below,
+          former,
+          identities,
+          paths,
+          bound,
+          why,
+          digest);
+    }
+
+    /**
+     * Returns these traits with what is known only once the guest's archive is packed.
+     *
+     * @param fault why the archive lacks the guest's firmware state, which binds it to its host
+     */
+    public Traits packed(
+        boolean isWanted, Optional<String> fault, Optional<UnfitReason> why, long ofArchive) {
+      return new Traits(
+          uuid,
+          name,
+          isWanted,
+          definition,
+          memory,
+          disks,
+          unleased,
+          below,
+          former,
+          identities,
+          paths,
+          fault.orElse(bound),
+          unfit.or(() -> why),
+          ofArchive);
+    }
+
+    /** Returns the traits of a guest with HA of which only its disks are known. */
+    public static Traits of(UUID uuid, String name, long memory, List<String> disks) {
+      List<String> none = List.of();
+      return new Traits(
+          uuid,
+          name,
+          true,
+          Definition.UNKNOWN,
+          memory,
+          disks,
+          none,
+          none,
+          none,
+          List.of(),
+          List.of(),
+          "",
+          Optional.empty(),
+          0);
+    }
+  }
+
+  /**
+   * Where the guest ran.
+   *
+   * @param machine an id of the host that stays the same at every boot
+   * @param host the name of the host, for people
+   * @param watchdog whether a watchdog resets that host before its leases are free
+   * @param fireTimeout the {@code watchdog_fire_timeout} of that host, in seconds
+   * @param since when the guest came to that host
+   * @param noted since when the guest has had these disks in this run
+   * @param paused whether the CPUs of the guest are stopped
+   * @param end how the process has ended, as far as its host has recorded that
+   * @param halt why libvirt has halted the guest, if it has. It is only shown, and decides nothing
+   */
+  public record Run(
+      String machine,
+      String host,
+      Member member,
+      boolean watchdog,
+      int fireTimeout,
+      RunId id,
+      Instant since,
+      Instant noted,
+      boolean paused,
+      End end,
+      Optional<Halt> halt) {
+
+    /** The process id of the guest's QEMU. */
+    public int pid() {
+      return id.pid();
+    }
+
+    /** Creates a run that is not halted, without the start time of the guest's QEMU process. */
+    public Run(
+        String machine,
+        String host,
+        Member member,
+        boolean watchdog,
+        int fireTimeout,
+        int pid,
+        Instant since,
+        Instant noted,
+        boolean paused,
+        End end) {
+      this(
+          machine,
+          host,
+          member,
+          watchdog,
+          fireTimeout,
+          RunId.ofPid(pid),
+          since,
+          noted,
+          paused,
+          end,
+          Optional.empty());
+    }
+  }
+
+  /** How the process of a run has ended. */
+  public enum End {
+    /** The process runs, or it was lost together with its host or its leases. */
+    NONE,
+    /** The guest was shut down, destroyed or saved, or it has migrated. No host restarts it. */
+    ON_PURPOSE,
+    /**
+     * The host has stopped the guest because it lost the lease store. Only that host's own note of
+     * an outage has this end. Version 0.4.0 also recorded it after the loss of an additional store.
+     */
+    STORE_LOST,
+    /** QEMU has crashed, or a signal that libvirt did not send has ended it. */
+    CRASHED,
+    /** The guest was stopped only because its host was shut down. */
+    HOST_SHUTDOWN,
+    /** {@code leasehold drain --cold} has shut the guest down, for another host to start it. */
+    DRAINED;
+
+    /** Whether the guest releases its leases in the usual way, although it should be running. */
+    public boolean isUnintended() {
+      return this == CRASHED || isMaintenance();
+    }
+
+    /** Whether the guest was stopped for work on its host, which is no fault of the guest. */
+    public boolean isMaintenance() {
+      return this == HOST_SHUTDOWN || this == DRAINED;
+    }
+  }
+
+  /** The lease of a disk, in the version that the guest had. */
+  public record RecordedLease(String name, String disk, long lver) {
+    /** This lease in another version. */
+    public RecordedLease with(long version) {
+      return new RecordedLease(name, disk, version);
+    }
+  }
+
+  /** Returns the first record of a guest that has no firmware state. */
+  public static GuestRecord of(Traits guest, Run run, List<RecordedLease> leases) {
+    return new GuestRecord(
+        guest, run, leases, List.of(), false, Optional.empty(), Optional.empty());
+  }
+
+  /** The UUID of the guest. */
+  public UUID uuid() {
+    return guest.uuid();
+  }
+
+  /**
+   * Whether the definition and the leases name the same disks. They do not during a snapshot or a
+   * block job.
+   */
+  public boolean isConsistent() {
+    return leases.stream()
+        .map(RecordedLease::disk)
+        .collect(Collectors.toSet())
+        .equals(Set.copyOf(guest.disks()));
+  }
+
+  /** Whether leases protect all that the guest writes to. */
+  public boolean isProtected() {
+    return guest.unleased().isEmpty() || leases.stream().anyMatch(it -> GuestLease.is(it.disk()));
+  }
+
+  /** The guest's restarts in the hour before {@code now}, the oldest first. */
+  public List<Instant> recentRestarts(Instant now) {
+    return restarts.stream().filter(now.minusSeconds(3600)::isBefore).toList();
+  }
+
+  /** Returns the value of {@code former} for the guest's next record, which has these disks. */
+  public List<String> leftFor(List<String> disks) {
+    return Stream.concat(guest.disks().stream(), guest.former().stream())
+        .filter(disk -> !disks.contains(disk))
+        .distinct()
+        .limit(MAX_FORMER)
+        .toList();
+  }
+
+  /** Whether the guest is to be restarted if its leases say that it is lost. */
+  public boolean wantsFailover() {
+    return run.end() == End.DRAINED || (guest.wanted() && run.end() != End.ON_PURPOSE);
+  }
+
+  /** This record after the guest's process has ended in the given way. */
+  public GuestRecord ended(End end) {
+    Run over =
+        new Run(
+            run.machine(),
+            run.host(),
+            run.member(),
+            run.watchdog(),
+            run.fireTimeout(),
+            run.id(),
+            run.since(),
+            run.noted(),
+            run.paused(),
+            end,
+            Optional.empty());
+    return new GuestRecord(guest, over, leases, restarts, tried, starter, firmware);
+  }
+
+  /** This record as it counts after {@link GuestRecords#withdraw}: no host restarts the guest. */
+  public GuestRecord withdrawn() {
+    return with(guest.withUnfit(Optional.of(UnfitReason.WITHDRAWN)));
+  }
+
+  /** Returns this record with other traits. */
+  public GuestRecord with(Traits traits) {
+    return new GuestRecord(traits, run, leases, restarts, tried, starter, firmware);
+  }
+
+  /** Returns the definitions that Leasehold has left on other hosts. */
+  public Leftovers leftovers() {
+    return guest.definition().leftovers();
+  }
+
+  /** Returns this record with other {@link #leftovers}. */
+  public GuestRecord with(Leftovers next) {
+    return with(guest.defined(guest.name(), guest.definition().with(next)));
+  }
+
+  /**
+   * Whether the guest has its persistent definition on another host than this one, and no failover
+   * is taking it from there. Only then may a host remove its own definition.
+   */
+  public boolean isDefinedElsewhere(String machine) {
+    return isListed()
+        && !tried
+        && !run.machine().equals(machine)
+        && guest.definition().presence() == Definition.Presence.DEFINED;
+  }
+
+  /**
+   * Returns the record of a stopped guest whose definition another host has fetched. That host
+   * counts as the guest's last one. The leases and the firmware state still name the last run.
+   */
+  public GuestRecord fetchedBy(String machine, String host, Definition.Local local) {
+    Definition moved =
+        guest
+            .definition()
+            .with(leftovers().leaving(run.machine()))
+            .next(Optional.of(local), machine, false, local.written());
+    Run none =
+        new Run(
+            machine,
+            host,
+            run.member(),
+            false,
+            0,
+            0,
+            local.written(),
+            run.noted(),
+            false,
+            End.ON_PURPOSE);
+    return new GuestRecord(
+        guest.defined(guest.name(), moved),
+        none,
+        leases,
+        restarts,
+        false,
+        Optional.empty(),
+        Optional.of(firmwareVersion()));
+  }
+
+  /** Returns this record with another version of the firmware state. */
+  public GuestRecord with(FirmwareVersion version) {
+    return new GuestRecord(guest, run, leases, restarts, tried, starter, Optional.of(version));
+  }
+
+  /**
+   * Returns this record during or after an attempt to restart the guest.
+   *
+   * @param present the leases in the versions that they have now
+   * @param by the host whose attempt is under way; empty once it has failed
+   */
+  public GuestRecord attempted(
+      List<RecordedLease> present, List<Instant> times, Optional<Member> by) {
+    return new GuestRecord(guest, run, present, times, true, by, firmware);
+  }
+
+  /**
+   * Returns {@link #firmware}, or else the version that follows from the run. Version 0.2.0 saved
+   * the state together with the end of a run, unless a file could not be copied.
+   */
+  public FirmwareVersion firmwareVersion() {
+    return firmware.orElseGet(
+        () ->
+            new FirmwareVersion(
+                run.machine(),
+                run.host(),
+                run.member(),
+                run.id(),
+                run.noted(),
+                run.noted(),
+                Map.of(),
+                run.end() != End.NONE && guest.bound().isEmpty()));
+  }
+
+  /**
+   * This record after an administrator has given the guest other disks while it was shut off. It
+   * keeps the leases of the disks that the guest still has.
+   */
+  public GuestRecord withDisksOf(Domain defined) {
+    List<String> disks = GuestDisks.exclusive(defined);
+    Traits edited =
+        new Traits(
+            guest.uuid(),
+            guest.name(),
+            guest.wanted(),
+            guest.definition().withUnplugged(List.of()),
+            guest.memory(),
+            disks,
+            GuestDisks.unleased(defined, disk -> !guest.unleased().contains(disk)),
+            GuestDisks.belowExclusive(defined),
+            leftFor(disks),
+            guest.identities(),
+            guest.paths(),
+            guest.bound(),
+            guest.unfit(),
+            guest.digest());
+    List<RecordedLease> remaining =
+        leases.stream().filter(it -> disks.contains(it.disk())).toList();
+    return new GuestRecord(edited, run, remaining, restarts, tried, starter, firmware);
+  }
+
+  /** Returns this record without the leases of the images with these paths. */
+  public GuestRecord withoutLeasesOf(List<String> images) {
+    List<RecordedLease> remaining =
+        leases.stream().filter(it -> !images.contains(it.disk())).toList();
+    return new GuestRecord(guest, run, remaining, restarts, tried, starter, firmware);
+  }
+
+  /**
+   * Returns a record that names no host and no disks, so that no host restarts the guest, and none
+   * refuses a definition of it. It still names the version of the firmware state.
+   */
+  public GuestRecord forgotten() {
+    return new GuestRecord(
+        Traits.of(uuid(), guest.name(), 0, List.of())
+            .packed(false, Optional.empty(), Optional.empty(), 0),
+        new Run("", "", run.member(), false, 0, 0, run.since(), run.noted(), false, End.ON_PURPOSE),
+        List.of(),
+        List.of(),
+        false,
+        Optional.empty(),
+        Optional.of(firmwareVersion()));
+  }
+
+  /** Whether the guest is stopped, and its last host has no definition of it. */
+  public boolean isDeleted() {
+    return run.end() == End.ON_PURPOSE && guest.definition().deleted().isPresent();
+  }
+
+  /** Whether lists of the cluster's guests show this guest: it is neither forgotten nor deleted. */
+  public boolean isListed() {
+    return !isForgotten() && !isDeleted();
+  }
+
+  /** Whether the recorded run is that of a process on a machine. */
+  public boolean isOf(String machine, RunId process) {
+    return run.machine().equals(machine) && run.id().matches(process);
+  }
+
+  /** Whether two records are about the same run, with the same disks. */
+  public boolean isSameRun(GuestRecord other) {
+    return other.isOf(run.machine(), run.id()) && other.run.noted().equals(run.noted());
+  }
+
+  /** Whether an administrator has run {@code leasehold guests --forget} for the guest. */
+  public boolean isForgotten() {
+    return run.machine().isEmpty();
+  }
+
+  /**
+   * Whether the guest ran on this machine under this host id. The id counts too, because cloned
+   * hosts have the same machine id.
+   */
+  public boolean isUnderHostId(String machine, Member member) {
+    return run.machine().equals(machine) && run.member().hostId() == member.hostId();
+  }
+
+  /** Whether {@code name} is the guest's name or its UUID. */
+  public boolean matchesName(String name) {
+    return guest.name().equals(name) || guest.uuid().toString().equals(name);
+  }
+
+  /**
+   * Returns the records of the guests with a name or a UUID. A new guest may have got the name of a
+   * deleted one, so deleted and forgotten guests count only if no {@linkplain #isListed listed}
+   * guest has the name.
+   */
+  public static List<GuestRecord> called(String name, List<GuestRecord> records) {
+    List<GuestRecord> all = records.stream().filter(it -> it.matchesName(name)).toList();
+    List<GuestRecord> listed = all.stream().filter(GuestRecord::isListed).toList();
+    return listed.isEmpty() ? all : listed;
+  }
+
+  /** Says why a definition must not be started, if it lacks a change of the guest's hardware. */
+  public Optional<String> olderHardware(Definition.Local local) {
+    Definition newest = guest.definition();
+    return Optional.of(local)
+        .filter(newest::isOlder)
+        .flatMap(it -> newest.hardware().differenceFrom(it.hardware()))
+        .map(
+            difference ->
+                ("the definition of guest %s on this host is OLDER than the cluster's: the guest"
+                     + " last ran on host %s, and now %s; to get the newer definition: leasehold"
+                     + " guests %4$s --xml | virsh define /dev/stdin; or, to keep this definition:"
+                     + " leasehold guests %4$s --forget")
+                    .formatted(local.name(), run.host(), difference, ShellWord.of(guest.name())));
+  }
+}

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.record;
+
+import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.Fields;
+import dev.leasehold.cluster.state.RecordDirectory;
+import dev.leasehold.cluster.state.RecordKind;
+import dev.leasehold.cluster.state.Records;
+import dev.leasehold.linux.OpenDirectory;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+
+/**
+ * The highest serial number that this host has seen in each sealed record. Whoever can write to the
+ * shared storage can put an old record back, and its seal is still good. Only a number that is kept
+ * outside that storage can reveal such a replay. Thread-safe.
+ */
+final class SerialMemory {
+  private static final RecordKind KIND = new RecordKind("serial", 1);
+  private static final Duration CENTURY = Duration.ofDays(36_500);
+
+  private final Path directory;
+  private final Records records;
+
+  /** Keeps the serial numbers in a directory on this host's own disk. */
+  SerialMemory(Path directory) {
+    this.directory = directory;
+    this.records = RecordDirectory.runtime(directory, 1024);
+  }
+
+  /** The lowest serial number that a record gets if it is written at this time. */
+  private static long serialAt(Instant time) {
+    return ChronoUnit.MICROS.between(Instant.EPOCH, time);
+  }
+
+  /**
+   * The serial number for the record that replaces a record with this number. It is at least the
+   * present time, so that it also exceeds the number of a record which this host has never seen.
+   */
+  static long after(long serial) {
+    return Math.max(serial + 1, serialAt(Instant.now()));
+  }
+
+  /**
+   * The serial number of a sealed record; empty if the record has none.
+   *
+   * @throws DamagedRecordException if the number is absurd, because no later record could exceed
+   *     the highest possible number
+   */
+  static Optional<Long> serialIn(Fields record) throws DamagedRecordException {
+    Optional<Long> serial = record.find("serial", Long::parseLong);
+    if (serial.isPresent() && serial.get() > serialAt(Instant.now().plus(CENTURY))) {
+      throw new DamagedRecordException("its serial number is impossible");
+    }
+    return serial;
+  }
+
+  /**
+   * The highest serial number of a record; 0 if none was seen, or if its file on this host is lost.
+   */
+  long highest(UUID cluster, String name) {
+    try {
+      Optional<Fields> seen = recall(cluster, name);
+      return seen.isEmpty() ? 0 : seen.get().get("serial", Long::parseLong);
+    } catch (DamagedRecordException e) {
+      return 0;
+    }
+  }
+
+  /** The serial number with which this host writes a record now. */
+  long next(UUID cluster, String name) {
+    return after(highest(cluster, name));
+  }
+
+  /** What this host has noted about a record; empty if it has no note, or the note is lost. */
+  Optional<Fields> recall(UUID cluster, String name) {
+    try {
+      return records.read(name, KIND).filter(it -> it.all("cluster").contains(cluster.toString()));
+    } catch (IOException e) {
+      return Optional.empty();
+    }
+  }
+
+  /** The names of the records with this prefix about which this host has a note. */
+  List<String> names(String prefix) {
+    try {
+      return records.names(prefix);
+    } catch (IOException e) {
+      return List.of(); // Notes that cannot be read count as lost.
+    }
+  }
+
+  /** Remembers a serial number, unless a higher one is known. */
+  synchronized void remember(UUID cluster, String name, long serial) {
+    if (serial > highest(cluster, name)) {
+      replace(cluster, name, serial, new Fields());
+    }
+  }
+
+  /** Replaces the note about a record by a serial number and further fields. */
+  synchronized void replace(UUID cluster, String name, long serial, Fields content) {
+    byte[] note = KIND.encode(content.put("cluster", cluster).put("serial", serial));
+    try {
+      if (recall(cluster, name).filter(it -> Arrays.equals(KIND.encode(it), note)).isEmpty()) {
+        OpenDirectory.createWithParents(directory).close();
+        records.replace(name, note);
+      }
+    } catch (IOException e) {
+      // A full disk of this host must not switch failover off. The next read tries again.
+    }
+  }
+
+  /**
+   * Forgets the numbers of the records with this prefix, so that older records are accepted again.
+   */
+  void forget(String prefix) throws IOException {
+    for (String name : records.names(prefix)) {
+      records.remove(name);
+    }
+  }
+}

@@ -1,0 +1,307 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.record;
+
+import dev.leasehold.cluster.state.DamagedRecordException;
+import dev.leasehold.cluster.state.Fields;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Base64;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.UUID;
+
+/**
+ * What one host has found when it checked the guests of the cluster against itself. It publishes
+ * this in its offer. For a guest of another host, an obstacle is why this host cannot start it. For
+ * a guest of its own, an obstacle is why no other host could start it after this host has died.
+ *
+ * <p>A verdict holds for one version of a guest's record, which a fingerprint of six bytes names.
+ * So a guest that has changed counts as unchecked, and 2,000 guests take 16 KiB. Immutable.
+ */
+public final class Verdicts {
+  /** The verdicts of a host that has checked no guest. */
+  public static final Verdicts NONE = of(List.of());
+
+  private static final int FINGERPRINT_BYTES = 6;
+
+  /** The most different obstacles that an offer spells out, so that it stays small. */
+  private static final int MAX_OBSTACLES = 100;
+
+  private static final int MAX_TEXT_LENGTH = 500;
+
+  private static final FailoverObstacle UNLISTED_OBSTACLE =
+      new FailoverObstacle(
+          "it has one of more than %d different obstacles".formatted(MAX_OBSTACLES),
+          "remove the obstacles of the other guests first");
+
+  /**
+   * The result of checking one guest.
+   *
+   * @param fingerprint see {@link #fingerprintOf}
+   * @param hugePages what the guest takes; only its own host publishes this
+   * @param ejects whether this host would start the guest without one of its CDs
+   * @param deadLink a bridge or an interface that the guest uses, and that has no carrier on this
+   *     host
+   */
+  public record Verdict(
+      long fingerprint,
+      Optional<FailoverObstacle> obstacle,
+      Optional<HugePages> hugePages,
+      boolean ejects,
+      Optional<String> deadLink) {
+    /** Returns the verdict on a guest that has no huge pages. */
+    public static Verdict on(GuestRecord guest, Optional<FailoverObstacle> obstacle) {
+      return new Verdict(fingerprintOf(guest), obstacle, Optional.empty(), false, Optional.empty());
+    }
+
+    /** Returns this verdict with another value of {@link #ejects}. */
+    public Verdict ejecting(boolean ejects) {
+      return new Verdict(fingerprint, obstacle, hugePages, ejects, deadLink);
+    }
+
+    /** Returns this verdict with another value of {@link #deadLink}. */
+    public Verdict withDeadLink(Optional<String> link) {
+      return new Verdict(fingerprint, obstacle, hugePages, ejects, link);
+    }
+  }
+
+  /** The fingerprints of all checked guests, sorted. */
+  private final long[] checked;
+
+  private final Map<Long, FailoverObstacle> obstacles;
+  private final Map<Long, HugePages> hugePages;
+  private final Map<Long, String> deadLinks;
+
+  /** The fingerprints of the guests that would lose a CD, sorted. */
+  private final long[] ejecting;
+
+  /** See {@link #activation}. */
+  private final Map<UUID, String> activations;
+
+  private Verdicts(
+      long[] checked,
+      Map<Long, FailoverObstacle> obstacles,
+      Map<Long, HugePages> hugePages,
+      Map<Long, String> deadLinks,
+      long[] ejecting,
+      Map<UUID, String> activations) {
+    this.checked = checked;
+    this.obstacles = obstacles;
+    this.hugePages = hugePages;
+    this.deadLinks = deadLinks;
+    this.ejecting = ejecting;
+    this.activations = Map.copyOf(activations);
+    Arrays.sort(checked);
+    Arrays.sort(ejecting);
+  }
+
+  /** Collects the verdicts on single guests. */
+  public static Verdicts of(Collection<Verdict> all) {
+    Map<Long, FailoverObstacle> obstacles = new LinkedHashMap<>();
+    Map<Long, HugePages> hugePages = new LinkedHashMap<>();
+    Map<Long, String> deadLinks = new LinkedHashMap<>();
+    for (Verdict verdict : all) {
+      verdict.deadLink().ifPresent(link -> deadLinks.put(verdict.fingerprint(), link));
+      verdict.obstacle().ifPresent(obstacle -> obstacles.put(verdict.fingerprint(), obstacle));
+      verdict.hugePages().ifPresent(pages -> hugePages.put(verdict.fingerprint(), pages));
+    }
+    return new Verdicts(
+        all.stream().mapToLong(Verdict::fingerprint).toArray(),
+        obstacles,
+        hugePages,
+        deadLinks,
+        all.stream().filter(Verdict::ejects).mapToLong(Verdict::fingerprint).toArray(),
+        Map.of());
+  }
+
+  /** Returns these verdicts with the answers to drains; see {@link #activation}. */
+  public Verdicts withActivations(Map<UUID, String> answers) {
+    return answers.equals(activations)
+        ? this
+        : new Verdicts(checked.clone(), obstacles, hugePages, deadLinks, ejecting.clone(), answers);
+  }
+
+  /**
+   * Returns the host's answer to a drain: why it has not activated the volumes, or an empty text if
+   * it has. The result is absent until the host has answered.
+   */
+  public Optional<String> activation(Policy.Activation request) {
+    return Optional.ofNullable(activations.get(request.id()));
+  }
+
+  /**
+   * Returns a hash of a guest's UUID, host, process and definitions. The value stays the same when
+   * the guest is lost, and when a host tries to start it.
+   */
+  public static long fingerprintOf(GuestRecord guest) {
+    long mixed = 0;
+    for (long part :
+        new long[] {
+          guest.uuid().getMostSignificantBits(),
+          guest.uuid().getLeastSignificantBits(),
+          guest.guest().digest(),
+          guest.run().machine().hashCode(),
+          guest.run().pid()
+        }) {
+      mixed = (Long.rotateLeft(mixed, Integer.SIZE) ^ part) * 0x9E3779B97F4A7C15L;
+    }
+    return mixed >>> (Long.SIZE - FINGERPRINT_BYTES * Byte.SIZE);
+  }
+
+  /** Whether the host has checked the guest as it is now. */
+  public boolean hasChecked(GuestRecord guest) {
+    return Arrays.binarySearch(checked, fingerprintOf(guest)) >= 0;
+  }
+
+  /** Returns the obstacle that the host has found; empty if it found none, or has not checked. */
+  public Optional<FailoverObstacle> obstacle(GuestRecord guest) {
+    return Optional.ofNullable(obstacles.get(fingerprintOf(guest)));
+  }
+
+  /** Whether the host would start the guest without one of its CDs. */
+  public boolean ejects(GuestRecord guest) {
+    return Arrays.binarySearch(ejecting, fingerprintOf(guest)) >= 0;
+  }
+
+  /** Names a bridge or an interface of the guest that has no carrier on this host. */
+  public Optional<String> deadLink(GuestRecord guest) {
+    return deadLinks.isEmpty()
+        ? Optional.empty()
+        : Optional.ofNullable(deadLinks.get(fingerprintOf(guest)));
+  }
+
+  /** Names the {@linkplain #deadLink dead links} of all guests, sorted. */
+  public List<String> deadLinks() {
+    return deadLinks.values().stream().distinct().sorted().toList();
+  }
+
+  /** Returns the huge pages that a guest of this host takes. */
+  public Optional<HugePages> hugePages(GuestRecord guest) {
+    return Optional.ofNullable(hugePages.get(fingerprintOf(guest)));
+  }
+
+  /** Adds these verdicts to the fields of an offer. */
+  public void putInto(Fields offer) {
+    Map<FailoverObstacle, List<Long>> guests = new LinkedHashMap<>();
+    obstacles.forEach(
+        (guest, obstacle) -> {
+          boolean isWorded = guests.containsKey(obstacle) || guests.size() < MAX_OBSTACLES;
+          guests
+              .computeIfAbsent(isWorded ? obstacle : UNLISTED_OBSTACLE, _ -> new ArrayList<>())
+              .add(guest);
+        });
+    List<Fields> found = new ArrayList<>();
+    guests.forEach(
+        (obstacle, all) ->
+            found.add(
+                new Fields()
+                    .put("cause", shortened(obstacle.cause()))
+                    .put("remedy", shortened(obstacle.remedy()))
+                    .put("guests", encode(all.stream().mapToLong(Long::longValue).toArray()))));
+    List<Fields> takers = new ArrayList<>();
+    hugePages.forEach(
+        (guest, pages) -> takers.add(new Fields().put("guest", guest).put("pages", pages.text())));
+    List<Fields> answers = new ArrayList<>();
+    activations.forEach(
+        (id, failure) ->
+            answers.add(new Fields().put("id", id.toString()).put("failure", shortened(failure))));
+    offer
+        .put("checked", encode(checked))
+        .put("ejecting", encode(ejecting))
+        .putItems("obstacle", found)
+        .putItems("takes", takers)
+        .putItems("no_carrier", deadLinks().stream().map(this::guestsOn).toList())
+        .putItems("activation", answers);
+  }
+
+  private Fields guestsOn(String link) {
+    long[] guests =
+        deadLinks.entrySet().stream()
+            .filter(it -> it.getValue().equals(link))
+            .mapToLong(Map.Entry::getKey)
+            .toArray();
+    return new Fields().put("link", link).put("guests", encode(guests));
+  }
+
+  private static String shortened(String text) {
+    return text.length() <= MAX_TEXT_LENGTH ? text : text.substring(0, MAX_TEXT_LENGTH) + "...";
+  }
+
+  /** Reads the verdicts of an offer. It may have none. */
+  public static Verdicts in(Fields offer) throws DamagedRecordException {
+    Map<Long, FailoverObstacle> obstacles = new HashMap<>();
+    for (Fields item : offer.items("obstacle")) {
+      FailoverObstacle obstacle = new FailoverObstacle(item.text("cause"), item.text("remedy"));
+      for (long guest : item.get("guests", Verdicts::decode)) {
+        obstacles.put(guest, obstacle);
+      }
+    }
+    Map<Long, HugePages> hugePages = new HashMap<>();
+    for (Fields item : offer.items("takes")) {
+      hugePages.put(item.get("guest", Long::parseLong), item.get("pages", HugePages::parse));
+    }
+    Map<Long, String> deadLinks = new HashMap<>();
+    for (Fields item : offer.items("no_carrier")) {
+      for (long guest : item.get("guests", Verdicts::decode)) {
+        deadLinks.put(guest, item.text("link"));
+      }
+    }
+    Map<UUID, String> activations = new HashMap<>();
+    for (Fields item : offer.items("activation")) {
+      activations.put(item.get("id", UUID::fromString), item.text("failure"));
+    }
+    return new Verdicts(
+        offer.find("checked", Verdicts::decode).orElse(new long[0]),
+        obstacles,
+        hugePages,
+        deadLinks,
+        offer.find("ejecting", Verdicts::decode).orElse(new long[0]),
+        activations);
+  }
+
+  private static String encode(long[] fingerprints) {
+    ByteBuffer bytes = ByteBuffer.allocate(fingerprints.length * FINGERPRINT_BYTES);
+    for (long fingerprint : fingerprints) {
+      bytes.putShort((short) (fingerprint >>> Integer.SIZE)).putInt((int) fingerprint);
+    }
+    return Base64.getEncoder().encodeToString(bytes.array());
+  }
+
+  private static long[] decode(String text) {
+    ByteBuffer bytes = ByteBuffer.wrap(Base64.getDecoder().decode(text));
+    long[] fingerprints = new long[bytes.remaining() / FINGERPRINT_BYTES];
+    for (int i = 0; i < fingerprints.length; i++) {
+      long high = Short.toUnsignedLong(bytes.getShort());
+      fingerprints[i] = (high << Integer.SIZE) | Integer.toUnsignedLong(bytes.getInt());
+    }
+    return fingerprints;
+  }
+
+  @Override
+  public boolean equals(Object other) {
+    return other instanceof Verdicts that
+        && Arrays.equals(checked, that.checked)
+        && Arrays.equals(ejecting, that.ejecting)
+        && obstacles.equals(that.obstacles)
+        && hugePages.equals(that.hugePages)
+        && deadLinks.equals(that.deadLinks)
+        && activations.equals(that.activations);
+  }
+
+  @Override
+  public int hashCode() {
+    return Objects.hash(
+        Arrays.hashCode(checked),
+        obstacles,
+        hugePages,
+        deadLinks,
+        Arrays.hashCode(ejecting),
+        activations);
+  }
+}

@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.host;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.libvirt.domain.DomainXml;
+import dev.leasehold.libvirt.domain.TrustedDefinitions.Vetted;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class BackingFilesTest {
+
+  private static byte[] withChain(String chain) {
+    return ("<domain type='kvm'><name>g</name><uuid>00000000-0000-4000-8000-000000000001</uuid>"
+            + "<devices><disk type='file'><driver type='qcow2'/><source file='/share/g.qcow2'/>"
+            + chain
+            + "<target dev='vda'/></disk></devices></domain>")
+        .getBytes(StandardCharsets.UTF_8);
+  }
+
+  private static String on(String file) {
+    return ("<backingStore type='file'><format type='qcow2'/><source file='%s'/><backingStore/>"
+            + "</backingStore>")
+        .formatted(file);
+  }
+
+  private static Vetted afterOutage(Optional<String> chain) {
+    return BackingFiles.asInLastRun(
+        DomainXml.parse(withChain("")).orElseThrow(),
+        chain.flatMap(it -> DomainXml.parse(withChain(it))).map(DomainXml::disksOnly));
+  }
+
+  private static Optional<String> atBoot(String found, String defined) {
+    return BackingFiles.refusal(
+        DomainXml.parse(withChain(found)).orElseThrow(),
+        DomainXml.parse(withChain(defined)),
+        Optional.empty(),
+        _ -> true);
+  }
+
+  @Test
+  void afterAnOutageLibvirtIsToldWhereEachChainEnds() {
+    Vetted alone = afterOutage(Optional.of("<backingStore/>"));
+    assertThat(alone.unfit()).isEmpty();
+    assertThat(alone.xml().text()).contains("<backingStore></backingStore>");
+
+    assertThat(afterOutage(Optional.of(on("/share/base"))).xml().text())
+        .contains("<source file='/share/base'></source><backingStore></backingStore>");
+  }
+
+  @Test
+  void aGuestWhoseChainIsNotKnownIsNotStarted() {
+    assertThat(afterOutage(Optional.empty()).unfit()).isPresent();
+  }
+
+  @Test
+  void aStartAtBootIsRefusedIfAHeaderNamesAFileOfTheHost() {
+    assertThat(atBoot(on("/etc/passwd"), "").orElseThrow()).contains("/etc/passwd");
+    assertThat(atBoot(on("/share/../etc/passwd"), "")).isPresent();
+    assertThat(atBoot(on("/var/tmp/link/../../../share/beside"), "")).isPresent();
+  }
+
+  @Test
+  void aFileIsRefusedEvenIfLibvirtLeavesItsOwnerAlone() {
+    String untouched =
+        on("/etc/passwd")
+            .replace("passwd'/>", "passwd'><seclabel model='dac' relabel='no'/></source>");
+    assertThat(atBoot(untouched, "")).isPresent();
+    assertThat(atBoot(untouched, untouched)).isEmpty();
+  }
+
+  @Test
+  void aHeaderMustNotNameADataFileThatTheDefinitionLacks(@TempDir Path share) throws IOException {
+    Path base = share.resolve("base");
+    ByteBuffer header = ByteBuffer.allocate(104).putInt(0, 0x514649fb).putInt(4, 3);
+    Files.write(base, header.array());
+    assertThat(atBoot(on(base + ""), on(base + ""))).isEmpty();
+
+    Files.write(base, header.putLong(72, 4).array());
+
+    assertThat(atBoot(on(base + ""), on(base + "")).orElseThrow()).contains("another file");
+    assertThat(afterOutage(Optional.of(on(base + ""))).unfit()).isPresent();
+  }
+
+  private static void writeHeader(Path image, String... dataFiles) throws IOException {
+    ByteBuffer header = ByteBuffer.allocate(4096).putInt(0, 0x514649fb).putInt(4, 3);
+    header.putLong(72, 4).putInt(100, 112).position(112);
+    for (String name : dataFiles) {
+      header.putInt(0x44415441).putInt(name.length()).put(name.getBytes(StandardCharsets.UTF_8));
+      header.position(Math.ceilDiv(header.position(), 8) * 8);
+    }
+    Files.write(image, header.array());
+  }
+
+  @Test
+  void aDataFileThatOnlyTheHeaderNamesMayLieBesideTheImage(@TempDir Path top) throws IOException {
+    Path base = Files.createDirectory(top.resolve("images")).resolve("base");
+    String data = Files.createFile(base.resolveSibling("data")).toString();
+    Path other = Files.createFile(top.resolve("other"));
+    String link = Files.createSymbolicLink(base.resolveSibling("link"), other).toString();
+    Optional<String> chain = Optional.of(on(base + ""));
+
+    writeHeader(base, data);
+    assertThat(afterOutage(chain).unfit()).isEmpty();
+    assertThat(atBoot(chain.get(), chain.get())).isEmpty();
+
+    for (String names : List.of(other + "", link, "nbd:unix:/s", data + " " + other)) {
+      writeHeader(base, names.split(" ", -1));
+      assertThat(afterOutage(chain).unfit()).as(names).isPresent();
+    }
+    // The writer of the image need not have access to the directory of a link to that image.
+    writeHeader(base, other + "");
+    Path alias = Files.createSymbolicLink(top.resolve("alias"), base);
+    assertThat(afterOutage(Optional.of(on(alias + ""))).unfit()).isPresent();
+  }
+
+  @Test
+  void aNewBackingImageMustNotLeadQemuElsewhere() {
+    String descriptor = on("/share/v.vmdk").replace("qcow2", "vmdk");
+    String socket =
+        "<backingStore type='network'><format type='raw'/><source protocol='nbd'>"
+            + "<host transport='unix' socket='/run/s'/></source></backingStore>";
+    for (String chain : List.of(descriptor, socket)) {
+      assertThat(atBoot(chain, "")).isPresent();
+      assertThat(atBoot(chain, chain)).isEmpty();
+    }
+  }
+
+  @Test
+  void aStartAtBootMayHaveWhatIsDefinedOrLiesBesideTheImage() {
+    assertThat(atBoot(on("/var/lib/base"), on("/var/lib/base"))).isEmpty();
+    assertThat(atBoot(on("/share/rebased"), "")).isEmpty();
+  }
+
+  @Test
+  void aHeaderThatNobodyElseCanWriteIsBelieved() {
+    DomainXml found = DomainXml.parse(withChain(on("/var/lib/base"))).orElseThrow();
+    assertThat(BackingFiles.refusal(found, Optional.empty(), Optional.empty(), _ -> false))
+        .isEmpty();
+  }
+
+  @Test
+  void aTemplateMustNotNameAFileBesideItsOverlay() {
+    String chain = on("/templates/base").replace("<backingStore/>", on("/share/other"));
+    assertThat(atBoot(chain, on("/templates/base")).orElseThrow()).contains("/share/other");
+  }
+
+  @Test
+  void aRecordedDiskGetsNotEvenTheImageOfItsNeighbour() {
+    DomainXml found = DomainXml.parse(withChain(on("/share/other"))).orElseThrow();
+    assertThat(
+            BackingFiles.refusal(
+                found, Optional.empty(), DomainXml.parse(withChain("")), _ -> true))
+        .isPresent();
+  }
+}

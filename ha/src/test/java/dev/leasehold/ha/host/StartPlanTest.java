@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.ha.host;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.leasehold.ha.record.GuestArchive;
+import dev.leasehold.ha.record.GuestStore;
+import dev.leasehold.ha.record.SampleRecords;
+import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.libvirt.domain.DomainXml;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class StartPlanTest {
+  @TempDir private Path top;
+  private Path disk;
+  private Path iso;
+  private Path directory;
+  private String xml;
+  private GuestStore.RecordWithArchive kept;
+
+  @BeforeEach
+  void recordAGuest() throws IOException {
+    disk = Files.writeString(top.resolve("disk"), "data");
+    iso = Files.writeString(top.resolve("seed.iso"), "web");
+    directory = Files.createDirectory(top.resolve("files"));
+    xml =
+        """
+        <domain><name>web</name><uuid>%s</uuid><devices>
+        <disk device='disk'><source file='%s'/><target dev='vda'/></disk>
+        <disk device='cdrom'><source file='%s'/><target dev='sda'/><readonly/></disk>
+        <filesystem type='mount'><source dir='%s'/></filesystem>
+        </devices></domain>
+        """
+            .formatted(SampleRecords.uuid("web"), disk, iso, directory);
+    byte[] bytes = xml.getBytes(UTF_8);
+    Domain domain = GuestFiles.parse(bytes).orElseThrow();
+    kept =
+        new GuestStore.RecordWithArchive(
+            SampleRecords.withDisks(
+                List.of(disk.toString()), new DiskIdentities(top).of(domain, List.of())),
+            GuestArchive.of(
+                Map.of(
+                    GuestArchive.RUNNING,
+                    new ByteArrayInputStream(bytes),
+                    GuestArchive.DEFINED,
+                    new ByteArrayInputStream(bytes))));
+  }
+
+  private StartPlan plan() throws IOException {
+    return StartPlan.of(kept, false, top);
+  }
+
+  @Test
+  void aGuestWhoseFilesAreHereStartsAsItRan() throws IOException {
+    Files.writeString(disk, "newer data");
+    assertThat(plan().refusal()).isEmpty();
+    assertThat(plan().leftOut()).isEmpty();
+    assertThat(plan().persistent()).contains(xml);
+  }
+
+  @Test
+  void aDiskThatIsMissingOrIsACopyIsRefused() throws IOException {
+    Path real = Files.move(disk, top.resolve("real"));
+    assertThat(plan().refusal().orElseThrow()).startsWith(disk + " is missing");
+    Files.copy(real, disk);
+    assertThat(plan().refusal().orElseThrow()).startsWith(disk + " is not what the guest had");
+  }
+
+  @Test
+  void anotherDirectoryOfTheSameNameIsRefused() throws IOException {
+    Files.move(directory, top.resolve("real"));
+    Files.createDirectory(directory);
+    assertThat(plan().refusal().orElseThrow()).startsWith(directory + " is not what the guest had");
+  }
+
+  @Test
+  void aCopyOfTheCdStaysInAndAnotherOrAMissingOneIsEjected() throws IOException {
+    Files.copy(Files.move(iso, top.resolve("real")), iso);
+    assertThat(plan().xml()).contains("seed.iso");
+    Files.writeString(iso, "dns");
+    assertThat(plan().leftOut()).singleElement().asString().contains("is another medium");
+    Files.delete(iso);
+    assertThat(plan().leftOut())
+        .containsExactly("drive sda is empty, because " + iso + " is missing on this host");
+    assertThat(plan().refusal()).isEmpty();
+    assertThat(plan().xml()).contains("'sda'").doesNotContain("seed.iso");
+    assertThat(plan().persistent().orElseThrow()).doesNotContain("seed.iso");
+  }
+
+  private List<String> definitionsWith(String device) throws IOException {
+    byte[] bytes = xml.replace("</devices>", device + "</devices>").getBytes(UTF_8);
+    GuestArchive archive =
+        GuestArchive.of(
+            Map.of(
+                GuestArchive.RUNNING,
+                new ByteArrayInputStream(bytes),
+                GuestArchive.DEFINED,
+                new ByteArrayInputStream(bytes)));
+    StartPlan plan =
+        StartPlan.of(new GuestStore.RecordWithArchive(kept.record(), archive), false, top);
+    return List.of(plan.xml(), plan.persistent().orElseThrow());
+  }
+
+  @Test
+  void onlyTheWatchdogThatLibvirtAddsByItselfIsLeftOut() throws IOException {
+    assertThat(definitionsWith("<watchdog model='itco' action='reset'/>"))
+        .noneMatch(it -> it.contains("watchdog"));
+    assertThat(definitionsWith("<watchdog model='itco' action='none'/>"))
+        .allMatch(it -> it.contains("itco"));
+    assertThat(definitionsWith("<watchdog model='ib700' action='reset'/>"))
+        .allMatch(it -> it.contains("ib700"));
+  }
+
+  @Test
+  void aCdThatWasEjectedByHandStaysOut() throws IOException {
+    Optional<DomainXml> same = DomainXml.parse(xml.getBytes(UTF_8));
+    assertThat(StartPlan.of(kept, false, top, same).xml()).contains("seed.iso");
+    assertThat(StartPlan.of(kept, false, top, same.map(it -> it.ejecting("sda"))).xml())
+        .doesNotContain("seed.iso");
+  }
+}

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.libvirt;
+
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.naming.GuestLease;
+import dev.leasehold.cluster.naming.LocalDisks;
+import dev.leasehold.cluster.naming.NetworkDisks;
+import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.libvirt.domain.DomainDisk;
+import dev.leasehold.libvirt.domain.LibvirtFiles;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/** The disks of this host's guests, by libvirt's definitions and status files. */
+public final class GuestDisks {
+  /** Where libvirt keeps the guests of this host, defined and running. */
+  private static final List<Path> GUESTS =
+      List.of(ConfigFiles.LIBVIRT.resolve("qemu"), ConfigFiles.RUNNING_GUESTS);
+
+  private GuestDisks() {}
+
+  /** Returns the paths of all images of all guests, including read-only images. */
+  public static List<String> ofThisHost() {
+    return in(GUESTS);
+  }
+
+  static List<String> in(List<Path> directories) {
+    return directories.stream()
+        .flatMap(
+            directory ->
+                LibvirtFiles.names(directory).stream()
+                    .flatMap(name -> Domain.read(directory, name).stream()))
+        .flatMap(domain -> Stream.concat(domain.disks().stream(), domain.mirrors().stream()))
+        .flatMap(disk -> Stream.of(List.of(disk.path()), disk.dataFiles(), disk.backing()))
+        .flatMap(List::stream)
+        .toList();
+  }
+
+  /**
+   * The disks that a guest of this host needs leases for.
+   *
+   * @return empty if there is no guest of that name, or this user may not read its definition
+   */
+  public static Optional<List<DomainDisk>> ofGuest(String name) {
+    return ofGuest(name, GUESTS);
+  }
+
+  static Optional<List<DomainDisk>> ofGuest(String name, List<Path> directories) {
+    return directories.stream()
+        .flatMap(directory -> Domain.read(directory, name).stream())
+        .findFirst()
+        .map(GuestDisks::leased);
+  }
+
+  /**
+   * The disks that a guest needs leases for, without the targets of block jobs. Its {@link
+   * GuestLease} counts as a disk.
+   */
+  public static List<DomainDisk> leased(Domain domain) {
+    return Stream.concat(domain.writableDisks().stream(), guestLease(domain).stream()).toList();
+  }
+
+  private static Optional<DomainDisk> guestLease(Domain domain) {
+    GuestLease own = new GuestLease(domain.uuid());
+    return domain.leases().stream()
+        .filter(lease -> lease.key().equals(own.key()))
+        .findFirst()
+        .map(_ -> new DomainDisk(own.disk(), DomainDisk.Access.EXCLUSIVE, List.of(), List.of()));
+  }
+
+  /**
+   * Whether the guest's {@link GuestLease} takes the place of a disk in the guest's record. Version
+   * 0.4.0 writes and expects such records.
+   */
+  public static boolean isRecordedAsGuestLease(Domain domain, String disk) {
+    return NetworkDisks.is(disk) && !GuestLease.is(disk) && guestLease(domain).isPresent();
+  }
+
+  /**
+   * Returns the disks that a guest alone writes to, as its record lists them: without the targets
+   * of block jobs.
+   */
+  public static List<String> exclusive(Domain domain) {
+    return leased(domain).stream()
+        .filter(disk -> !disk.shared())
+        .map(DomainDisk::path)
+        .filter(disk -> !isRecordedAsGuestLease(domain, disk))
+        .toList();
+  }
+
+  /**
+   * Returns the writable disks of a guest that no lease protects. A {@code <lease>} element counts
+   * for all disks that can have no lease of their own.
+   *
+   * @param isDeclaredLocal whether the administrator has declared that no other host reaches a disk
+   */
+  public static List<String> unprotected(Domain domain, Predicate<String> isDeclaredLocal) {
+    return domain.leases().isEmpty()
+        ? domain.unidentifiedDisks().stream().filter(isDeclaredLocal.negate()).toList()
+        : List.of();
+  }
+
+  /** Returns the writable disks for which the guest's record has no lease of their own. */
+  public static List<String> unleased(Domain domain, Predicate<String> isDeclaredLocal) {
+    return guestLease(domain).isPresent()
+        ? domain.olderNetworkNames()
+        : unprotected(domain, isDeclaredLocal);
+  }
+
+  /** Returns the backing files of the {@link #exclusive} disks. */
+  public static List<String> belowExclusive(Domain domain) {
+    return domain.disks().stream()
+        .filter(disk -> !disk.shared())
+        .flatMap(disk -> disk.below().stream())
+        .toList();
+  }
+
+  /** Returns the disks of a guest with their backing files and data files, but without its CDs. */
+  public static List<String> images(Domain domain) {
+    return domain.disks().stream()
+        .flatMap(
+            disk ->
+                Stream.of(
+                    domain.media().contains(disk.path()) ? List.<String>of() : List.of(disk.path()),
+                    disk.below()))
+        .flatMap(List::stream)
+        .distinct()
+        .toList();
+  }
+
+  /**
+   * Whether a guest is a <i>local guest</i>, which needs no lease store because no other host
+   * reaches any of its disks. Never touches shared storage.
+   */
+  public static boolean isLocal(Domain domain, LocalDisks local) {
+    return domain.leases().isEmpty()
+        && domain.unresolvedVolumes().isEmpty()
+        && domain.unidentifiedDisks().stream().allMatch(local::declares)
+        && images(domain).stream().allMatch(local::isLocal);
+  }
+}

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.libvirt.check;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.libvirt.GuestDisks;
+import dev.leasehold.linux.Mounts;
+import dev.leasehold.linux.ProcFile;
+import dev.leasehold.linux.SystemProgram;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+
+/**
+ * Checks this host's NFS and multipath settings (docs/guide/outages.md). It warns of settings that
+ * turn a storage outage into I/O errors for the guests, and of settings that delay a fast failover.
+ * It does not touch the shared storage.
+ */
+public final class OutageCheck {
+  /** The NFS client's parameter that makes it take lost file locks again. */
+  public static final String RECOVER_LOST_LOCKS = "/sys/module/nfs/parameters/recover_lost_locks";
+
+  private static final String SET_UP_LOCK_RECOVERY =
+      "run \"leasehold setup\" again with --lock-recovery, which sets recover_lost_locks";
+
+  private OutageCheck() {}
+
+  /**
+   * Checks the storage of the lease store, and of the disks of this host's guests.
+   *
+   * @param store the path of the store, which has Leasehold's format
+   */
+  public static List<Finding> of(HostEnvironment host, LeaseholdConfig config, String store) {
+    List<String> paths = Stream.concat(Stream.of(store), GuestDisks.ofThisHost().stream()).toList();
+    return of(host.root(), config.outages().failsOverFast(), paths, SystemProgram.REAL);
+  }
+
+  static List<Finding> of(
+      Path root, boolean failsOverFast, List<String> paths, SystemProgram programs) {
+    List<Finding> found = new ArrayList<>(nfs(root, failsOverFast, paths).toList());
+    found.addAll(multipath(programs));
+    if (failsOverFast) {
+      found.add(
+          Finding.ok(
+              Topic.OUTAGE,
+              "fast failover is on. Its price: a host that loses the storage and the other hosts at"
+                  + " once stops its guests after 16 s, not after 8 io timeouts"));
+    }
+    return found;
+  }
+
+  /**
+   * Whether the store or a guest's disk is on NFS 4, and the client would not take lost file locks
+   * again.
+   *
+   * @param root the parent of {@code /proc} and {@code /sys}
+   */
+  public static boolean losesLocks(Path root, String store) {
+    List<String> paths = Stream.concat(Stream.of(store), GuestDisks.ofThisHost().stream()).toList();
+    return nfs(root, false, paths).anyMatch(OutageCheck::isLostLocksWarning);
+  }
+
+  /** Whether a finding is the warning for {@link #losesLocks}. */
+  public static boolean isLostLocksWarning(Finding finding) {
+    return finding.remedy().equals(SET_UP_LOCK_RECOVERY);
+  }
+
+  private static Stream<Finding> nfs(Path root, boolean failsOverFast, List<String> paths) {
+    Mounts mounts = Mounts.below(root);
+    return paths.stream()
+        .filter(path -> path.startsWith("/"))
+        .flatMap(path -> mounts.above(path).stream())
+        .filter(Mounts.Mount::isNfs)
+        .distinct()
+        .flatMap(mount -> nfs(mount, root, failsOverFast).stream());
+  }
+
+  private static List<Finding> nfs(Mounts.Mount mount, Path root, boolean failsOverFast) {
+    List<String> options = List.of(mount.options().split(",", -1));
+    boolean isVersion4 = mount.type().equals("nfs4");
+    List<Finding> found = new ArrayList<>();
+    if (options.contains("soft") || options.contains("softerr")) {
+      found.add(
+          Finding.warning(
+              Topic.OUTAGE,
+              mount.point() + " is a soft mount, so an outage gives the guests I/O errors",
+              "mount it with the option hard"));
+    }
+    if (isVersion4 && !recoversLostLocks(root)) {
+      found.add(
+          Finding.warning(
+              Topic.OUTAGE,
+              ("if the server of %s stays up and cannot be reached for longer than its lease time"
+                   + " (usually 90 s), it may drop QEMU's file locks, and the guests then get I/O"
+                   + " errors")
+                  .formatted(mount.point()),
+              SET_UP_LOCK_RECOVERY));
+    }
+    if (failsOverFast && mount.locksAtServer()) {
+      found.add(
+          Finding.warning(
+              Topic.OUTAGE,
+              "the server of %s keeps QEMU's file locks of a dead host %s, and no guest of that host starts before"
+                  .formatted(
+                      mount.point(),
+                      isVersion4
+                          ? "for its lease time (usually 90 s)"
+                          : "until that host has booted again"),
+              isVersion4
+                  ? "set the server's lease time to 20 s (lease-time in nfs.conf), if you have not"
+                      + " done so"
+                  : "mount it with the option nolock; the leases protect the disks"));
+    }
+    return found;
+  }
+
+  private static boolean recoversLostLocks(Path root) {
+    return ProcFile.textOrEmpty(root.resolve(RECOVER_LOST_LOCKS.substring(1))).equals("Y");
+  }
+
+  /**
+   * Warns of multipath devices that do not queue I/O while they have no path. A line of dmsetup(8)
+   * is {@code NAME: START LENGTH multipath COUNT FEATURE… …}.
+   */
+  private static List<Finding> multipath(SystemProgram programs) {
+    return programs.run("dmsetup", "table", "--target", "multipath").orElse(List.of()).stream()
+        .filter(line -> line.contains(": ") && line.contains(" multipath "))
+        .filter(line -> !line.contains(" queue_if_no_path "))
+        .map(
+            line ->
+                Finding.warning(
+                    Topic.OUTAGE,
+                    "the multipath device %s does not queue while it has no path, so an outage gives I/O errors"
+                        .formatted(line.substring(0, line.indexOf(": "))),
+                    "if guests have disks there, set no_path_retry to queue in multipath.conf"))
+        .toList();
+  }
+}

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.libvirt.check;
+
+import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.fault.Finding;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermission;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * Finds commands in the configuration that seem to contain a secret. Every user can read the
+ * arguments of a running program, even if the command is in the private file. Also finds a private
+ * file that is not private.
+ */
+public final class SecretsCheck {
+  private static final Pattern SECRET =
+      Pattern.compile(
+          "(?i)https?://|(token|secret|password|passwd)[=: ]|bearer |(fence_|ipmitool ).* -p");
+
+  private SecretsCheck() {}
+
+  /** Returns a warning for each such command, which does not quote it. */
+  public static List<Finding> of(ConfigFiles files) {
+    return Stream.concat(
+            of(files, Key.FENCE_COMMAND, files.config().fenceCommand()),
+            of(files, Key.NOTIFY_COMMAND, files.config().notifyCommand()))
+        .toList();
+  }
+
+  /**
+   * Returns a warning if more users than its owner may read the private file of a configuration.
+   */
+  public static Optional<Finding> ofPrivateFile(Path configuration) {
+    Path file = ConfigFiles.privateFileOf(configuration);
+    try {
+      Set<PosixFilePermission> mode = Files.getPosixFilePermissions(file);
+      if (!mode.contains(PosixFilePermission.GROUP_READ)
+          && !mode.contains(PosixFilePermission.OTHERS_READ)) {
+        return Optional.empty();
+      }
+    } catch (IOException e) {
+      return Optional.empty(); // The file is missing, or hidden from this user.
+    }
+    return Optional.of(
+        Finding.warning(
+            Finding.Topic.PERMISSIONS,
+            file + " can be read by other users than its owner",
+            "run: chmod 600 " + file));
+  }
+
+  private static Stream<Finding> of(ConfigFiles files, Key key, Optional<String> command) {
+    return command.filter(SECRET.asPredicate()).stream()
+        .map(
+            _ ->
+                Finding.warning(
+                    Finding.Topic.PERMISSIONS,
+                    "%s (%s) seems to have a password or a secret URL, which local users can read"
+                        .formatted(key.text(), files.place(key).orElse("")),
+                    "put the secret into a file of mode 600, and give the program that file, as"
+                        + " with \"curl -K FILE\" or \"--password-script\""));
+  }
+}

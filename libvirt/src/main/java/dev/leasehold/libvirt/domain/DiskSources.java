@@ -1,0 +1,227 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.libvirt.domain;
+
+import dev.leasehold.cluster.naming.NetworkDisks;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/**
+ * Turns the {@code <source>} elements of disks into the paths that libvirt gives to QEMU, or into
+ * the names of {@link NetworkDisks}.
+ *
+ * @param pools the directory with libvirt's files of storage pools
+ */
+record DiskSources(Path pools) {
+  /** Pools whose volumes are files or devices in one directory, under their own names. */
+  private static final Set<String> IN_DIRECTORY =
+      Set.of("dir", "fs", "netfs", "logical", "disk", "zfs", "vstorage");
+
+  /** Where the kernel shows the adapter that libvirt calls {@code scsi_host3} as {@code host3}. */
+  private static final String SCSI_HOSTS = "/sys/class/scsi_host/";
+
+  /**
+   * The directory with one entry for each vhost-scsi target, which is a SCSI device that this
+   * host's kernel serves to a guest. Such a disk has no path, so messages name it by that entry.
+   */
+  private static final String VHOST_TARGETS = "/sys/kernel/config/target/vhost/";
+
+  /**
+   * The disk that an element describes; empty if its top image has neither a path nor a name on the
+   * network.
+   *
+   * @param top a {@code <disk>}, a {@code <mirror>}, or any other element with a {@code <source>}
+   */
+  Optional<DomainDisk> disk(XmlElement top, DomainDisk.Access access) {
+    List<String> backing = new ArrayList<>();
+    for (Optional<XmlElement> below = top.first("backingStore");
+        below.isPresent();
+        below = below.get().first("backingStore")) {
+      name(below.get()).ifPresent(backing::add);
+      backing.addAll(dataFiles(below.get()));
+    }
+    return name(top).map(name -> new DomainDisk(name, access, dataFiles(top), backing));
+  }
+
+  private List<String> dataFiles(XmlElement image) {
+    return image.all("source", "dataStore").flatMap(data -> name(data).stream()).toList();
+  }
+
+  /** The path of an image, or its name on the network. */
+  Optional<String> name(XmlElement image) {
+    return path(image).or(() -> image.first("source").flatMap(this::onNetwork));
+  }
+
+  private Optional<String> onNetwork(XmlElement source) {
+    String protocol = source.attribute("protocol");
+    if (protocol.isEmpty()) {
+      return pool(source).flatMap(pool -> networkVolume(source, pool));
+    }
+    String name = source.attribute("name");
+    List<XmlElement> hosts = source.all("host").toList();
+    return switch (protocol) {
+      case "rbd" ->
+          Optional.of(
+              NetworkDisks.rbd(
+                  name, source.first("snapshot").map(it -> it.attribute("name")).orElse("")));
+      case "vhost" ->
+          Optional.empty(); // vhost-scsi is no network disk: this host's kernel serves it.
+      case "iscsi" -> Optional.of(NetworkDisks.iscsi(name));
+      default -> Optional.of(onServers(protocol, hosts, name)).filter(NetworkDisks::is);
+    };
+  }
+
+  private static String onServers(String protocol, List<XmlElement> hosts, String name) {
+    Optional<XmlElement> first = hosts.stream().findFirst();
+    String socket = first.map(it -> it.attribute("socket")).orElse("");
+    if (!socket.isEmpty()) {
+      return NetworkDisks.onSocket(protocol, socket, name);
+    }
+    if (protocol.equals("nbd") && first.isPresent()) {
+      return NetworkDisks.nbd(first.get().attribute("name"), first.get().attribute("port"), name);
+    }
+    return NetworkDisks.onServers(
+        protocol, hosts.stream().map(it -> it.attribute("name")).toList(), name);
+  }
+
+  /** Gives a volume of a pool on the network the name that it would have as a network disk. */
+  private static Optional<String> networkVolume(XmlElement source, XmlElement pool) {
+    String type = pool.attribute("type");
+    String volume = source.attribute("volume");
+    String name = pool.textOf("source", "name").strip();
+    if (type.equals("rbd")) {
+      return Optional.of(NetworkDisks.rbd(name + "/" + volume, ""));
+    }
+    if (type.equals("gluster")) {
+      String directory = pool.first("source", "dir").map(it -> it.attribute("path")).orElse("");
+      List<XmlElement> hosts = pool.all("source", "host").toList();
+      return Optional.of(onServers(type, hosts, String.join("/", name, directory, volume)));
+    }
+    // The volumes of an iSCSI pool are called unit:0:0:LUN.
+    String lun = volume.substring(volume.lastIndexOf(':') + 1);
+    return pool.first("source", "device")
+        .filter(_ -> type.equals("iscsi-direct") || isDirect(source))
+        .map(target -> NetworkDisks.iscsi(target.attribute("path") + "/" + lun));
+  }
+
+  /** Whether QEMU itself logs in to the iSCSI target of a volume. */
+  private static boolean isDirect(XmlElement source) {
+    return source.attribute("mode").equals("direct");
+  }
+
+  /**
+   * Describes a disk that libvirt asks no lease for, and whose source does not say which storage it
+   * is: the socket of a vhost-user disk, the device of a vDPA disk, the adapter of a SCSI {@code
+   * <hostdev>}, or a volume of an iSCSI pool whose definition cannot be read.
+   */
+  Optional<String> unidentified(XmlElement disk) {
+    return disk.first("source")
+        .flatMap(
+            source ->
+                switch (disk.attribute("type")) {
+                  case "vhostuser" -> Optional.of(source.attribute("path"));
+                  case "vhostvdpa" -> Optional.of(source.attribute("dev"));
+                  case "scsi_host" -> Optional.of(VHOST_TARGETS + source.attribute("wwpn"));
+                  case "scsi" ->
+                      source
+                          .first("adapter")
+                          .map(it -> SCSI_HOSTS + it.attribute("name").replace("scsi_", ""));
+                  default ->
+                      DomainXml.volume(disk).filter(_ -> isDirect(source) && name(disk).isEmpty());
+                });
+  }
+
+  /** The path of the {@code <source>} directly inside an element, if it has a path. */
+  Optional<String> path(XmlElement image) {
+    if (image.attribute("type").equals("vhostvdpa")) {
+      // The disk's character device leads to storage that only the driver knows.
+      return Optional.empty();
+    }
+    return image
+        .first("source")
+        .flatMap(
+            source ->
+                Stream.of("file", "dev", "dir")
+                    .map(source::attribute)
+                    .filter(path -> !path.isEmpty())
+                    .findFirst()
+                    .or(() -> volume(source)));
+  }
+
+  /** Names a network image with its servers, but without the ports that libvirt fills in. */
+  static Optional<String> server(XmlElement image) {
+    return image
+        .first("source")
+        .filter(_ -> image.attribute("type").equals("network"))
+        .map(
+            source ->
+                source.attribute("protocol")
+                    + ":"
+                    + source.attribute("name")
+                    + source
+                        .all("host")
+                        .map(it -> it.attribute("name") + it.attribute("socket"))
+                        .toList());
+  }
+
+  private Optional<String> volume(XmlElement source) {
+    return pool(source)
+        .filter(pool -> IN_DIRECTORY.contains(pool.attribute("type")))
+        .map(pool -> pool.textOf("target", "path"))
+        .filter(directory -> !directory.isEmpty())
+        .map(directory -> directory + "/" + source.attribute("volume"));
+  }
+
+  /** The name {@code POOL/VOLUME} of a disk that has a path which only libvirt knows. */
+  Optional<String> unresolved(XmlElement disk) {
+    return disk.first("source")
+        .filter(source -> !source.attribute("volume").isEmpty() && !isDirect(source))
+        .filter(_ -> name(disk).isEmpty())
+        .map(source -> source.attribute("pool") + "/" + source.attribute("volume"));
+  }
+
+  /** Whether a disk is a volume of a pool that this host has. */
+  boolean hasPool(XmlElement disk) {
+    return poolOf(disk).isPresent();
+  }
+
+  /** The definition of the pool of a disk that is a volume. */
+  Optional<XmlElement> poolOf(XmlElement disk) {
+    return disk.first("source").flatMap(this::pool);
+  }
+
+  /**
+   * The definition of a source's pool. The file of an active pool wraps it in {@code <poolstate>}.
+   */
+  private Optional<XmlElement> pool(XmlElement source) {
+    return Optional.of(source.attribute("pool"))
+        .filter(name -> !name.isEmpty())
+        .flatMap(name -> LibvirtFiles.read(pools, name).or(() -> definitionAtBoot(name)))
+        .flatMap(XmlElement::parse)
+        .map(root -> root.first("pool").orElse(root));
+  }
+
+  /**
+   * The persistent definition of a pool, if it is unchanged since libvirt first ran in this boot.
+   * libvirt keeps no state file for a pool that it has found active at that time
+   * (docs/spec/libvirt-lockd.md). A later definition may name another path than the active pool
+   * has.
+   */
+  private Optional<String> definitionAtBoot(String name) {
+    Instant booted;
+    try {
+      booted = Files.getLastModifiedTime(pools.resolve("autostarted")).toInstant();
+    } catch (IOException e) {
+      return Optional.empty(); // This is not the directory of the active pools.
+    }
+    Path definitions = pools.resolve("../../../etc/libvirt/storage").normalize();
+    return LibvirtFiles.read(definitions, name)
+        .filter(_ -> LibvirtFiles.written(definitions, name).filter(booted::isAfter).isPresent());
+  }
+}

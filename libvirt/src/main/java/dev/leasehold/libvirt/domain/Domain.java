@@ -1,0 +1,315 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.libvirt.domain;
+
+import dev.leasehold.libvirt.domain.DomainDisk.Access;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.UUID;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/**
+ * The definition of a guest: what Leasehold needs of libvirt's {@code <domain>}. Immutable.
+ *
+ * @param disks the disks that have a path or a name on the network, in the order of the XML,
+ *     followed by the iSCSI LUNs that are passed through as a {@code <hostdev>}
+ * @param mirrors the targets of block copies and active commits that are under way
+ * @param olderNetworkNames the writable network disks under the names that the records of version
+ *     0.2.0 have for them
+ * @param unidentifiedDisks writable disks that can have no lease, because nothing says which
+ *     storage is behind them
+ * @param unresolvedVolumes writable volumes of pools whose paths only libvirt knows, as {@code
+ *     POOL/VOLUME}
+ * @param leases the {@code <lease>} elements
+ * @param nvram the file with the UEFI variables
+ * @param loader the path of the firmware; empty for the default BIOS
+ * @param tpmState the file with the state of an emulated TPM, if libvirt chooses its path
+ * @param media the paths of the {@code disks} that are read-only CDs or floppy disks
+ * @param directories what the guest uses of a host's file systems beside its disks: the sources of
+ *     virtiofs and 9p, and a TPM's state for which the definition names a path
+ * @param paths every path that the definition names, such as those of images, kernels and logs
+ * @param ownUser the user of a static DAC {@code <seclabel>}, such as {@code web} or {@code +1001}
+ */
+public record Domain(
+    UUID uuid,
+    String name,
+    List<DomainDisk> disks,
+    List<DomainDisk> mirrors,
+    List<String> olderNetworkNames,
+    List<String> unidentifiedDisks,
+    List<String> unresolvedVolumes,
+    List<LeaseElement> leases,
+    long memoryKiB,
+    Optional<Path> nvram,
+    String loader,
+    Optional<Path> tpmState,
+    List<String> media,
+    List<String> directories,
+    List<String> paths,
+    Optional<String> ownUser,
+    Set<Feature> features) {
+
+  /** libvirt puts this between the name of a transient disk's image and the guest's name. */
+  private static final String TRANSIENT_OVERLAY = ".TRANSIENT-";
+
+  private static final Pattern LIBGUESTFS_OVERLAY =
+      Pattern.compile(".*/libguestfs\\w{6}/overlay\\d+\\.qcow2");
+
+  private static final Pattern LIBGUESTFS_APPLIANCE = Pattern.compile("guestfs-[a-z0-9]{16}");
+
+  /** The elements of a definition whose content libvirt does not interpret. */
+  private static final Set<String> FREE_TEXT = Set.of("title", "description", "metadata");
+
+  /** The directory in which libvirt keeps the states of emulated TPMs. */
+  private static final Path TPM_STATES = Path.of("/var/lib/libvirt/swtpm");
+
+  /** Things that matter when a guest is to be started on another host. */
+  public enum Feature {
+    /** The guest's memory consists of huge pages. */
+    HUGE_PAGES,
+    /** A device of the host is passed through to the guest. */
+    HOST_DEVICE,
+    /** The guest uses the TPM of the host, or an emulator that libvirt does not run. */
+    HOST_TPM,
+    /** The guest has a shared directory from a virtiofsd that libvirt does not run. */
+    EXTERNAL_VIRTIOFS,
+    /** The guest boots a kernel of the host and ends at its first reboot, as an appliance does. */
+    ONE_SHOT,
+    /** One of the guest's disks is {@code <transient/>}. */
+    TRANSIENT_DISK,
+    /** The guest shares memory with its host, in a role in which QEMU does not migrate it. */
+    PEER_MEMORY,
+    /** The guest has a CD or floppy disk that libvirt does not drop on a host which lacks it. */
+    REQUIRED_MEDIUM,
+    /** A block copy or an active commit is under way. */
+    MIRROR
+  }
+
+  /**
+   * A {@code <lease>} element.
+   *
+   * @param file its {@code <target path>}
+   */
+  public record LeaseElement(String file, String lockspace, String key) {}
+
+  /**
+   * Reads the definition of a guest from one of libvirt's directories.
+   *
+   * @param guests the directory of definitions, or that of status files
+   * @return empty if the file is missing, cannot be read, or holds no definition
+   */
+  public static Optional<Domain> read(Path guests, String name) {
+    return LibvirtFiles.read(guests, name).flatMap(xml -> parse(xml, guests));
+  }
+
+  /**
+   * Parses a {@code <domain>}, or a status file that contains one.
+   *
+   * @param guests libvirt's directory of guests; volumes are looked up in the pools beside it
+   * @return empty if the text is no definition
+   */
+  public static Optional<Domain> parse(String xml, Path guests) {
+    return XmlElement.parse(xml)
+        .flatMap(root -> root.name().equals("domain") ? Optional.of(root) : root.first("domain"))
+        .flatMap(domain -> of(domain, new DiskSources(LibvirtFiles.poolsBeside(guests))));
+  }
+
+  static Optional<Domain> of(XmlElement domain, DiskSources sources) {
+    List<XmlElement> disks = domain.all("devices", "disk").toList();
+    List<XmlElement> writable = disks.stream().filter(disk -> !disk.has("readonly")).toList();
+    Stream<XmlElement> luns =
+        domain.all("devices", "hostdev").filter(it -> it.attribute("type").startsWith("scsi"));
+    List<XmlElement> disksAndLuns = Stream.concat(disks.stream(), luns).toList();
+    try {
+      return Optional.of(
+          new Domain(
+              UUID.fromString(domain.textOf("uuid").strip()),
+              domain.textOf("name"),
+              disksAndLuns.stream()
+                  .flatMap(it -> sources.disk(it, access(it, sources)).stream())
+                  .toList(),
+              disks.stream().flatMap(disk -> mirror(disk, sources).stream()).toList(),
+              writable.stream().flatMap(disk -> olderNetworkName(disk).stream()).toList(),
+              disksAndLuns.stream()
+                  .filter(disk -> !disk.has("readonly") && !disk.has("shareable"))
+                  .flatMap(disk -> sources.unidentified(disk).stream())
+                  .toList(),
+              writable.stream().flatMap(disk -> sources.unresolved(disk).stream()).toList(),
+              domain.all("devices", "lease").map(Domain::lease).toList(),
+              domain.first("memory").map(it -> Long.parseLong(it.text().strip())).orElse(0L),
+              domain.first("os", "nvram").flatMap(nvram -> nvram(nvram, sources)),
+              domain.textOf("os", "loader").strip(),
+              tpmState(domain),
+              disks.stream()
+                  .filter(Domain::isMedium)
+                  .flatMap(it -> sources.path(it).stream())
+                  .toList(),
+              directories(domain, sources),
+              paths(domain, sources),
+              ownUser(domain),
+              features(domain)));
+    } catch (IllegalArgumentException e) {
+      return Optional.empty(); // libvirt writes no such UUID, number or path
+    }
+  }
+
+  private static Access access(XmlElement disk, DiskSources sources) {
+    if (disk.has("readonly")) {
+      return Access.READ_ONLY;
+    }
+    if (disk.has("transient")) {
+      boolean hasOverlay = isTransientOverlay(sources.path(disk).orElse(""));
+      return hasOverlay ? Access.EXCLUSIVE : Access.TRANSIENT;
+    }
+    return disk.has("shareable") ? Access.SHAREABLE : Access.EXCLUSIVE;
+  }
+
+  private static Optional<DomainDisk> mirror(XmlElement disk, DiskSources sources) {
+    Access access = disk.has("shareable") ? Access.SHAREABLE : Access.EXCLUSIVE;
+    return disk.first("mirror").flatMap(mirror -> sources.disk(mirror, access));
+  }
+
+  private static Optional<String> olderNetworkName(XmlElement disk) {
+    return disk.first("source")
+        .filter(source -> !source.attribute("protocol").isEmpty())
+        .map(source -> source.attribute("protocol") + ":" + source.attribute("name"));
+  }
+
+  private static LeaseElement lease(XmlElement lease) {
+    String file = lease.first("target").map(target -> target.attribute("path")).orElse("");
+    return new LeaseElement(file, lease.textOf("lockspace"), lease.textOf("key"));
+  }
+
+  private static Optional<Path> nvram(XmlElement nvram, DiskSources sources) {
+    return sources
+        .path(nvram)
+        .or(() -> Optional.of(nvram.text().strip()))
+        .filter(path -> path.startsWith("/"))
+        .map(path -> Path.of(path).normalize());
+  }
+
+  private static Optional<Path> tpmState(XmlElement domain) {
+    return emulatedTpms(domain)
+        .filter(backend -> !backend.has("source"))
+        .map(
+            it ->
+                it.attribute("version").equals("1.2")
+                    ? "tpm1.2/tpm-00.permall"
+                    : "tpm2/tpm2-00.permall")
+        .map(TPM_STATES.resolve(UUID.fromString(domain.textOf("uuid").strip()).toString())::resolve)
+        .findFirst();
+  }
+
+  private static Stream<XmlElement> emulatedTpms(XmlElement domain) {
+    return domain
+        .all("devices", "tpm", "backend")
+        .filter(it -> it.attribute("type").equals("emulator"));
+  }
+
+  private static List<String> directories(XmlElement domain, DiskSources sources) {
+    return Stream.concat(
+            domain.all("devices", "filesystem").flatMap(it -> sources.path(it).stream()),
+            emulatedTpms(domain).flatMap(it -> it.all("source")).map(it -> it.attribute("path")))
+        .toList();
+  }
+
+  static boolean isMedium(XmlElement disk) {
+    return Set.of("cdrom", "floppy").contains(disk.attribute("device")) && disk.has("readonly");
+  }
+
+  static boolean endsAtReboot(XmlElement domain) {
+    return domain.textOf("on_reboot").strip().equals("destroy");
+  }
+
+  /**
+   * Returns every value of the definition that looks like a path. A fixed list of elements would
+   * not do, because libvirt keeps adding elements with paths.
+   */
+  private static List<String> paths(XmlElement domain, DiskSources sources) {
+    return domain.children().stream()
+        .filter(part -> !FREE_TEXT.contains(part.name()))
+        .flatMap(XmlElement::withDescendants)
+        .flatMap(
+            element ->
+                Stream.concat(
+                    sources.path(element).stream(),
+                    Stream.concat(
+                            element.attributes().values().stream(),
+                            Stream.of(element.text().strip()))
+                        .filter(value -> value.startsWith("/"))))
+        .distinct()
+        .sorted()
+        .toList();
+  }
+
+  private static Optional<String> ownUser(XmlElement domain) {
+    return domain
+        .all("seclabel")
+        .filter(it -> it.attribute("model").equals("dac") && it.attribute("type").equals("static"))
+        .map(it -> it.textOf("label").strip().split(":", -1)[0])
+        .findFirst();
+  }
+
+  private static Set<Feature> features(XmlElement domain) {
+    return Set.copyOf(Stream.of(Feature.values()).filter(it -> has(domain, it)).toList());
+  }
+
+  private static boolean has(XmlElement domain, Feature feature) {
+    return switch (feature) {
+      case HUGE_PAGES -> domain.has("memoryBacking", "hugepages");
+      case HOST_DEVICE ->
+          domain.has("devices", "hostdev")
+              || domain
+                  .all("devices", "interface")
+                  .flatMap(XmlElement::withDescendants)
+                  .anyMatch(part -> part.attribute("type").equals("hostdev"));
+      case HOST_TPM -> domain.all("devices", "tpm").count() > emulatedTpms(domain).count();
+      case EXTERNAL_VIRTIOFS ->
+          domain
+              .all("devices", "filesystem", "source")
+              .anyMatch(it -> !it.attribute("socket").isEmpty());
+      case ONE_SHOT -> endsAtReboot(domain) && domain.has("os", "kernel");
+      case TRANSIENT_DISK -> domain.has("devices", "disk", "transient");
+      case PEER_MEMORY ->
+          domain.all("devices", "shmem").anyMatch(it -> !it.attribute("role").equals("master"));
+      case REQUIRED_MEDIUM ->
+          domain
+              .all("devices", "disk")
+              .filter(Domain::isMedium)
+              .flatMap(it -> it.all("source"))
+              .anyMatch(
+                  it -> !Set.of("optional", "requisite").contains(it.attribute("startupPolicy")));
+      case MIRROR -> domain.has("devices", "disk", "mirror");
+    };
+  }
+
+  /** Whether an image is the overlay that libvirt makes for a transient disk, and removes again. */
+  public static boolean isTransientOverlay(String path) {
+    return path.contains(TRANSIENT_OVERLAY);
+  }
+
+  /**
+   * Whether an image is the overlay through which libguestfs reads a disk, as in {@code guestfish
+   * --ro}. It is removed afterwards, so a change of its backing file damages nothing.
+   */
+  public static boolean isReadersOverlay(String path) {
+    return LIBGUESTFS_OVERLAY.matcher(path).matches();
+  }
+
+  /** Whether libguestfs has made up this name of a guest, for one run of its appliance. */
+  public static boolean isApplianceName(String name) {
+    return LIBGUESTFS_APPLIANCE.matcher(name).matches();
+  }
+
+  /** Whether the guest has a feature. */
+  public boolean has(Feature feature) {
+    return features.contains(feature);
+  }
+
+  /** The disks that are not read-only, without the targets of block jobs. */
+  public List<DomainDisk> writableDisks() {
+    return disks.stream().filter(disk -> disk.access() != Access.READ_ONLY).toList();
+  }
+}

@@ -1,0 +1,449 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.libvirt.domain;
+
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * The whole text of a {@code <domain>}, with the changes that a start on another host needs. {@link
+ * Domain} has only the parts that Leasehold interprets. Immutable.
+ */
+public final class DomainXml {
+  /** The elements of {@code <os>} that virt-install sets for the first boot alone. */
+  private static final Set<String> INSTALLER = Set.of("kernel", "initrd", "cmdline", "smbios");
+
+  /** The elements of {@code <cpu>} that libvirt fills in from the processor of the host. */
+  private static final Set<String> CPU_MODEL = Set.of("model", "vendor", "feature");
+
+  private static final Pattern AUTOMATIC_TAP = Pattern.compile("(vnet|macvtap|macvlan)[0-9]+");
+
+  /**
+   * Matches the path that libvirt chooses for a channel's socket. Its directory has the guest's
+   * domain id in its name, which changes at each start.
+   */
+  private static final Pattern AUTOMATIC_SOCKET =
+      Pattern.compile(".*/libvirt/qemu/channel/(target/domain-)?[0-9]+-[^/]*/[^/]+");
+
+  /** The formats of images whose header cannot name a backing file. */
+  private static final Set<String> FLAT = Set.of("raw", "iso", "fat");
+
+  private final XmlElement root;
+
+  /**
+   * A read-only CD or floppy disk in a drive.
+   *
+   * @param drive the name of the drive, such as {@code sda}
+   * @param name the path of the medium, or {@code POOL/VOLUME} if this host lacks its pool
+   */
+  public record Medium(String drive, String name) {}
+
+  DomainXml(XmlElement root) {
+    this.root = root;
+  }
+
+  XmlElement root() {
+    return root;
+  }
+
+  /** Parses a {@code <domain>}; empty if the bytes are anything else. */
+  public static Optional<DomainXml> parse(byte[] xml) {
+    return XmlElement.parse(new String(xml, StandardCharsets.UTF_8))
+        .filter(root -> root.name().equals("domain"))
+        .map(DomainXml::new);
+  }
+
+  /** Like {@link Domain#parse}, without parsing the text again. */
+  public Optional<Domain> interpret(Path guests) {
+    return Domain.of(root, new DiskSources(LibvirtFiles.poolsBeside(guests)));
+  }
+
+  /** The text for libvirt. */
+  public String text() {
+    return root.toXml() + "\n";
+  }
+
+  /** Like {@link #text}, but with a line for each element, so that people can read it. */
+  public String indentedText() {
+    return root.toIndentedXml();
+  }
+
+  // ---- what the last run has added ----
+
+  /**
+   * Removes what libvirt has allocated for one run on one host: ports, tap devices, terminals,
+   * sockets, dynamic security labels and private data.
+   */
+  public DomainXml withoutAllocations() {
+    return new DomainXml(
+        root.withoutAttributes("id")
+            .without(it -> it.name().equals("seclabel") && isDynamic(it))
+            .changing("os", DomainXml::withoutPrivateData)
+            .changing(
+                "devices",
+                devices ->
+                    devices.withChildren(
+                        withoutPrivateData(devices).children().stream().map(DomainXml::device))));
+  }
+
+  /**
+   * Removes the watchdog of the q35 chipset if it has its default action. libvirt 9.1 and later add
+   * it to each definition by themselves, and earlier versions refuse it, although their guests have
+   * it too.
+   */
+  public DomainXml withoutImpliedDevices() {
+    return new DomainXml(withoutImplied(root));
+  }
+
+  /** Like {@link #withoutImpliedDevices()}, for the text of a definition or of a snapshot. */
+  public static String withoutImpliedDevices(String xml) {
+    return XmlElement.parse(xml)
+        .filter(it -> it.withDescendants().anyMatch(DomainXml::isImplied))
+        .map(it -> withoutImplied(it).toXml())
+        .orElse(xml);
+  }
+
+  private static XmlElement withoutImplied(XmlElement element) {
+    return element
+        .changing("devices", devices -> devices.without(DomainXml::isImplied))
+        .changing("domain", DomainXml::withoutImplied)
+        .changing("inactiveDomain", DomainXml::withoutImplied);
+  }
+
+  private static boolean isImplied(XmlElement device) {
+    return device.name().equals("watchdog")
+        && device.attribute("model").equals("itco")
+        && device.attribute("action").equals("reset");
+  }
+
+  private static boolean isDynamic(XmlElement label) {
+    return label.attribute("type").equals("dynamic") && !label.has("baselabel");
+  }
+
+  private static XmlElement withoutPrivateData(XmlElement element) {
+    return element.withChildren(
+        element.children().stream()
+            .filter(it -> !it.name().equals("privateData") && it.attribute("labelskip").isEmpty())
+            .filter(it -> !it.name().equals("alias") || it.attribute("name").startsWith("ua-"))
+            .map(DomainXml::withoutPrivateData));
+  }
+
+  private static XmlElement device(XmlElement device) {
+    return switch (device.name()) {
+      case "interface" -> networkInterface(device);
+      case "graphics" -> display(device);
+      case "disk" ->
+          device
+              .without(it -> it.name().equals("mirror"))
+              .changing(
+                  "source",
+                  source ->
+                      source.changing(
+                          "reservations",
+                          it -> it.without(_ -> it.attribute("managed").equals("yes"))));
+      case "serial", "parallel", "console", "channel" ->
+          device
+              .withoutAttributes("tty")
+              .without(
+                  it ->
+                      it.name().equals("source")
+                          && (device.attribute("type").equals("pty")
+                              || AUTOMATIC_SOCKET.matcher(it.attribute("path")).matches()));
+      default -> device;
+    };
+  }
+
+  private static XmlElement networkInterface(XmlElement device) {
+    XmlElement plain =
+        device.without(
+            it ->
+                it.name().equals("actual")
+                    || (it.name().equals("target")
+                        && !it.attribute("managed").equals("no")
+                        && AUTOMATIC_TAP.matcher(it.attribute("dev")).matches()));
+    return device.attribute("type").equals("network")
+        ? plain.changing("source", it -> it.withoutAttributes("portid", "bridge"))
+        : plain;
+  }
+
+  /**
+   * Removes the ports and addresses that libvirt has chosen for a display. A listener that is
+   * marked {@code fromConfig} has the address of the last host's qemu.conf.
+   */
+  private static XmlElement display(XmlElement device) {
+    XmlElement plain =
+        device
+            .changing(
+                "listen",
+                it ->
+                    it.attribute("fromConfig").equals("1")
+                            || it.attribute("autoGenerated").equals("yes")
+                            || it.attribute("type").equals("network")
+                        ? it.withoutAttributes("address", "socket")
+                        : it)
+            .changing("listen", it -> it.withoutAttributes("fromConfig", "autoGenerated"));
+    if (device.has("listen")) {
+      // These attributes repeat the first listener.
+      plain = plain.withoutAttributes("listen", "socket");
+    }
+    if (device.attribute("autoport").equals("yes")) {
+      plain = plain.withoutAttributes("port", "tlsPort");
+    }
+    if (device.attribute("websocketGenerated").equals("yes")) {
+      Map<String, String> attributes = new LinkedHashMap<>(plain.attributes());
+      attributes.put("websocket", "-1");
+      plain = new XmlElement(plain.name(), attributes, plain.text(), plain.children());
+    }
+    return plain.withoutAttributes("websocketGenerated");
+  }
+
+  /**
+   * Takes the CPU model from the persistent definition. At a start libvirt replaces {@code
+   * host-model} by the model and the features of that host's processor, and demands them all.
+   */
+  public DomainXml withCpuModelOf(DomainXml persistent) {
+    return persistent
+        .root
+        .first("cpu")
+        .map(
+            wanted ->
+                root.changing(
+                    "cpu",
+                    cpu ->
+                        cpu.attribute("check").equals("full")
+                            ? wanted.withChildren(
+                                cpu.takingFrom(wanted, CPU_MODEL).children().stream())
+                            : cpu))
+        .map(DomainXml::new)
+        .orElse(this);
+  }
+
+  /**
+   * Whether this is the first boot of virt-install, which is to end at the guest's first reboot.
+   * With {@code --cloud-init} that run may last for months.
+   */
+  public boolean isFirstBootOf(DomainXml persistent) {
+    return Domain.endsAtReboot(root) && !Domain.endsAtReboot(persistent.root);
+  }
+
+  /**
+   * Returns a definition that boots as the persistent definition does, but keeps the devices of
+   * this definition.
+   */
+  public DomainXml bootingLike(DomainXml persistent) {
+    XmlElement os = persistent.root.first("os").orElse(persistent.root.without(_ -> true));
+    // libvirt refuses a boot order in <os> beside one in the devices.
+    boolean hasOrder =
+        root.all("devices").flatMap(it -> it.children().stream()).anyMatch(it -> it.has("boot"));
+    return new DomainXml(
+        root.takingFrom(persistent.root, Set.of("on_reboot", "sysinfo"))
+            .changing("os", it -> it.takingFrom(os, INSTALLER))
+            .changing("os", it -> hasOrder ? it : it.takingFrom(os, Set.of("boot"))));
+  }
+
+  // ---- media and volumes ----
+
+  /**
+   * The media that are files or devices of a host.
+   *
+   * @param guests libvirt's directories of guests; volumes are looked up in the pools beside them
+   */
+  public List<Medium> media(List<Path> guests) {
+    List<DiskSources> sources =
+        guests.stream().map(it -> new DiskSources(LibvirtFiles.poolsBeside(it))).toList();
+    return root.all("devices", "disk")
+        .filter(Domain::isMedium)
+        .flatMap(
+            disk ->
+                sources.stream()
+                    .flatMap(it -> it.path(disk).stream())
+                    .findFirst()
+                    .or(
+                        () ->
+                            volume(disk)
+                                .filter(_ -> sources.stream().noneMatch(it -> it.hasPool(disk))))
+                    .map(name -> new Medium(drive(disk), name))
+                    .stream())
+        .toList();
+  }
+
+  /**
+   * The path in each drive, in the order of the XML. It is empty for a drive that has none.
+   *
+   * @param guests libvirt's directory of guests; volumes are looked up in the pools beside it
+   */
+  public Map<String, String> pathsByDrive(Path guests) {
+    DiskSources sources = new DiskSources(LibvirtFiles.poolsBeside(guests));
+    Map<String, String> paths = new LinkedHashMap<>();
+    root.all("devices", "disk").forEach(it -> paths.put(drive(it), sources.path(it).orElse("")));
+    return paths;
+  }
+
+  /**
+   * Gives each disk the backing files that it had in a run of the guest. libvirt then does not read
+   * their names from the headers of the images.
+   *
+   * @param guests libvirt's directory of guests; volumes are looked up in the pools beside it
+   */
+  public DomainXml withChainsOf(DomainXml run, Path guests) {
+    DiskSources sources = new DiskSources(LibvirtFiles.poolsBeside(guests));
+    Map<String, XmlElement> had = new LinkedHashMap<>();
+    run.root
+        .all("devices", "disk")
+        .forEach(disk -> sources.path(disk).ifPresent(path -> had.put(path, disk)));
+    return new DomainXml(
+        root.changing(
+            "devices",
+            devices ->
+                devices.changing(
+                    "disk",
+                    disk ->
+                        sources
+                            .path(disk)
+                            .map(had::get)
+                            .map(then -> withChainOf(disk, then))
+                            .orElse(disk))));
+  }
+
+  private static XmlElement withChainOf(XmlElement disk, XmlElement then) {
+    XmlElement source = then.first("source").orElseThrow();
+    return disk.takingFrom(then, Set.of("backingStore"))
+        .changing("source", it -> it.takingFrom(source, Set.of("dataStore")));
+  }
+
+  /**
+   * The paths of the qcow2 images for which this definition names no external data file.
+   *
+   * @param guests libvirt's directory of guests; volumes are looked up in the pools beside it
+   */
+  public Set<String> qcow2WithoutDataFile(Path guests) {
+    return images(
+        guests,
+        image ->
+            !image.has("source", "dataStore")
+                && Stream.concat(image.all("driver"), image.all("format"))
+                    .anyMatch(it -> it.attribute("type").equals("qcow2")));
+  }
+
+  /**
+   * Names the backing images that can lead QEMU to further files or sockets: those on the network,
+   * and those in another format than raw and qcow2, such as a descriptor of VMDK. The caller may
+   * change the result.
+   */
+  public Set<String> indirectBackingImages(Path guests) {
+    DiskSources sources = new DiskSources(LibvirtFiles.poolsBeside(guests));
+    Set<String> found = new TreeSet<>();
+    root.all("devices", "disk")
+        .flatMap(XmlElement::withDescendants)
+        .filter(it -> Set.of("backingStore", "dataStore").contains(it.name()) && it.has("source"))
+        .forEach(
+            image -> {
+              String format = image.first("format").map(it -> it.attribute("type")).orElse("");
+              Optional<String> path = sources.path(image);
+              if (path.isEmpty() || !Set.of("raw", "qcow2").contains(format)) {
+                String name =
+                    path.or(() -> DiskSources.server(image)).orElse(image.attribute("type"));
+                found.add(name + " (" + format + ")");
+              }
+            });
+    return found;
+  }
+
+  private Set<String> images(Path guests, Predicate<XmlElement> isWanted) {
+    DiskSources sources = new DiskSources(LibvirtFiles.poolsBeside(guests));
+    return root.all("devices", "disk")
+        .flatMap(XmlElement::withDescendants)
+        .filter(isWanted)
+        .flatMap(image -> sources.path(image).stream())
+        .collect(Collectors.toSet());
+  }
+
+  /**
+   * Returns a definition that has nothing but the disks of this one that are not on the network.
+   */
+  public DomainXml disksOnly() {
+    return new DomainXml(
+        withoutAllocations()
+            .root
+            .without(it -> !it.name().equals("devices"))
+            .changing(
+                "devices",
+                devices ->
+                    devices.without(
+                        it ->
+                            !it.name().equals("disk") || it.attribute("type").equals("network"))));
+  }
+
+  /**
+   * Names an image from whose header libvirt would read a further backing file. A status file ends
+   * each chain with an empty {@code <backingStore/>}, which forbids that
+   * (docs/spec/libvirt-lockd.md 7.4).
+   */
+  public Optional<String> openChain(Path guests) {
+    return images(
+            guests,
+            image ->
+                !image.has("backingStore")
+                    && Stream.concat(image.all("driver"), image.all("format"))
+                        .noneMatch(it -> FLAT.contains(it.attribute("type"))))
+        .stream()
+        .sorted()
+        .findFirst()
+        .map("the backing files of its image %s are not known"::formatted);
+  }
+
+  /** Whether the definition has this drive, with no medium in it. */
+  public boolean hasEmpty(String drive) {
+    return root.all("devices", "disk")
+        .filter(disk -> drive(disk).equals(drive))
+        .anyMatch(
+            disk ->
+                disk.all("source")
+                    .noneMatch(
+                        source ->
+                            Stream.of("file", "dev", "dir", "volume", "protocol")
+                                .anyMatch(key -> !source.attribute(key).isEmpty())));
+  }
+
+  /** Takes the medium out of a drive. */
+  public DomainXml ejecting(String drive) {
+    return new DomainXml(
+        root.changing(
+            "devices",
+            devices -> devices.changing("disk", it -> drive(it).equals(drive) ? emptied(it) : it)));
+  }
+
+  static XmlElement emptied(XmlElement disk) {
+    return disk.withoutAttributes("type") // The default type, file, needs no source.
+        .without(it -> it.name().equals("source") || it.name().equals("backingStore"));
+  }
+
+  static String drive(XmlElement disk) {
+    return disk.first("target").map(it -> it.attribute("dev")).orElse("");
+  }
+
+  /** The volumes of pools that the disks and media are, each as {@code POOL/VOLUME}. */
+  public List<String> volumes() {
+    return root.all("devices")
+        .flatMap(XmlElement::withDescendants)
+        .flatMap(it -> volume(it).stream())
+        .distinct()
+        .toList();
+  }
+
+  /** The volume that an image is, as {@code POOL/VOLUME}. */
+  static Optional<String> volume(XmlElement disk) {
+    return disk.first("source")
+        .filter(source -> !source.attribute("volume").isEmpty())
+        .map(source -> source.attribute("pool") + "/" + source.attribute("volume"));
+  }
+}

@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.libvirt.domain;
+
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Stream;
+
+/**
+ * The snapshots that {@code virsh snapshot-list} shows for a guest. Their data is in the images,
+ * but libvirt keeps the list on one host, as a file for each snapshot. Immutable.
+ *
+ * @param snapshots in the order in which libvirt can take them: each one after its parent
+ */
+public record SnapshotList(List<Snapshot> snapshots) {
+  /** XML cannot contain this character, so it separates the snapshots in {@link #toBytes}. */
+  private static final String SEPARATOR = "\0";
+
+  /** No record has room for more snapshots, and ordering them takes quadratic time. */
+  private static final int MAX_SNAPSHOTS = 1000;
+
+  /**
+   * One snapshot.
+   *
+   * @param parent the name of its parent; empty if it has none
+   * @param created when it was taken, in seconds since 1970
+   * @param isCurrent whether the guest's present state descends directly from this snapshot
+   * @param xml the {@code <domainsnapshot>}, for {@code virsh snapshot-create --redefine}
+   */
+  public record Snapshot(String name, String parent, long created, boolean isCurrent, String xml) {
+    Snapshot withXml(String other) {
+      return new Snapshot(name, parent, created, isCurrent, other);
+    }
+
+    /** This snapshot as a child of another one, or of none if that name is empty. */
+    private Snapshot withParent(String other) {
+      if (other.equals(parent)) {
+        return this;
+      }
+      XmlElement root = XmlElement.parse(xml).orElseThrow();
+      XmlElement parentsName = new XmlElement("name", Map.of(), other, List.of());
+      XmlElement changed =
+          other.isEmpty()
+              ? root.without(it -> it.name().equals("parent"))
+              : root.changing("parent", it -> it.withChildren(Stream.of(parentsName)));
+      return new Snapshot(name, other, created, isCurrent, changed.toXml());
+    }
+
+    private static long seconds(String text) {
+      return text.matches("[0-9]{1,18}") ? Long.parseLong(text) : 0;
+    }
+
+    private static Optional<Snapshot> parse(String xml) {
+      return XmlElement.parse(xml)
+          .filter(root -> root.name().equals("domainsnapshot"))
+          .map(
+              root ->
+                  new Snapshot(
+                      root.textOf("name"),
+                      root.textOf("parent", "name"),
+                      seconds(root.textOf("creationTime").strip()),
+                      root.textOf("active").strip().equals("1"),
+                      xml));
+    }
+  }
+
+  /** Copies the list. */
+  public SnapshotList {
+    snapshots = List.copyOf(snapshots);
+  }
+
+  /** Returns libvirt's directory for the snapshots of a guest, whether it exists or not. */
+  public static Path directoryOf(String guest) {
+    return Path.of("/var/lib/libvirt/qemu/snapshot", guest);
+  }
+
+  /**
+   * Reads the snapshots in a directory. If they have more than {@code maxCharacters} together, or
+   * are too many, only those are read that libvirt has written last.
+   */
+  public static SnapshotList read(Path directory, int maxCharacters) {
+    Map<String, Instant> written = new TreeMap<>();
+    for (String name : LibvirtFiles.names(directory)) {
+      LibvirtFiles.written(directory, name).ifPresent(time -> written.put(name, time));
+    }
+    List<String> newest =
+        written.entrySet().stream()
+            .sorted(Map.Entry.<String, Instant>comparingByValue().reversed())
+            .limit(MAX_SNAPSHOTS)
+            .map(Map.Entry::getKey)
+            .toList();
+    Map<String, String> texts = new TreeMap<>();
+    long sum = 0;
+    for (String name : newest) {
+      String xml = LibvirtFiles.read(directory, name).orElse("");
+      sum += xml.length();
+      if (sum > maxCharacters) {
+        break;
+      }
+      texts.put(name, xml);
+    }
+    return of(texts.values().stream());
+  }
+
+  /**
+   * Returns the current snapshot and the newest others, as far as they fit into {@code maxBytes}.
+   * libvirt refuses a snapshot whose parent it lacks. So such a snapshot gets its nearest remaining
+   * ancestor as its parent, as after {@code virsh snapshot-delete --metadata}.
+   */
+  public SnapshotList newest(int maxBytes) {
+    Map<String, String> parents = new HashMap<>();
+    snapshots.forEach(it -> parents.put(it.name(), it.parent()));
+    // Of the snapshots of one second, a child is newer than its parent.
+    List<Snapshot> byAge =
+        snapshots.stream()
+            .sorted(Comparator.comparing(Snapshot::isCurrent).thenComparingLong(Snapshot::created))
+            .toList();
+    Set<String> kept = new HashSet<>();
+    long sum = 0;
+    for (Snapshot snapshot : byAge.reversed()) {
+      sum += sizeOf(snapshot);
+      if (sum <= maxBytes) {
+        kept.add(snapshot.name());
+      }
+    }
+    List<Snapshot> fitting = new ArrayList<>();
+    sum = 0;
+    for (Snapshot snapshot : snapshots) {
+      if (kept.contains(snapshot.name())) {
+        String ancestor =
+            Stream.iterate(snapshot.parent(), it -> parents.getOrDefault(it, ""))
+                .limit(MAX_SNAPSHOTS)
+                .filter(it -> it.isEmpty() || kept.contains(it))
+                .findFirst()
+                .orElse("");
+        Snapshot adopted = snapshot.withParent(ancestor);
+        // The name of the new parent may be longer, and a forged list may repeat a name.
+        sum += sizeOf(adopted);
+        if (sum > maxBytes) {
+          break;
+        }
+        fitting.add(adopted);
+      }
+    }
+    return new SnapshotList(fitting);
+  }
+
+  private static int sizeOf(Snapshot snapshot) {
+    return (snapshot.xml() + SEPARATOR).getBytes(StandardCharsets.UTF_8).length;
+  }
+
+  /** Returns these snapshots in the form that {@link #parse} takes. */
+  public byte[] toBytes() {
+    StringBuilder all = new StringBuilder();
+    snapshots.forEach(snapshot -> all.append(snapshot.xml()).append(SEPARATOR));
+    return all.toString().getBytes(StandardCharsets.UTF_8);
+  }
+
+  /** Parses the result of {@link #toBytes}, and leaves out whatever is no snapshot. */
+  public static SnapshotList parse(byte[] bytes) {
+    return of(
+        Stream.of(new String(bytes, StandardCharsets.UTF_8).split(SEPARATOR, MAX_SNAPSHOTS + 1)));
+  }
+
+  private static SnapshotList of(Stream<String> texts) {
+    List<Snapshot> waiting =
+        new ArrayList<>(texts.flatMap(xml -> Snapshot.parse(xml).stream()).toList());
+    List<Snapshot> ordered = new ArrayList<>();
+    Set<String> unplaced = new HashSet<>(waiting.stream().map(Snapshot::name).toList());
+    while (!waiting.isEmpty()) {
+      // If the parents form a cycle, any snapshot is taken, and libvirt refuses those whose
+      // parents it lacks.
+      Snapshot next =
+          waiting.stream()
+              .min(Comparator.comparing(snapshot -> unplaced.contains(snapshot.parent())))
+              .orElseThrow();
+      waiting.remove(next);
+      unplaced.remove(next.name());
+      ordered.add(next);
+    }
+    return new SnapshotList(ordered);
+  }
+}

@@ -1,0 +1,351 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.libvirt.leases;
+
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.naming.NetworkDisks;
+import dev.leasehold.cluster.store.Claim;
+import dev.leasehold.engine.LeaseManager;
+import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.engine.port.Processes.ProcessId;
+import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.libvirt.domain.DomainDisk;
+import dev.leasehold.linux.HostName;
+import dev.leasehold.ondisk.HostNames;
+import dev.leasehold.ondisk.LastWriter;
+import dev.leasehold.ondisk.LeaseException;
+import dev.leasehold.ondisk.ShellWord;
+import java.time.Instant;
+import java.time.ZoneId;
+import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/**
+ * What has happened to the disks of one guest, by the {@link LastWriter} records in their leases. A
+ * lease keeps two guests from using a disk at the same time. This class keeps a guest from using a
+ * disk that another process has changed: with stale memory state, or by a definition from before a
+ * snapshot (docs/guide/libvirt.md).
+ *
+ * <p>All methods block on storage. Only one call may run at a time.
+ */
+final class DiskHistory {
+  private static final DateTimeFormatter TIME =
+      DateTimeFormatter.ofPattern("yyyy-MM-dd HH:mm:ss", Locale.ROOT);
+
+  private final GuestServices services;
+  private final LeaseManager manager;
+  private final Guest guest;
+  private final HolderId holder;
+  private final ProcessId process;
+
+  /** The overlay that each image's record is known to name; empty for a disk of the guest. */
+  private final Map<String, String> recorded = new ConcurrentHashMap<>();
+
+  /** The record that each image is known to have, in case the file of its lease is removed. */
+  private final Map<String, LastWriter> known = new ConcurrentHashMap<>();
+
+  /** The images whose records have named this very process. */
+  private final Set<String> written = ConcurrentHashMap.newKeySet();
+
+  /**
+   * The last writer of each lease at the moment when this process offered its leases to the
+   * destination of a migration. Filled only if the guest has never run in this process.
+   */
+  private final Map<ResourceId, LastWriter> beforeOffer = new ConcurrentHashMap<>();
+
+  DiskHistory(GuestServices services, Guest guest, HolderId holder, ProcessId process) {
+    this.services = services;
+    this.manager = services.manager();
+    this.guest = guest;
+    this.holder = holder;
+    this.process = process;
+  }
+
+  /** The record in a lease; empty if there is none, or the lease cannot be read. */
+  Optional<LastWriter> read(Need lease) {
+    try {
+      return manager.leases().lastWriter(lease.where());
+    } catch (LeaseException e) {
+      return Optional
+          .empty(); // the lease was never taken, or its acquisition will report the fault
+    }
+  }
+
+  // ---- checks before a lease is taken ----
+
+  /** Refuses a start that would write to the backing file of the guest's own newer image. */
+  void requireCurrentDefinition(String disk, Optional<LastWriter> last) throws LeaseFailure {
+    String overlay =
+        last.filter(writer -> writer.guest().equals(guest.uuid()))
+            .map(LastWriter::overlay)
+            .orElse("");
+    if (!overlay.isEmpty()
+        && services.files().get("disk " + overlay, () -> DomainDisk.mayExist(overlay))) {
+      throw LeaseFailure.unavailable(
+          ("the definition of guest %1$s on this host is older than its disks: it names %2$s, but"
+                  + " the guest has switched to %3$s, which is based on that image and would be"
+                  + " destroyed. Put %3$s into the definition (virsh edit %4$s). If its data is not"
+                  + " needed any more, %5$s")
+              .formatted(
+                  guest.name(),
+                  disk,
+                  overlay,
+                  ShellWord.of(guest.name()),
+                  NetworkDisks.is(overlay)
+                      ? "run \"leasehold cleanup --older-than 0\". That removes the leases of all"
+                          + " stopped guests, whose outdated definitions and saved memory are"
+                          + " then not refused any more"
+                      : "remove or rename that file instead"));
+    }
+  }
+
+  /**
+   * Refuses a restore from a {@code managedsave} file that is older than the last use of a disk.
+   * This check is for a process that did not have the file open itself at its start: with {@code
+   * --bypass-cache} a helper process reads it.
+   */
+  void requireFreshManagedSave(GuestNeeds needs, GuestLeases leases) throws LeaseFailure {
+    Optional<SavedMemory> saved =
+        services.files().get("the memory of " + guest, () -> SavedMemory.managed(guest));
+    if (saved.isEmpty()) {
+      services
+          .log()
+          .warn(
+              guest
+                  + " is restored from a file that is not known here: if somebody else has used its"
+                  + " disks since it was saved, its memory state is stale, so stop it and boot it"
+                  + " again");
+      return;
+    }
+    for (Wanted wanted : needs.exclusive()) {
+      for (Need lease : leases.heldFor(wanted)) {
+        requireUnchangedSince(saved.get(), lease, read(lease));
+      }
+    }
+  }
+
+  /** Refuses a restore if a guest or a command has used the disk since the memory was saved. */
+  void requireUnchangedSince(SavedMemory memory, Need lease, Optional<LastWriter> last)
+      throws LeaseFailure {
+    Optional<String> user =
+        last.filter(writer -> writer.since().isAfter(memory.written()))
+            .map(DiskHistory::describe)
+            .or(() -> otherHolderSince(memory.written(), lease));
+    if (user.isPresent()) {
+      throw new LeaseFailure(
+          LeaseFailure.Kind.BUSY,
+          ("%s was in use by %s, after the memory of guest %s was saved (%s): that memory state is"
+                  + " stale, and would damage the disk; start the guest without it: virsh start"
+                  + " --force-boot %s. If you have put the disk back to what it was then, restore a"
+                  + " copy of %s")
+              .formatted(
+                  lease.described(),
+                  user.get(),
+                  guest.name(),
+                  shown(memory.written()),
+                  ShellWord.of(guest.name()),
+                  memory.file()));
+    }
+  }
+
+  /**
+   * Finds another holder that has had the lease since a time. Commands and guests of the sanlock
+   * plugin leave only a holder's note, without a UUID.
+   */
+  private Optional<String> otherHolderSince(Instant time, Need lease) {
+    try {
+      return manager.leases().notes(lease.where()).stream()
+          .filter(note -> !note.shared() && note.guestUuid().isEmpty())
+          .filter(note -> !note.holderName().equals(Claim.HOLDER))
+          .filter(note -> Instant.ofEpochSecond(note.acquiredAt()).isAfter(time))
+          .findFirst()
+          .map(note -> note.describe(services.world().clock().wallTime(), ZoneId.systemDefault()));
+    } catch (LeaseException e) {
+      return Optional.empty();
+    }
+  }
+
+  /**
+   * Refuses a paused process that has been without a disk's lease, if another process has run on
+   * the disk meanwhile. The paused process can be the source of a migration, or a guest from before
+   * the setup.
+   */
+  void requireNoLaterWriter(Need lease) throws LeaseFailure {
+    Optional<LastWriter> last = read(lease);
+    Instant started =
+        ProcessHandle.of(process.pid()).flatMap(it -> it.info().startInstant()).orElse(Instant.MAX);
+    boolean wasOwn = lease.disk().filter(written::contains).isPresent();
+    boolean hasChanged =
+        Optional.ofNullable(beforeOffer.get(lease.id()))
+            .filter(before -> !last.map(it -> it.withOverlay("")).equals(Optional.of(before)))
+            .isPresent();
+    if (last.isPresent()
+        && !isOwn(last.get())
+        && (wasOwn || hasChanged || last.get().since().isAfter(started))) {
+      throw new LeaseFailure(
+          LeaseFailure.Kind.BUSY,
+          ("%s was in use by %s, while guest %s was paused here without its lease: the memory state"
+                  + " of this copy is stale, and would damage the disk. End it with kill -9 %s, and"
+                  + " not with virsh destroy, which lets QEMU write to the disk")
+              .formatted(lease.described(), describe(last.get()), guest.name(), guest.pid()));
+    }
+  }
+
+  private boolean isOwn(LastWriter writer) {
+    return writer.guest().equals(guest.uuid())
+        && writer.pid() == process.pid()
+        && writer.pidStart() == process.startTicks();
+  }
+
+  private static String describe(LastWriter writer) {
+    return "guest %s (pid %s) on host %s since %s"
+        .formatted(
+            writer.guestName(),
+            writer.pid(),
+            HostNames.displayName(writer.hostName()),
+            shown(writer.since()));
+  }
+
+  private static String shown(Instant time) {
+    return TIME.format(time.atZone(ZoneId.systemDefault()));
+  }
+
+  // ---- records, written while the guest holds the lease ----
+
+  /**
+   * Brings the records in the leases of the guest's images up to date.
+   *
+   * @param writes whether this process is to be recorded as the writer of the guest's disks
+   * @return false if a record could not be written; the guest runs all the same
+   */
+  boolean update(GuestNeeds needs, GuestLeases leases, boolean writes) {
+    List<Runnable> jobs = new ArrayList<>();
+    AtomicBoolean isDone = new AtomicBoolean(true);
+    for (Wanted wanted : needs.listed().values()) {
+      Optional<Change> change = change(wanted, needs, writes).filter(it -> !isMade(it));
+      Optional<Need> lease = change.flatMap(_ -> leases.heldFor(wanted).stream().findFirst());
+      if (lease.isPresent()) {
+        jobs.add(
+            () -> {
+              if (!make(change.orElseThrow(), lease.get())) {
+                isDone.set(false);
+              }
+            });
+      }
+    }
+    services.world().tasks().runAll("records of " + guest, jobs);
+    return isDone.get();
+  }
+
+  /**
+   * Prepares {@link #requireNoLaterWriter} before the process offers its leases to the destination
+   * of a migration. If a record changes after this, the guest has run in another process.
+   *
+   * @param hasRun false for a process that has arrived paused and leaves paused. It must not become
+   *     the last writer, because its host's file does not have the guest's UEFI variables
+   */
+  void beforeOffer(GuestNeeds needs, GuestLeases leases, boolean hasRun) {
+    if (hasRun) {
+      boolean _ = update(needs, leases, true);
+      return;
+    }
+    for (Wanted wanted : needs.exclusive()) {
+      for (Need lease : leases.heldFor(wanted)) {
+        if (!beforeOffer.containsKey(lease.id())) {
+          read(lease).ifPresent(last -> beforeOffer.put(lease.id(), last.withOverlay("")));
+        }
+      }
+    }
+  }
+
+  /**
+   * What the record of an image is to say.
+   *
+   * @param overlay empty if the image is no backing file of the guest
+   * @param runs whether this process runs on the image. If not, the record is changed only if it is
+   *     this guest's already, so the records of templates are left alone
+   */
+  private record Change(String image, String overlay, boolean runs) {}
+
+  private static Optional<Change> change(Wanted wanted, GuestNeeds needs, boolean writes) {
+    return switch (wanted) {
+      // The base of a commit is written to, but stays the backing file of the guest's overlay.
+      case Wanted.Disk(String path, boolean shared) when !shared && !needs.isBackingFile(path) ->
+          Optional.of(new Change(path, "", writes));
+      case Wanted.Backing(String path, Wanted.Disk disk) when Planner.isLasting(disk) ->
+          Optional.of(new Change(path, disk.path(), false));
+      default -> Optional.empty();
+    };
+  }
+
+  private boolean isMade(Change change) {
+    return change.overlay().equals(recorded.get(change.image()))
+        && (!change.runs() || written.contains(change.image()));
+  }
+
+  /** Applies a change to a record, and returns whether the record is up to date now. */
+  private boolean make(Change change, Need lease) {
+    try {
+      Optional<LastWriter> last = manager.leases().lastWriter(lease.where());
+      Optional<LastWriter> base = last.or(() -> Optional.ofNullable(known.get(change.image())));
+      Optional<LastWriter> next =
+          change.runs()
+              ? base.filter(this::isOwn).or(() -> Optional.of(thisProcess()))
+              : base.filter(writer -> writer.guest().equals(guest.uuid()));
+      next = next.map(writer -> writer.withOverlay(change.overlay()));
+      if (next.isPresent() && !next.equals(last)) {
+        manager.leases().setLastWriter(holder, lease.id(), next.get());
+      }
+      if (change.runs()) {
+        written.add(change.image());
+      }
+      next.ifPresent(it -> known.put(change.image(), it));
+      recorded.put(change.image(), change.overlay());
+      return true;
+    } catch (LeaseException e) {
+      services.log().debug(guest + ": the record of disk " + change.image() + ": " + e.detail());
+      return false;
+    }
+  }
+
+  /**
+   * Has the next {@link #update} write the record of an image again, because its lease has a new
+   * file.
+   */
+  void recordAgain(String image) {
+    recorded.remove(image);
+  }
+
+  private LastWriter thisProcess() {
+    return new LastWriter(
+        guest.uuid(),
+        guest.name(),
+        services.config().hostName().orElseGet(HostName::current),
+        process.pid(),
+        process.startTicks(),
+        services.world().clock().wallTime(),
+        "");
+  }
+
+  /**
+   * Called before the guest releases the lease of an image, after which other guests may change its
+   * record.
+   */
+  void leave(Wanted wanted, Need lease, GuestNeeds needs) {
+    // If the guest keeps the disk but no longer uses the backing file, a block job has made the
+    // disk independent of that file.
+    if (wanted instanceof Wanted.Backing(String path, Wanted.Disk disk)
+        && needs.wanted().containsKey(disk.key())) {
+      boolean _ = make(new Change(path, "", false), lease);
+    }
+    lease.disk().ifPresent(recorded::remove);
+    lease.disk().ifPresent(written::remove);
+    lease.disk().ifPresent(known::remove);
+  }
+}

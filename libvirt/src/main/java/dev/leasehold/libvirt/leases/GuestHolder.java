@@ -1,0 +1,786 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.libvirt.leases;
+
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.engine.holder.HolderId;
+import dev.leasehold.engine.port.Processes;
+import dev.leasehold.engine.resource.AcquireOptions;
+import dev.leasehold.engine.resource.GrantedLease;
+import dev.leasehold.engine.resource.LeaseHolder;
+import dev.leasehold.engine.resource.Refusal;
+import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.engine.resource.ResourceLocation;
+import dev.leasehold.lease.HoldMode;
+import dev.leasehold.libvirt.domain.DomainStatus;
+import dev.leasehold.libvirt.domain.DomainStatus.Operation;
+import dev.leasehold.libvirt.domain.StatusFile;
+import dev.leasehold.libvirt.leases.Announcements.Announcement;
+import dev.leasehold.libvirt.leases.GuestLeases.Check;
+import dev.leasehold.libvirt.leases.GuestLeases.Terms;
+import dev.leasehold.libvirt.leases.Handover.Role;
+import dev.leasehold.ondisk.LastWriter;
+import dev.leasehold.ondisk.LeaseException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.ReentrantLock;
+
+/**
+ * The QEMU process of one guest. This is the only class that compares the leases that a guest has
+ * with those that it needs, and corrects the difference.
+ *
+ * <p><b>The process has the leases of its disks from before QEMU is executed until it cannot write
+ * to them any more.</b> It needs leases for what libvirt's status file lists, and the {@link
+ * Announcements} that the file does not list yet. libvirt's calls are just hints to compare again:
+ * they only bracket the time in which the guest's CPUs run, and QEMU uses its images outside that
+ * time, too. Only a migration takes leases from a live process ({@link Handover}). The engine
+ * watches the process, and releases its leases when it has ended.
+ *
+ * <p>Thread-safe: it runs one command at a time. Commands block on storage.
+ */
+final class GuestHolder {
+  /** For how long the destination of a migration waits for the source to offer the leases. */
+  private static final Duration OFFER = Duration.ofSeconds(30);
+
+  /** How long a process waits for the other process of a finished migration to exit. */
+  private static final Duration OTHER_END = Duration.ofSeconds(5);
+
+  private static final AcquireOptions NO_WAIT = AcquireOptions.DEFAULT.withoutWaiting();
+
+  /**
+   * The result of comparing a guest's leases with its needs.
+   *
+   * @param runs whether the guest's CPUs run
+   * @param late the disks whose leases the guest lacked, and has acquired now
+   * @param failures why the guest still lacks leases
+   * @param isSettled whether there is nothing to do until libvirt changes the status file
+   */
+  record Outcome(boolean runs, List<Wanted> late, List<LeaseFailure> failures, boolean isSettled) {
+    static final Outcome NOTHING_TO_DO = new Outcome(false, List.of(), List.of(), true);
+    static final Outcome NOT_KNOWN_YET = new Outcome(false, List.of(), List.of(), false);
+  }
+
+  private final GuestServices services;
+  private final Guest guest;
+  private final Processes.Handle process;
+  private final StatusFile statusFile;
+  private final HeldLeases held;
+  private final LocalImages local;
+  private final GuestLeases leases;
+  private final MigrationLease migration;
+  private final Handover handover;
+  private final DiskHistory history;
+  private final Announcements announcements = new Announcements();
+  private final ReentrantLock turn = new ReentrantLock(true);
+
+  /** Why the process does not hold the file that has the name of one of its leases now. */
+  private final Map<ResourceId, LeaseFailure> lostFiles = new ConcurrentHashMap<>();
+
+  /** The disks that the guest has had ever since this daemon first compared its leases. */
+  private Optional<Set<Wanted.Key>> firstDisks = Optional.empty();
+
+  /** The encoded announcements, as they were last passed to the engine. */
+  private String memo;
+
+  /** Whether the guest's CPUs have run in this process, or a revert has changed its disks. */
+  private boolean hasWritten;
+
+  /**
+   * Whether libvirt was allowed to start the guest's CPUs. They may then have run, even if no
+   * status file that this daemon has read says so.
+   */
+  private boolean wasAllowedToRun;
+
+  /**
+   * Whether the process had no file of saved memory open at its start. It may be a restore all the
+   * same, which is then checked later.
+   */
+  private boolean mayBeRestored;
+
+  private volatile Optional<DomainStatus.Job> startedBy = Optional.empty();
+  private volatile Optional<String> limitation = Optional.empty();
+
+  /**
+   * @param memo the announcements that the previous daemon saved for the process; empty for a new
+   *     process
+   */
+  GuestHolder(
+      GuestServices services, Guest guest, HolderId id, Processes.Handle process, String memo) {
+    this.services = services;
+    this.guest = guest;
+    this.process = process;
+    this.statusFile = new StatusFile(services.world().guests(), guest.name());
+    this.held = new HeldLeases(services.manager(), services.world(), guest, id, services.log());
+    this.local = new LocalImages(services, held, process::alive);
+    this.leases = new GuestLeases(services, held, local);
+    this.migration = new MigrationLease(services, guest, held);
+    this.handover = new Handover(migration::hasDestination);
+    this.history = new DiskHistory(services, guest, id, process.id());
+    this.memo = memo;
+    GuestMemo.decode(memo).forEach(announcements::put);
+  }
+
+  Guest guest() {
+    return guest;
+  }
+
+  Processes.Handle process() {
+    return process;
+  }
+
+  boolean alive() {
+    return process.alive();
+  }
+
+  /** Whether a command is in progress. The answer may be outdated at once. */
+  boolean isBusy() {
+    return turn.isLocked();
+  }
+
+  /** Whether the process holds a lease for {@code key}. The answer may be outdated at once. */
+  boolean has(Wanted.Key key) {
+    return !held.leasesFor(key).isEmpty();
+  }
+
+  /** Returns what was last found out about the guest's local images. */
+  LocalImages local() {
+    return local;
+  }
+
+  /** Whether the process holds any lease. */
+  boolean hasAny() throws LeaseFailure {
+    turn.lock();
+    try {
+      return !held.all().isEmpty();
+    } finally {
+      turn.unlock();
+    }
+  }
+
+  /** Why some of the guest's leases follow libvirt's calls and not the process, if they do. */
+  Optional<String> limitation() {
+    return limitation;
+  }
+
+  /** The guest's status file as it is now; empty if it is missing or of an unknown shape. */
+  Optional<DomainStatus> status() {
+    return statusFile.read().filter(this::isOwn);
+  }
+
+  /** Like {@link #status}, but waits for the file if libvirt has only just made the process. */
+  Optional<DomainStatus> firstStatus() {
+    return FirstStatus.await(services.world(), guest.name(), guest.pid(), services.log())
+        .filter(this::isOwn);
+  }
+
+  private boolean isOwn(DomainStatus status) {
+    return status.domain().uuid().equals(guest.uuid());
+  }
+
+  /** When libvirt has written the guest's status file. */
+  Optional<Instant> statusWritten() {
+    return statusFile.written();
+  }
+
+  /**
+   * Whether libvirt may have ended the process for a revert. Call this after the process has ended.
+   */
+  boolean hasSuccessor() {
+    return status()
+        .filter(status -> status.is(Operation.START) || status.is(Operation.SNAPSHOT))
+        .filter(status -> !mayBeOwnStart(status))
+        .isPresent();
+  }
+
+  /**
+   * Whether libvirt's job may be the job that has created this process, or a later start. The state
+   * alone does not tell, because a guest that was restored paused looks as if it were starting for
+   * as long as it stays paused.
+   */
+  private boolean mayBeOwnStart(DomainStatus status) {
+    if (startedBy.filter(status.job()::isSame).isPresent()) {
+      return true;
+    }
+    boolean isLaterJobOfThisProcess = startedBy.isPresent() && status.pid() == guest.pid();
+    return status.isStarting() && !isLaterJobOfThisProcess;
+  }
+
+  /**
+   * Works out what the guest needs now.
+   *
+   * @throws LeaseFailure if its leases are not known yet, because the daemon was restarted
+   */
+  private GuestNeeds needs(Optional<DomainStatus> status) throws LeaseFailure {
+    List<GrantedLease> _ = held.all();
+    Map<Wanted.Key, Wanted> listed = status.map(services.planner()::wanted).orElse(Map.of());
+    announcements.expire(status, listed);
+    rememberAnnouncements();
+    Map<Wanted.Key, Wanted> wanted = new LinkedHashMap<>(listed);
+    announcements.all().forEach(announced -> Planner.add(wanted, announced));
+    GuestNeeds needs = new GuestNeeds(status, listed, wanted);
+    leases.planAgain(local.examine(needs));
+    return needs;
+  }
+
+  private void rememberAnnouncements() {
+    String now = GuestMemo.encode(announcements.persistent());
+    if (!now.equals(memo)) {
+      services.manager().leases().remember(held.id(), now);
+      memo = now;
+    }
+  }
+
+  // ---- before QEMU is executed ----
+
+  /**
+   * Gives a new process all the leases that its status file calls for, or none. Waits for hosts
+   * that may be dead.
+   *
+   * @param inherited the leases that are kept for it, if it follows another process in a revert
+   * @throws LeaseFailure if QEMU must not be executed
+   */
+  void start(DomainStatus status, List<GrantedLease> inherited) throws LeaseFailure {
+    turn.lock();
+    try {
+      startedBy = Optional.of(status.job());
+      GuestNeeds needs = needs(Optional.of(status));
+      local.lock(needs.wanted().values());
+      if (status.is(Operation.MIGRATION_IN)) {
+        prepareArrival(needs, status);
+      } else if (status.is(Operation.SNAPSHOT) || !inherited.isEmpty()) {
+        // A revert puts memory, disks and definition back together, so nothing can be stale.
+        leases.take(
+            needs.wanted().values(), waiting(this::requireNotMigrating).inheriting(inherited));
+        hasWritten = true;
+      } else if (!local.isLocalGuest()) {
+        Optional<SavedMemory> saved =
+            services.files().get("the memory of " + guest, () -> SavedMemory.ofStart(guest));
+        mayBeRestored = saved.isEmpty();
+        leases.take(
+            needs.wanted().values(), waiting((it, lease) -> requireFitToStart(it, lease, saved)));
+      }
+    } finally {
+      turn.unlock();
+    }
+  }
+
+  private Terms waiting(Check check) {
+    return Terms.of(check, waiting());
+  }
+
+  private AcquireOptions waiting() {
+    return AcquireOptions.DEFAULT.reportingTo(
+        new WaitLogger(guest, services.world().clock(), services.log()));
+  }
+
+  private void requireNotMigrating(Wanted wanted, Need lease) throws LeaseFailure {
+    Optional<LastWriter> last = history.read(lease);
+    if (last.isPresent()) {
+      migration.requireNotMigrating(wanted, lease, last.get(), waiting());
+    }
+  }
+
+  private void requireFitToStart(Wanted wanted, Need lease, Optional<SavedMemory> saved)
+      throws LeaseFailure {
+    Optional<LastWriter> last = history.read(lease);
+    if (last.isPresent()) {
+      migration.requireNotMigrating(wanted, lease, last.get(), waiting());
+    }
+    if (wanted instanceof Wanted.Disk(String path, boolean shared) && !shared) {
+      history.requireCurrentDefinition(path, last);
+      if (saved.isPresent()) {
+        history.requireUnchangedSince(saved.get(), lease, last);
+      }
+    }
+  }
+
+  /**
+   * Acquires, for an incoming QEMU, every lease that is free: those of backing files, and of disks
+   * that the migration copies. The source keeps the disks that both sides share until the
+   * switch-over.
+   */
+  private void prepareArrival(GuestNeeds needs, DomainStatus status) throws LeaseFailure {
+    List<Wanted> shared = needs.wanted().values().stream().filter(Wanted::shared).toList();
+    leases.take(shared, waiting(Check.NONE));
+    Map<Wanted, List<Need>> own = leases.plan(needs.exclusive(), waiting(Check.NONE));
+    if (!own.isEmpty()) {
+      migration.take(waiting(), OTHER_END);
+    }
+    List<Refusal> imagesAtSource = new ArrayList<>();
+    for (Map.Entry<Wanted, List<Need>> plan : own.entrySet()) {
+      takeUnlessAtSource(plan.getValue())
+          .filter(_ -> Planner.isImage(plan.getKey()))
+          .ifPresent(imagesAtSource::add);
+    }
+    // libvirt does not say which disks it copies. If the source holds the leases of all images, the
+    // migration would copy a disk onto itself.
+    long images = own.keySet().stream().filter(Planner::isImage).count();
+    if (status.job().copiesStorage() && images > 0 && imagesAtSource.size() == images) {
+      throw Refusals.copiedOntoItself(imagesAtSource.getFirst(), services.planner());
+    }
+  }
+
+  /**
+   * Acquires the leases, or returns the refusal if the source of the migration seems to hold them.
+   */
+  private Optional<Refusal> takeUnlessAtSource(List<Need> needs) throws LeaseFailure {
+    Optional<Refusal> refusal =
+        held.tryAcquire(needs.stream().map(need -> need.request(need.mode())).toList());
+    if (refusal.isPresent() && !mayBeOfSource(refusal.get())) {
+      throw Refusals.of(refusal.get(), guest, List.of(), services.planner());
+    }
+    return refusal;
+  }
+
+  /**
+   * Whether the refused lease may be held by the source of the migration. A source with libvirt's
+   * sanlock plugin does not say which guest it holds a lease for.
+   */
+  private boolean mayBeOfSource(Refusal refusal) {
+    Optional<LeaseHolder> holder = refusal.culprit();
+    return refusal.code().isInUse()
+        && holder.filter(LeaseHolder::local).isEmpty()
+        && holder.flatMap(LeaseHolder::guestUuid).map(guest.uuid()::equals).orElse(true);
+  }
+
+  // ---- libvirt's calls ----
+
+  /**
+   * Returns the network disks that libvirt would ask for on the connection that it has just opened,
+   * if it treated them like files.
+   *
+   * <p>libvirt opens a connection before it starts the guest's CPUs, even if it has no disk to ask
+   * for. It also opens one when it has stopped them, and when it plugs a device in or out, and the
+   * call does not say why (docs/spec/libvirt-lockd.md 8.1). So a connection counts as a start of
+   * the CPUs, unless they run, or the guest is being sent to another host, or it is paused and has
+   * the lease anyway. Does not block on storage.
+   */
+  List<Wanted> unannouncedDisks() throws LeaseFailure {
+    Optional<DomainStatus> status = status();
+    if (status.isEmpty()) {
+      noteLimitation(new GuestNeeds(status, Map.of(), Map.of()));
+    }
+    // On the source of a migration the connection means that the CPUs have stopped.
+    if (status.filter(it -> !it.isRunning() && !it.isBeingSent()).isEmpty()) {
+      return List.of();
+    }
+    return services.planner().wanted(status.get()).values().stream()
+        .filter(disk -> !disk.shared() && Planner.isUnannounced(disk))
+        .filter(disk -> !status.get().isPaused() || !holdsExclusively(disk))
+        .toList();
+  }
+
+  private boolean holdsExclusively(Wanted disk) {
+    List<ResourceLocation> its = held.leasesFor(disk.key());
+    return !its.isEmpty() && its.stream().allMatch(it -> held.holds(it.id(), HoldMode.EXCLUSIVE));
+  }
+
+  /**
+   * Only a QEMU of libvirt is reported as limited. Other clients never have a status file, and know
+   * by themselves when they use their disks.
+   */
+  private void noteLimitation(GuestNeeds needs) throws LeaseFailure {
+    limitation = needs.limitation().isPresent() && isQemu() ? needs.limitation() : Optional.empty();
+  }
+
+  /**
+   * Answers libvirt's request for one disk or lease element: libvirt is about to let QEMU open it,
+   * or to start the guest's CPUs.
+   *
+   * @return whether the guest did not have the disk or element before, or has not run with it yet
+   * @throws LeaseFailure if libvirt must not continue
+   */
+  boolean acquire(Wanted asked) throws LeaseFailure {
+    turn.lock();
+    try {
+      GuestNeeds needs = needs(status());
+      noteLimitation(needs);
+      Optional<Wanted> listed =
+          Optional.ofNullable(needs.listed().get(asked.key()))
+              .filter(it -> asked.shared() || !it.shared() || isTransient(it, needs));
+      boolean isNew = needs.isStarting();
+      if (listed.isPresent()) {
+        startCpus(needs, needs.status().orElseThrow(), listed.get());
+      } else {
+        isNew = announce(needs, asked);
+      }
+      services.log().info(guest + " has " + asked.described());
+      return isNew;
+    } finally {
+      turn.unlock();
+    }
+  }
+
+  /**
+   * Saves the announcement of a request for the next daemon. This is the last step before libvirt
+   * gets its answer: if the daemon dies earlier, the next daemon releases the leases.
+   *
+   * @throws LeaseFailure if it cannot be saved; the request must then be refused
+   */
+  void confirm(Wanted asked) throws LeaseFailure {
+    turn.lock();
+    try {
+      if (announcements.grant(asked.key())) {
+        memo = GuestMemo.encode(announcements.persistent());
+        services.manager().leases().rememberOrFail(held.id(), memo);
+      }
+    } catch (LeaseException e) {
+      release(asked.key());
+      throw Refusals.of(asked.described(), e);
+    } finally {
+      turn.unlock();
+    }
+  }
+
+  /**
+   * Whether the process is a QEMU of libvirt. A process can make the read of its arguments hang.
+   */
+  private boolean isQemu() throws LeaseFailure {
+    return services
+        .files()
+        .get(
+            "the command line of " + guest, () -> DomainStatus.isQemuOf(guest.uuid(), guest.pid()));
+  }
+
+  /**
+   * Whether a shared image is that of a transient disk. At a start, libvirt may ask for such an
+   * image as if the guest wrote to it.
+   */
+  private static boolean isTransient(Wanted shared, GuestNeeds needs) {
+    return needs.isStarting() && shared instanceof Wanted.Disk;
+  }
+
+  /** Records an announcement, and returns whether it is a new one. */
+  private boolean announce(GuestNeeds needs, Wanted asked) throws LeaseFailure {
+    Optional<Announcement> before = announcements.get(asked.key());
+    announcements.add(asked, needs.status());
+    rememberAnnouncements();
+    Wanted wanted = announcements.get(asked.key()).orElseThrow().wanted();
+    try {
+      GuestNeeds _ = needs(needs.status()); // This finds out whether the new image is local.
+      local.lock(List.of(wanted));
+      leases.take(
+          List.of(wanted), waiting(this::requireNotMigrating).waitingForSameGuest(maxWait(needs)));
+      return !before.map(Announcement::wanted).equals(Optional.of(wanted));
+    } catch (LeaseFailure e) {
+      announcements.remove(asked.key());
+      before.ifPresent(announcements::put);
+      rememberAnnouncements();
+      throw e;
+    }
+  }
+
+  private static Duration maxWait(GuestNeeds needs) {
+    if (needs.is(Operation.MIGRATION_IN)) {
+      return OFFER;
+    }
+    return needs.is(Operation.MIGRATION_OUT) ? OTHER_END : Duration.ZERO;
+  }
+
+  /**
+   * Prepares the start of the CPUs. The first call acquires all exclusive disks at once, because
+   * the guest may be in the downtime of a migration.
+   */
+  private void startCpus(GuestNeeds needs, DomainStatus status, Wanted asked) throws LeaseFailure {
+    if (mayBeRestored && status.isRestored()) {
+      history.requireFreshManagedSave(needs, leases);
+      mayBeRestored = false;
+    }
+    leases.take(
+        needs.listed().values().stream().filter(it -> !it.shared() || it.equals(asked)).toList(),
+        waiting(staleProcessCheck(needs))
+            .waitingForSameGuest(maxWait(needs))
+            .withShareEnough(migration.isHeld()));
+    handover.cpusStart(status);
+    wasAllowedToRun = true;
+    // The destination of a migration is recorded as the last writer only once it runs, since the
+    // source may still resume.
+    if (!status.is(Operation.MIGRATION_IN)) {
+      hasWritten = true;
+      boolean _ = history.update(needs, leases, true);
+    }
+  }
+
+  private Check staleProcessCheck(GuestNeeds needs) {
+    // No check for a running guest, which writes even if it is refused. No check for the
+    // destination of a migration either, since the last writer is then its own source.
+    if (needs.runs() || needs.is(Operation.MIGRATION_IN) || migration.isHeld()) {
+      return Check.NONE;
+    }
+    return (wanted, lease) -> {
+      if (!wanted.shared() && needs.isDevice(wanted)) {
+        history.requireNoLaterWriter(lease);
+      }
+    };
+  }
+
+  /**
+   * Notes that libvirt gives up one disk or lease element: the guest's CPUs have stopped, or QEMU
+   * has closed the image. The leases stay for as long as the status file lists it.
+   */
+  void release(Wanted.Key key) throws LeaseFailure {
+    turn.lock();
+    try {
+      announcements.withdraw(key);
+      GuestNeeds needs = needs(status());
+      local.follow(needs);
+      if (needs.listed().containsKey(key)) {
+        handover.cpusStopped(needs.status().orElseThrow(), statusWritten());
+      }
+      if (!needs.wanted().containsKey(key) && !needs.isComplete()) {
+        held.release(held.leasesFor(key).stream().map(ResourceLocation::id).toList());
+        services.log().info(guest + " gave up " + key.described());
+      }
+      if (needs.status().isPresent()) {
+        boolean _ = giveUpUnneeded(needs, role(needs));
+      }
+    } finally {
+      turn.unlock();
+    }
+  }
+
+  // ---- the comparison ----
+
+  /**
+   * Notes that a lease file was removed or replaced, and returns whether this process has that
+   * lease.
+   */
+  boolean noteLoss(LeaseFileWatch.Loss loss) {
+    ResourceId lease = loss.lease().where().id();
+    if (held.mode(lease).isEmpty()) {
+      return false;
+    }
+    if (loss.fault().isPresent()) {
+      lostFiles.put(lease, Refusals.of(loss.message(), loss.fault().get()));
+    } else {
+      lostFiles.remove(lease);
+      history.recordAgain(loss.lease().diskPath().orElseThrow());
+    }
+    return true;
+  }
+
+  /**
+   * Whether the guest runs with a disk whose exclusive lease a guest on a live host holds. A
+   * migration does not count, because it passes the leases between two processes.
+   */
+  boolean isSecondWriter() {
+    turn.lock();
+    try {
+      GuestNeeds needs = needs(status());
+      return needs.runs()
+          && needs.status().filter(DomainStatus::migrates).isEmpty()
+          && !migration.isHeld()
+          && leases
+              .plan(
+                  needs.exclusive().stream().filter(this::isNewConflict).toList(),
+                  Terms.of(Check.NONE, NO_WAIT))
+              .values()
+              .stream()
+              .flatMap(List::stream)
+              .flatMap(need -> held.holdersOf(need.where()).stream())
+              .filter(it -> it.mode() == HoldMode.EXCLUSIVE && it.alive().orElse(it.local()))
+              .anyMatch(
+                  it ->
+                      it.guestUuid()
+                          .filter(uuid -> !it.local() || !uuid.equals(guest.uuid()))
+                          .isPresent());
+    } catch (LeaseFailure e) {
+      return false; // The comparison reports this failure.
+    } finally {
+      turn.unlock();
+    }
+  }
+
+  /**
+   * Whether a disk is new, or has lost its lease file. Of two guests that shared a disk before the
+   * setup, neither is the newcomer.
+   */
+  private boolean isNewConflict(Wanted disk) {
+    return firstDisks.filter(it -> !it.contains(disk.key())).isPresent()
+        || leases.heldFor(disk).stream().map(Need::id).anyMatch(lostFiles::containsKey);
+  }
+
+  /**
+   * Corrects the difference between the guest's leases and its needs. Waits for no other holder.
+   */
+  Outcome reconcile() {
+    turn.lock();
+    try {
+      handover.statusWritten(statusWritten());
+      if (held.areUnknown()) {
+        // in a storage outage, reading the leases may take many minutes
+        return Outcome.NOT_KNOWN_YET;
+      }
+      Optional<DomainStatus> status = status().filter(it -> !it.hasEnded());
+      // A start takes its leases by itself, with the checks that a start needs.
+      if (status.isEmpty() || (status.get().isStarting() && held.all().isEmpty())) {
+        return Outcome.NOTHING_TO_DO;
+      }
+      GuestNeeds needs = needs(status);
+      if (needs.isComplete()) {
+        limitation = Optional.empty();
+      }
+      local.follow(needs);
+      return reconcile(needs);
+    } catch (LeaseFailure e) {
+      return new Outcome(false, List.of(), List.of(e), false);
+    } finally {
+      turn.unlock();
+    }
+  }
+
+  private Outcome reconcile(GuestNeeds needs) throws LeaseFailure {
+    hasWritten |= needs.runs() || (wasAllowedToRun && !needs.is(Operation.MIGRATION_IN));
+    firstDisks = firstDisks.or(() -> Optional.of(new HashSet<>(needs.wanted().keySet())));
+    firstDisks.orElseThrow().retainAll(needs.wanted().keySet());
+    Role role = role(needs);
+    List<Wanted> late = new ArrayList<>();
+    lostFiles.keySet().removeIf(lease -> held.mode(lease).isEmpty());
+    List<LeaseFailure> failures = new ArrayList<>(lostFiles.values());
+    for (Wanted wanted : needs.wanted().values()) {
+      try {
+        if ((role == Role.OWNER || wanted.shared()) && takeMissing(needs, wanted)) {
+          late.add(wanted);
+        }
+        local.lock(List.of(wanted)); // libvirt does not ask for the backing files of a new disk.
+      } catch (LeaseFailure e) {
+        failures.add(wanted instanceof Wanted.Backing image ? Refusals.ofBacking(image, e) : e);
+      }
+    }
+    boolean isRecorded = history.update(needs, leases, hasWritten);
+    if (role == Role.OFFERING) {
+      releaseWhatIsTaken(needs);
+    }
+    boolean isDone = giveUpUnneeded(needs, role) && isRecorded && failures.isEmpty();
+    boolean waitsForPeer = role != Role.ARRIVING && sharesOwnDisk(needs);
+    if (role == Role.OWNER && failures.isEmpty() && !waitsForPeer) {
+      migration.release();
+    }
+    return new Outcome(needs.runs(), late, failures, isDone && !waitsForPeer);
+  }
+
+  /**
+   * Acquires the missing leases of one image or lease element. Returns whether the guest was
+   * without the lease of one of its disks, and has it now.
+   */
+  private boolean takeMissing(GuestNeeds needs, Wanted wanted) throws LeaseFailure {
+    Terms terms = Terms.of(staleProcessCheck(needs), NO_WAIT);
+    List<Need> plan = leases.plan(List.of(wanted), terms).getOrDefault(wanted, List.of());
+    if (plan.stream().allMatch(held::meets)) {
+      return false;
+    }
+    if (!migration.isHeld()) {
+      boolean lacked = leases.heldFor(wanted).isEmpty();
+      leases.take(List.of(wanted), terms);
+      // A network disk that is plugged in always gets its lease this way, so that is no news.
+      return lacked && needs.isDevice(wanted) && !Planner.isUnannounced(wanted);
+    }
+    leases.take(List.of(wanted), terms.withShareEnough(true));
+    for (Need need : plan) {
+      // A ballot that must fail would only disturb the source, which still shares the lease.
+      if (!held.meets(need) && held.holdersOf(need.where()).stream().allMatch(LeaseHolder::local)) {
+        held.strengthen(need, Duration.ZERO);
+      }
+    }
+    return false;
+  }
+
+  private Role role(GuestNeeds needs) {
+    return needs.status().map(it -> handover.role(it, sharesOwnDisk(needs))).orElse(Role.OWNER);
+  }
+
+  /** Whether the process shares a lease that the guest needs for itself, as in a hand-over. */
+  private boolean sharesOwnDisk(GuestNeeds needs) {
+    return needs.exclusive().stream()
+        .flatMap(wanted -> leases.heldFor(wanted).stream())
+        .anyMatch(need -> held.holds(need.id(), HoldMode.SHARED));
+  }
+
+  /**
+   * Weakens and releases the leases that the process does not need in its role.
+   *
+   * @return false if something has to be tried again
+   */
+  private boolean giveUpUnneeded(GuestNeeds needs, Role role) throws LeaseFailure {
+    if (role == Role.OFFERING || role == Role.YIELDING) {
+      history.beforeOffer(needs, leases, hasWritten);
+    }
+    Set<ResourceId> unneeded = formerLeases(needs);
+    Map<ResourceId, Need> needed = new HashMap<>();
+    for (Wanted wanted : needs.wanted().values()) {
+      leases.heldFor(wanted).forEach(need -> needed.merge(need.id(), need, Need::stronger));
+    }
+    unneeded.removeAll(needed.keySet());
+    unneeded.remove(migration.id());
+    List<ResourceId> tooStrong = new ArrayList<>();
+    for (Need need : needed.values()) {
+      boolean isOwn = need.mode() == HoldMode.EXCLUSIVE;
+      if (isOwn && role == Role.YIELDING) {
+        unneeded.add(need.id());
+      } else if (held.holds(need.id(), HoldMode.EXCLUSIVE) && (!isOwn || role == Role.OFFERING)) {
+        tooStrong.add(need.id());
+      }
+    }
+    boolean isDone = held.weaken(tooStrong);
+    unneeded.removeIf(lease -> held.mode(lease).isEmpty());
+    held.release(unneeded);
+    if (!unneeded.isEmpty()) {
+      services.witness().gaveUpLeases();
+    }
+    return isDone;
+  }
+
+  /**
+   * The leases that may no longer be needed: all of them, if the guest's needs are known in full.
+   */
+  private Set<ResourceId> formerLeases(GuestNeeds needs) throws LeaseFailure {
+    Set<ResourceId> former = new HashSet<>();
+    if (needs.isComplete()) {
+      held.all().forEach(lease -> former.add(lease.where().id()));
+    }
+    leases
+        .forgetAllBut(needs)
+        .forEach(
+            (wanted, plan) -> {
+              plan.forEach(need -> former.add(need.id()));
+              if (!needs.wanted().containsKey(wanted.key())
+                  && held.mode(plan.getFirst().id()).isPresent()) {
+                history.leave(wanted, plan.getFirst(), needs);
+                services.log().info(guest + " gave up " + wanted.described());
+              }
+            });
+    return former;
+  }
+
+  /**
+   * Releases the offered leases that the destination of the migration shares by now. The
+   * destination takes its shares only when this process has made its images inactive.
+   */
+  private void releaseWhatIsTaken(GuestNeeds needs) {
+    held.release(
+        needs.exclusive().stream()
+            .flatMap(wanted -> leases.heldFor(wanted).stream())
+            .filter(this::isTaken)
+            .map(Need::id)
+            .distinct()
+            .toList());
+  }
+
+  private boolean isTaken(Need need) {
+    return held.holds(need.id(), HoldMode.SHARED)
+        && held.holdersOf(need.where()).stream().anyMatch(this::isSameGuestElsewhere);
+  }
+
+  /** Whether the holder is this guest on another host. */
+  private boolean isSameGuestElsewhere(LeaseHolder holder) {
+    return !holder.local() && holder.guestUuid().equals(Optional.of(guest.uuid()));
+  }
+}

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.libvirt.leases;
+
+import dev.leasehold.cluster.Cluster;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.host.TimedCalls;
+import dev.leasehold.engine.LeaseManager;
+
+/**
+ * The services that all guests of one host share.
+ *
+ * @param files runs file calls that may hang
+ */
+record GuestServices(
+    LeaseManager manager,
+    DiskLeases.World world,
+    LeaseholdConfig config,
+    Planner planner,
+    LocalLocks localLocks,
+    Cluster cluster,
+    DiskLeases.Witness witness,
+    TimedCalls files,
+    Log log) {}

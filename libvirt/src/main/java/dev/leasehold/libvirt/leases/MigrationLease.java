@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.libvirt.leases;
+
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.engine.resource.AcquireOptions;
+import dev.leasehold.engine.resource.LeaseHolder;
+import dev.leasehold.engine.resource.Refusal;
+import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.lease.HoldMode;
+import dev.leasehold.ondisk.LastWriter;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+
+/**
+ * The migration lease of a guest, as one of its processes sees it. It is an ordinary lease without
+ * a disk, in the lease store. The guest's incoming QEMU holds it from before it is executed until
+ * it has the guest's disks for itself (docs/decisions/0081-leases-belong-to-the-process.md). It
+ * tells the source where the guest goes, and it tells everybody else to keep off the disks.
+ *
+ * <p>Where the lease store cannot be reached, a migration does without it: the source then releases
+ * its leases at the switch-over. The methods block on storage.
+ */
+record MigrationLease(GuestServices services, Guest guest, HeldLeases held) {
+
+  /** The migration lease of a guest. Its name looks like a disk's, so that a cleanup removes it. */
+  private Need of(UUID uuid) {
+    return new Need(
+        services.config().store().lease(LeaseName.ofPath("migration of " + uuid)),
+        HoldMode.EXCLUSIVE,
+        Optional.of(services.config().creation()),
+        Optional.empty());
+  }
+
+  ResourceId id() {
+    return of(guest.uuid()).id();
+  }
+
+  /** Whether this process holds the lease, and so is the destination of a migration. */
+  boolean isHeld() {
+    return held.mode(id()).isPresent();
+  }
+
+  /**
+   * Takes the lease for an incoming process.
+   *
+   * @param earlier for how long to wait for the destination of an earlier migration
+   * @throws LeaseFailure if that destination keeps the lease
+   */
+  void take(AcquireOptions options, Duration earlier) throws LeaseFailure {
+    if (services.cluster().isHealthy()) {
+      Optional<Refusal> refusal =
+          held.acquire(List.of(of(guest.uuid()).request(HoldMode.EXCLUSIVE)), options, earlier);
+      if (refusal.isPresent() && refusal.get().code().isInUse()) {
+        throw Refusals.stillMigrating(guest, refusal.get());
+      }
+      refusal.ifPresent(why -> services.log().warn(guest + ": " + why.message()));
+    }
+  }
+
+  /** Releases the lease if this process holds it. */
+  void release() {
+    if (isHeld()) {
+      held.release(List.of(id()));
+    }
+  }
+
+  /** Whether a process on another host holds the lease, because this guest migrates to it. */
+  boolean hasDestination() {
+    return holder(guest.uuid()).filter(holder -> !holder.local()).isPresent();
+  }
+
+  private Optional<LeaseHolder> holder(UUID uuid) {
+    return services.cluster().isHealthy()
+        ? held.holdersOf(of(uuid).where()).stream().findFirst()
+        : Optional.empty();
+  }
+
+  /**
+   * Refuses a disk whose guest is migrating. Its lease may be shared or free for a moment then, but
+   * the disk is reserved for that guest.
+   *
+   * @param last the guest that has run last on the disk
+   */
+  void requireNotMigrating(Wanted wanted, Need disk, LastWriter last, AcquireOptions options)
+      throws LeaseFailure {
+    boolean isOnlyRead = wanted.shared() && !last.overlay().isEmpty();
+    boolean hasArrived = last.guest().equals(guest.uuid()) && isHeld();
+    if (isOnlyRead || hasArrived || holder(last.guest()).isEmpty()) {
+      return;
+    }
+    // The destination may be unresponsive or just ending. An acquisition waits until that is known.
+    Need migration = of(last.guest());
+    Optional<Refusal> refusal =
+        held.acquire(List.of(migration.request(HoldMode.SHARED)), options, Duration.ZERO);
+    if (refusal.isEmpty()) {
+      held.release(List.of(migration.id()));
+    } else if (refusal.get().code().isInUse()) {
+      throw Refusals.migrating(disk, last, refusal.get());
+    }
+  }
+}

@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.libvirt.leases;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.host.TimedCalls;
+import dev.leasehold.cluster.naming.GuestLease;
+import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.cluster.naming.LeaseNaming;
+import dev.leasehold.cluster.naming.NetworkDisks;
+import dev.leasehold.cluster.naming.UnsafeIdentityException;
+import dev.leasehold.engine.resource.DiskLocation;
+import dev.leasehold.engine.resource.ResourceId;
+import dev.leasehold.engine.resource.ResourceLocation;
+import dev.leasehold.lease.HoldMode;
+import dev.leasehold.libvirt.domain.Domain;
+import dev.leasehold.libvirt.domain.DomainDisk;
+import dev.leasehold.libvirt.domain.DomainStatus;
+import dev.leasehold.ondisk.SafeText;
+import java.io.File;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * Finds the images and lease elements in a guest's status file, and the leases that each of them
+ * needs (docs/spec/libvirt-sanlock.md 4; docs/guide/libvirt.md). Thread-safe.
+ */
+final class Planner {
+  private static final int MAX_NAME_LENGTH = 47;
+  private static final int MAX_PATH_LENGTH = 1023;
+
+  private final LeaseholdConfig config;
+  private final LeaseNaming naming;
+  private final TimedCalls files;
+
+  Planner(LeaseholdConfig config, LeaseNaming naming, TimedCalls files) {
+    this.files = files;
+    this.config = config;
+    this.naming = naming;
+  }
+
+  /**
+   * The images and lease elements that a status file lists, each once and with its strongest use.
+   */
+  Map<Wanted.Key, Wanted> wanted(DomainStatus status) {
+    Domain domain = status.domain();
+    Map<Wanted.Key, Wanted> wanted = new LinkedHashMap<>();
+    for (Domain.LeaseElement lease : domain.leases()) {
+      add(
+          wanted,
+          Wanted.ofElement(domain.uuid(), lease.file(), lease.lockspace(), lease.key(), false));
+    }
+    if (config.autoDiskLeases()) {
+      Stream.of(domain.writableDisks(), domain.mirrors(), status.blockJobImages())
+          .flatMap(List::stream)
+          .forEach(disk -> addImages(wanted, disk));
+    }
+    return wanted;
+  }
+
+  private void addImages(Map<Wanted.Key, Wanted> wanted, DomainDisk disk) {
+    Wanted.Disk top = new Wanted.Disk(disk.path(), disk.shared());
+    add(wanted, top);
+    disk.dataFiles().forEach(file -> add(wanted, new Wanted.Disk(file, disk.shared())));
+    if (!Domain.isReadersOverlay(disk.path())) {
+      disk.backing().forEach(image -> add(wanted, new Wanted.Backing(image, top)));
+    }
+  }
+
+  /**
+   * Adds an image or lease element, unless it is there already in a use that is at least as strong.
+   */
+  static void add(Map<Wanted.Key, Wanted> wanted, Wanted thing) {
+    wanted.merge(
+        thing.key(), thing, (known, next) -> known.shared() && !next.shared() ? next : known);
+  }
+
+  /** Whether this is a real disk, and not a backing file or a lease element. */
+  static boolean isImage(Wanted wanted) {
+    return wanted instanceof Wanted.Disk disk && !GuestLease.is(disk.path());
+  }
+
+  /**
+   * Whether this is a disk that libvirt neither asks for nor gives up, because it is on the
+   * network.
+   */
+  static boolean isUnannounced(Wanted wanted) {
+    return isImage(wanted) && wanted instanceof Wanted.Disk disk && NetworkDisks.is(disk.path());
+  }
+
+  /**
+   * Whether a disk belongs to this guest alone and outlasts its process: it is neither shareable
+   * nor a transient overlay.
+   */
+  static boolean isLasting(Wanted.Disk disk) {
+    return !disk.shared() && !Domain.isTransientOverlay(disk.path());
+  }
+
+  /**
+   * The leases of an image or lease element in the lease store, beginning with the lease that is
+   * named after its path; none if it needs none. May access the disk, and fails if the disk's
+   * storage does not answer in time.
+   */
+  List<Need> needs(Wanted wanted) throws LeaseFailure {
+    return files.get(wanted.described(), () -> needsNow(wanted));
+  }
+
+  private List<Need> needsNow(Wanted wanted) throws LeaseFailure {
+    return switch (wanted) {
+      case Wanted.Disk(String path, boolean shared) ->
+          config.autoDiskLeases() || GuestLease.is(path)
+              ? disk(path, shared ? HoldMode.SHARED : HoldMode.EXCLUSIVE)
+              : List.of();
+      case Wanted.Backing image -> backing(image.path());
+      case Wanted.Element element -> List.of(element(element));
+    };
+  }
+
+  private List<Need> disk(String path, HoldMode mode) throws LeaseFailure {
+    checkPath(path);
+    return names(path).stream().distinct().map(name -> need(name, path, mode)).toList();
+  }
+
+  /**
+   * The leases of a backing file. If the file has no safe identity, its path is used, so that the
+   * guest can start.
+   */
+  private List<Need> backing(String path) {
+    try {
+      return disk(path, HoldMode.SHARED);
+    } catch (LeaseFailure e) {
+      return List.of(need(naming.localDisks().leaseName(path), path, HoldMode.SHARED));
+    }
+  }
+
+  /** The advice to set {@code local_directories}; empty if it does not apply to this disk. */
+  Optional<String> localDirectoryHint(String disk) {
+    try {
+      return files.get("disk " + disk, () -> naming.localDirectoryHint(disk));
+    } catch (LeaseFailure e) {
+      return Optional.empty();
+    }
+  }
+
+  private Need need(String lease, String disk, HoldMode mode) {
+    return new Need(
+        config.store().lease(lease), mode, Optional.of(config.creation()), Optional.of(disk));
+  }
+
+  private List<String> names(String path) throws LeaseFailure {
+    try {
+      return naming.keys(path).stream().map(LeaseName::ofPath).toList();
+    } catch (UnsafeIdentityException e) {
+      throw LeaseFailure.unavailable(String.valueOf(e.getMessage()));
+    }
+  }
+
+  private static void checkPath(String path) throws LeaseFailure {
+    if (!(path.startsWith("/") || NetworkDisks.is(path)) || path.indexOf('\0') >= 0) {
+      throw LeaseFailure.unavailable("a disk has an absolute path, not \"" + path + "\"");
+    }
+  }
+
+  private static Need element(Wanted.Element element) throws LeaseFailure {
+    for (String name : List.of(element.lockspace(), element.name())) {
+      if (name.isEmpty() || SafeText.size(name) > MAX_NAME_LENGTH || name.indexOf('\0') >= 0) {
+        throw LeaseFailure.unavailable(
+            element.described()
+                + ": <lockspace> and <key> have 1 to "
+                + MAX_NAME_LENGTH
+                + " bytes");
+      }
+    }
+    if (SafeText.size(element.file()) > MAX_PATH_LENGTH) {
+      throw LeaseFailure.unavailable(
+          element.described() + ": the <target path> is longer than " + MAX_PATH_LENGTH + " bytes");
+    }
+    File file = new File(element.file());
+    if (file.isDirectory() || !file.exists()) {
+      throw LeaseFailure.unavailable(
+          ("%s: its <target path> %s%s; name the file or device with the lease, made by \"sanlock"
+                  + " direct init -r LOCKSPACE:KEY:PATH:0\"")
+              .formatted(
+                  element.described(),
+                  file,
+                  file.isDirectory() ? " is a directory" : " does not exist"));
+    }
+    return new Need(
+        ResourceLocation.of(
+            ResourceId.of(element.lockspace(), element.name()), DiskLocation.of(element.file())),
+        element.shared() ? HoldMode.SHARED : HoldMode.EXCLUSIVE,
+        Optional.empty(),
+        Optional.empty());
+  }
+}

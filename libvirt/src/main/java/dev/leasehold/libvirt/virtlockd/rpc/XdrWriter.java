@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.libvirt.virtlockd.rpc;
+
+import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+
+/** Writes XDR values one after the other. */
+final class XdrWriter {
+  private final ByteArrayOutputStream bytes = new ByteArrayOutputStream(128);
+
+  XdrWriter number(int value) {
+    bytes.writeBytes(ByteBuffer.allocate(Integer.BYTES).putInt(value).array());
+    return this;
+  }
+
+  /**
+   * Writes a string in UTF-8.
+   *
+   * @throws IllegalArgumentException if it is longer than the protocol allows
+   */
+  XdrWriter text(String value) {
+    byte[] content = value.getBytes(StandardCharsets.UTF_8);
+    if (content.length > XdrReader.MAX_STRING) {
+      throw new IllegalArgumentException("a string of " + content.length + " bytes");
+    }
+    number(content.length);
+    bytes.writeBytes(content);
+    bytes.writeBytes(new byte[XdrReader.padding(content.length)]);
+    return this;
+  }
+
+  byte[] toBytes() {
+    return bytes.toByteArray();
+  }
+}

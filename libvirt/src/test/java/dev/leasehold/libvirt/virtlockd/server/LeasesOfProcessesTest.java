@@ -1,0 +1,571 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.libvirt.virtlockd.server;
+
+import static dev.leasehold.libvirt.virtlockd.server.GuestState.POST_COPY;
+import static dev.leasehold.libvirt.virtlockd.server.GuestState.RECEIVED;
+import static dev.leasehold.libvirt.virtlockd.server.GuestState.RECEIVING;
+import static dev.leasehold.libvirt.virtlockd.server.GuestState.RECEIVING_COPY;
+import static dev.leasehold.libvirt.virtlockd.server.GuestState.REVERT_ENDS_QEMU;
+import static dev.leasehold.libvirt.virtlockd.server.GuestState.REVERT_STARTS_QEMU;
+import static dev.leasehold.libvirt.virtlockd.server.GuestState.RUNNING;
+import static dev.leasehold.libvirt.virtlockd.server.GuestState.SENDING;
+import static dev.leasehold.libvirt.virtlockd.server.GuestState.SENDING_FAILED;
+import static dev.leasehold.libvirt.virtlockd.server.GuestState.SENDING_SUSPENDED;
+import static dev.leasehold.libvirt.virtlockd.server.GuestState.SNAPSHOT_OF_PAUSED;
+import static dev.leasehold.libvirt.virtlockd.server.GuestState.STARTING;
+import static dev.leasehold.libvirt.virtlockd.server.GuestState.SUSPENDED;
+import static dev.leasehold.libvirt.virtlockd.server.GuestState.SWITCHING_OVER;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.leasehold.engine.resource.LeaseSnapshot;
+import dev.leasehold.libvirt.virtlockd.rpc.LockCall;
+import dev.leasehold.libvirt.virtlockd.rpc.RpcError;
+import dev.leasehold.ondisk.LeaseException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
+
+/**
+ * A QEMU process has the leases of its disks from before it is executed until it has ended. The
+ * tests play libvirt: its calls and its status files come in the order that
+ * docs/spec/libvirt-lockd.md 7.4 has, and can be stopped at any point.
+ */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class LeasesOfProcessesTest {
+  private static final String GRANTED = "granted";
+  private static final String EXCLUSIVE = "EXCLUSIVE";
+  private static final String SHARED = "SHARED";
+  private static final String NONE = "none";
+
+  @TempDir private static Path directory;
+  private TestHost one;
+  private TestHost two;
+  private TestHost three;
+
+  @BeforeAll
+  void threeHosts() throws IOException {
+    Path leases = Files.createDirectory(directory.resolve("leases"));
+    one = host(1, leases);
+    two = host(2, leases);
+    three = host(3, leases);
+  }
+
+  private static TestHost host(int id, Path leases) throws IOException {
+    Path own = Files.createDirectory(directory.resolve("kvm" + id));
+    TestHost host = new TestHost(own, leases, "kvm" + id, new TestHost.Setting(id, true, false));
+    host.start();
+    return host;
+  }
+
+  @AfterAll
+  void end() {
+    for (TestHost host : List.of(one, two, three)) {
+      host.close();
+      assertThat(host.failures).isEmpty();
+    }
+  }
+
+  /** One QEMU process of a guest, and what libvirt does for it. */
+  private record Qemu(TestHost host, String name, Process process) {
+    static Qemu on(TestHost host, String name) throws IOException {
+      return new Qemu(host, name, host.qemu(name));
+    }
+
+    private String call(LockCall call) throws IOException {
+      try (LibvirtClient client = host.connect().register(name, process.pid())) {
+        return client.call(call).map(RpcError::message).orElse(GRANTED);
+      }
+    }
+
+    Qemu is(GuestState state, String... disks) throws IOException {
+      host.notes(name, state, disks);
+      return this;
+    }
+
+    Qemu withPidInStatus() throws IOException {
+      Path status = host.notes.resolve(name + ".xml");
+      String pid = "pid='" + process.pid() + "'";
+      Files.writeString(status, Files.readString(status).replace("pid='1'", pid));
+      return this;
+    }
+
+    /** The answer that the process gets before it becomes QEMU; it ends if that is a refusal. */
+    String exec() throws Exception {
+      String answer = call(new LockCall.Restrict(0));
+      if (!answer.equals(GRANTED)) {
+        end();
+      }
+      return answer;
+    }
+
+    Qemu boot(String disk) throws Exception {
+      assertThat(is(STARTING, disk).exec()).isEqualTo(GRANTED);
+      assertThat(acquire(disk.split(" ", -1)[0])).isEqualTo(GRANTED);
+      return is(RUNNING, disk);
+    }
+
+    /** Boots a guest whose top image is on the network, so that libvirt asks for no lease. */
+    Qemu bootFromNetwork(String disk) throws Exception {
+      assertThat(is(STARTING, disk).exec()).isEqualTo(GRANTED);
+      assertThat(connect()).isEqualTo(GRANTED);
+      return is(RUNNING, disk);
+    }
+
+    /** The only call of libvirt when it starts or stops the CPUs of a guest with network disks. */
+    String connect() throws IOException {
+      try (LibvirtClient client = host.connect()) {
+        LockCall call =
+            new LockCall.Register(LibvirtClient.uuid(name), name, 1, (int) process.pid(), 0);
+        return client.call(call).map(RpcError::message).orElse(GRANTED);
+      }
+    }
+
+    String acquire(String disk) throws IOException {
+      return call(new LockCall.AcquireResource("", disk, 0));
+    }
+
+    void release(String disk) throws IOException {
+      assertThat(call(new LockCall.ReleaseResource("", disk, 0))).isEqualTo(GRANTED);
+    }
+
+    Optional<LeaseSnapshot> lease(String disk) {
+      return host.manager.state().resources().leases().stream()
+          .filter(lease -> lease.diskPath().equals(Optional.of(disk)) && lease.granted())
+          .filter(lease -> lease.holders().stream().anyMatch(it -> it.pid() == process.pid()))
+          .findFirst();
+    }
+
+    /** Returns the pid that the lease of one of this process's disks names as its last writer. */
+    long lastWriter(String disk) throws LeaseException {
+      return host.manager
+          .leases()
+          .lastWriter(lease(disk).orElseThrow().where())
+          .orElseThrow()
+          .pid();
+    }
+
+    void awaitIsLastWriter(String disk) throws Exception {
+      eventually(String.valueOf(process.pid()), () -> String.valueOf(lastWriter(disk)));
+    }
+
+    String holds(String disk) {
+      return lease(disk).map(lease -> lease.mode().name()).orElse(NONE);
+    }
+
+    void awaitHolds(String disk, String mode) throws Exception {
+      eventually(mode, () -> holds(disk));
+    }
+
+    /** Kills the process, and waits until the engine has seen that. */
+    void end() throws Exception {
+      process.destroyForcibly().waitFor();
+      eventually(
+          "false",
+          () ->
+              String.valueOf(
+                  host.manager.state().resources().holders().stream()
+                      .anyMatch(holder -> holder.process().pid() == process.pid())));
+    }
+  }
+
+  private static void eventually(String pattern, Callable<String> asks) throws Exception {
+    long end = System.nanoTime() + Duration.ofMinutes(2).toNanos();
+    for (String message = asks.call(); !message.matches(pattern); message = asks.call()) {
+      assertThat(System.nanoTime()).as("%s is not %s", message, pattern).isLessThan(end);
+      Thread.sleep(20);
+    }
+  }
+
+  private static String start(TestHost host, String name, String disk) throws Exception {
+    return Qemu.on(host, name).is(STARTING, disk).exec();
+  }
+
+  // ---- starts and pauses ----
+
+  @Test
+  void aStartWaitsForAStatusFileThatLibvirtWritesLate() throws Exception {
+    Qemu.on(one, "late").boot("/images/late");
+    Qemu second = Qemu.on(two, "late");
+    two.notesPid("late", second.process());
+
+    FutureTask<String> answer = new FutureTask<>(second::exec);
+    Thread.ofVirtual().start(answer);
+    assertThatThrownBy(() -> answer.get(200, TimeUnit.MILLISECONDS))
+        .isInstanceOf(TimeoutException.class);
+    second.is(STARTING, "/images/late");
+
+    assertThat(answer.get()).contains("is in use by guest late");
+  }
+
+  @Test
+  void libguestfsMayReadTheDiskOfARunningGuest() throws Exception {
+    Qemu.on(one, "inspected").boot("/images/inspected");
+
+    Qemu.on(two, "guestfs-1").boot("/tmp/libguestfsAb3dE9/overlay1.qcow2 /images/inspected");
+  }
+
+  @Test
+  void aStartIsRefusedBeforeQemuIsExecuted() throws Exception {
+    assertThat(start(one, "twice", "/srv/twice")).isEqualTo(GRANTED); // and is never resumed
+    assertThat(start(two, "twice", "/srv/twice"))
+        .startsWith("resource busy: disk /srv/twice is in");
+  }
+
+  @Test
+  void aRefusedStartKeepsNoneOfItsOtherDisks() throws Exception {
+    Qemu.on(one, "owner").boot("/srv/owned");
+    Qemu greedy = Qemu.on(two, "greedy").is(STARTING, "/srv/free", "/srv/owned");
+    assertThat(greedy.call(new LockCall.Restrict(0))).startsWith("resource busy: disk /srv/owned");
+    assertThat(greedy.holds("/srv/free")).isEqualTo(NONE);
+  }
+
+  @Test
+  void aPausedGuestKeepsItsLeases() throws Exception {
+    Qemu paused = Qemu.on(one, "paused").boot("/srv/paused");
+    paused.release("/srv/paused");
+    paused.is(SUSPENDED, "/srv/paused").release("/srv/paused");
+    assertThat(start(two, "paused", "/srv/paused")).startsWith("resource busy");
+    assertThat(paused.acquire("/srv/paused")).isEqualTo(GRANTED);
+  }
+
+  /** QEMU's image lock ends such an attach, and libvirt gives the disk up. */
+  @Test
+  void attachingADiskThatTheGuestHasTakesNothingAway() throws Exception {
+    Qemu guest = Qemu.on(one, "attach").boot("/srv/attach");
+    assertThat(guest.acquire("/srv/attach")).isEqualTo(GRANTED);
+    guest.release("/srv/attach");
+    guest.release("/srv/attach");
+    assertThat(guest.holds("/srv/attach")).isEqualTo(EXCLUSIVE);
+  }
+
+  @Test
+  void aDiskIsLeasedBeforeItIsPluggedInAndUntilItIsUnplugged() throws Exception {
+    Qemu guest = Qemu.on(one, "plug").boot("/srv/plug");
+    assertThat(guest.acquire("/srv/failed")).isEqualTo(GRANTED);
+    guest.release("/srv/failed");
+    assertThat(guest.holds("/srv/failed")).isEqualTo(NONE);
+    assertThat(guest.acquire("/srv/extra")).isEqualTo(GRANTED);
+    guest.is(RUNNING, "/srv/plug", "/srv/extra").release("/srv/extra");
+    assertThat(guest.holds("/srv/extra")).isEqualTo(EXCLUSIVE);
+    guest.is(RUNNING, "/srv/plug").awaitHolds("/srv/extra", NONE);
+  }
+
+  @Test
+  void aRunningGuestThatLacksALeaseGetsItOrRaisesTheAlarm() throws Exception {
+    Qemu rival = Qemu.on(two, "rival").boot("/srv/contested");
+    Qemu guest = Qemu.on(one, "lacking").boot("/srv/lacking");
+    guest.is(RUNNING, "/srv/lacking", "/srv/contested");
+    eventually(".*SPLIT_BRAIN lacking: disk /srv/contested .*", this::problems);
+    rival.end();
+    guest.awaitHolds("/srv/contested", EXCLUSIVE);
+    eventually("(?s).*ran without the lease of disk /srv/contested.*", one.log::toString);
+    eventually("false", () -> String.valueOf(problems().contains("SPLIT_BRAIN")));
+  }
+
+  private String problems() {
+    return one.leases.problems().stream()
+        .map(it -> it.kind() + " " + it.guest().name() + ": " + it.cause())
+        .toList()
+        .toString();
+  }
+
+  @Test
+  void aGuestFromBeforeTheSetUpGetsItsLeasesWithoutAnyCall() throws Exception {
+    Qemu.on(one, "joined").boot("/srv/joined");
+    Qemu old = Qemu.on(one, "old").is(RUNNING, "/srv/old").withPidInStatus();
+    one.leases.adoptUnknownGuests();
+    old.awaitHolds("/srv/old", EXCLUSIVE);
+  }
+
+  @Test
+  void withoutAStatusFileTheLeasesFollowTheCallsAndThatIsSaid() throws Exception {
+    Qemu guest = Qemu.on(one, "unknown");
+    assertThat(guest.exec()).isEqualTo(GRANTED);
+    assertThat(guest.acquire("/srv/unknown")).isEqualTo(GRANTED);
+    assertThat(problems()).contains("LIMITED unknown: ");
+    guest.release("/srv/unknown");
+    assertThat(guest.holds("/srv/unknown")).isEqualTo(NONE);
+  }
+
+  // ---- backing files and snapshots ----
+
+  @Test
+  void whatADiskIsBasedOnIsNotWrittenTo() throws Exception {
+    Qemu web1 = Qemu.on(one, "web1").boot("/srv/web1.qcow2 /srv/middle.qcow2 /srv/template.raw");
+    Qemu web2 = Qemu.on(two, "web2").boot("/srv/web2.qcow2 /srv/template.raw");
+    eventually(
+        "resource busy: disk /srv/template.raw is in shared use by guest web.*",
+        () -> start(two, "template", "/srv/template.raw"));
+    web1.end();
+    web2.end();
+    eventually(GRANTED, () -> start(two, "template", "/srv/template.raw"));
+    assertThat(start(one, "web1", "/srv/web1.qcow2 /srv/template.raw"))
+        .matches(".*disk /srv/template.raw is in use .*/srv/web1.qcow2 is based on it.*");
+  }
+
+  @Test
+  void aDefinitionFromBeforeASnapshotIsRefusedForAsLongAsTheOverlayExists() throws Exception {
+    Path overlay = Files.createFile(directory.resolve("overlay"));
+    Qemu guest = Qemu.on(one, "snap").boot("/srv/snap");
+    guest.is(SNAPSHOT_OF_PAUSED, "/srv/snap");
+    assertThat(guest.acquire(overlay.toString())).isEqualTo(GRANTED);
+    guest.release("/srv/snap");
+    guest.release(overlay.toString()); // libvirt does so if the guest is paused
+    assertThat(guest.holds(overlay.toString())).isEqualTo(EXCLUSIVE);
+    guest.is(RUNNING, overlay + " /srv/snap").awaitHolds("/srv/snap", SHARED);
+    assertThat(guest.acquire(overlay.toString())).isEqualTo(GRANTED);
+    guest.end();
+    assertThat(start(two, "snap", "/srv/snap"))
+        .contains("guest snap on this host is older than its disks", overlay.toString());
+    Qemu reverted = Qemu.on(two, "snap").is(REVERT_STARTS_QEMU, "/srv/snap");
+    eventually(GRANTED, () -> reverted.call(new LockCall.Restrict(0)));
+    reverted.end();
+    Files.delete(overlay);
+    eventually(GRANTED, () -> start(one, "snap", "/srv/snap"));
+  }
+
+  /** Of a pull libvirt says nothing, and of the end of a commit between lower images. */
+  @Test
+  void blockJobsLeaveNothingBehind() throws Exception {
+    Qemu guest = Qemu.on(one, "job").boot("/srv/job2 /srv/job1 /srv/job0");
+    assertThat(guest.acquire("/srv/job0")).as("a commit").isEqualTo(GRANTED);
+    assertThat(guest.holds("/srv/job0")).isEqualTo(EXCLUSIVE);
+    guest.is(RUNNING, "/srv/job2 /srv/job0").awaitHolds("/srv/job0", SHARED);
+    guest.awaitHolds("/srv/job1", NONE);
+    guest.is(RUNNING, "/srv/job2").awaitHolds("/srv/job0", NONE);
+    assertThat(guest.acquire("/srv/copy")).isEqualTo(GRANTED);
+    guest.is(RUNNING, "/srv/job2=/srv/copy").release("/srv/job2");
+    assertThat(guest.holds("/srv/job2")).isEqualTo(EXCLUSIVE);
+    guest.is(RUNNING, "/srv/copy").awaitHolds("/srv/job2", NONE);
+    assertThat(guest.holds("/srv/copy")).isEqualTo(EXCLUSIVE);
+  }
+
+  /** The same version of the lease shows that it was never given back in between. */
+  @Test
+  void theNewProcessOfARevertFollowsTheOldOneWithoutAGap() throws Exception {
+    Qemu old = Qemu.on(one, "revert").boot("/srv/revert");
+    long version = old.lease("/srv/revert").orElseThrow().lver();
+    Qemu next = Qemu.on(one, "revert");
+    old.is(REVERT_ENDS_QEMU, "/srv/revert").end();
+    assertThat(next.is(REVERT_STARTS_QEMU, "/srv/revert").exec()).isEqualTo(GRANTED);
+    assertThat(next.lease("/srv/revert").orElseThrow().lver()).isEqualTo(version);
+  }
+
+  @Test
+  void leasesThatNoNewProcessAdoptsBecomeFree() throws Exception {
+    Qemu.on(one, "halted").boot("/srv/halted").is(REVERT_ENDS_QEMU, "/srv/halted").end();
+    eventually(GRANTED, () -> start(two, "halted", "/srv/halted"));
+  }
+
+  // ---- migrations ----
+
+  private Qemu destination(String name, String disk) throws Exception {
+    Qemu destination = Qemu.on(two, name).is(RECEIVING, disk);
+    assertThat(destination.exec()).isEqualTo(GRANTED);
+    return destination;
+  }
+
+  private static void switchOver(Qemu source, String disk) throws IOException {
+    source.is(SENDING, disk).release(disk);
+    source.is(SWITCHING_OVER, disk);
+  }
+
+  @Test
+  void theSourceOffersItsLeasesToTheDestinationAndToNobodyElse() throws Exception {
+    String disk = "/srv/moves";
+    Qemu source = Qemu.on(one, "moves").boot(disk);
+    Qemu destination = destination("moves", disk);
+    assertThat(destination.holds(disk)).isEqualTo(NONE);
+    switchOver(source, disk);
+    assertThat(source.holds(disk)).isEqualTo(SHARED);
+    assertThat(start(three, "moves", disk)).contains("guest moves, which is being migrated");
+    assertThat(start(three, "clone", "/srv/clone " + disk)).contains("is being migrated");
+    assertThat(destination.is(RECEIVED, disk).acquire(disk)).isEqualTo(GRANTED);
+    destination.is(RUNNING, disk);
+    source.end();
+    destination.awaitHolds(disk, EXCLUSIVE);
+  }
+
+  /** QEMU resumes by itself then, and libvirt does not ask for anything. */
+  @Test
+  void theSourceKeepsItsLeasesIfTheMigrationFails() throws Exception {
+    String disk = "/srv/fails";
+    Qemu source = Qemu.on(one, "fails").boot(disk);
+    Qemu destination = destination("fails", disk);
+    switchOver(source, disk);
+    destination.end();
+    assertThat(start(three, "fails", disk)).startsWith("resource busy");
+    source.is(RUNNING, disk).awaitHolds(disk, EXCLUSIVE);
+  }
+
+  @Test
+  void aSourceThatResumesByItselfTakesItsLeasesBackWhileTheMigrationLasts() throws Exception {
+    String disk = "/srv/resumes";
+    Qemu source = Qemu.on(one, "resumes").boot(disk);
+    Qemu destination = destination("resumes", disk);
+    switchOver(source, disk);
+    destination.end();
+    source.is(SENDING, disk).awaitHolds(disk, EXCLUSIVE);
+  }
+
+  @Test
+  void aSuspendedGuestIsHandedOverWithoutAnyCall() throws Exception {
+    arriveSuspended("asleep", "/srv/asleep");
+  }
+
+  /** Boots a guest on the first host, and returns its process after a move to the second one. */
+  private Qemu arriveSuspended(String name, String disk) throws Exception {
+    Qemu source = Qemu.on(one, name).boot(disk).is(SUSPENDED, disk);
+    Qemu destination = destination(name, disk);
+    source.is(SENDING_SUSPENDED, disk).awaitHolds(disk, SHARED);
+    source.end();
+    Qemu intruder = Qemu.on(three, name);
+    assertThat(intruder.is(STARTING, disk).exec()).contains("is being migrated");
+    intruder.end();
+    destination.is(SUSPENDED, disk).awaitHolds(disk, EXCLUSIVE);
+    return destination;
+  }
+
+  /** The host in the middle has never had the guest's UEFI variables in its file. */
+  @Test
+  void aProcessThatArrivesAndLeavesSuspendedIsNotTheLastWriter() throws Exception {
+    String disk = "/srv/passes";
+    Qemu middle = arriveSuspended("passes", disk);
+    Qemu last = Qemu.on(three, "passes").is(RECEIVING, disk);
+    assertThat(last.exec()).isEqualTo(GRANTED);
+    middle.is(SENDING_SUSPENDED, disk).awaitHolds(disk, SHARED);
+    assertThat(middle.lastWriter(disk)).isNotEqualTo(middle.process().pid());
+
+    assertThat(last.is(RECEIVED, disk).acquire(disk)).isEqualTo(GRANTED);
+    last.is(RUNNING, disk).awaitHolds(disk, EXCLUSIVE);
+    last.awaitIsLastWriter(disk);
+    last.end();
+    assertThat(middle.is(SUSPENDED, disk).acquire(disk)).contains("is stale");
+  }
+
+  @Test
+  void aProcessThatIsSuspendedRightAfterItsArrivalIsTheLastWriter() throws Exception {
+    String disk = "/srv/brief";
+    Qemu source = Qemu.on(one, "brief").boot(disk);
+    Qemu destination = destination("brief", disk);
+    switchOver(source, disk);
+    assertThat(destination.is(RECEIVED, disk).acquire(disk)).isEqualTo(GRANTED);
+    source.end();
+    destination.is(SUSPENDED, disk).awaitHolds(disk, EXCLUSIVE);
+    destination.awaitIsLastWriter(disk);
+  }
+
+  @Test
+  void afterASwitchToPostCopyTheSourceLivesOnWithoutALeaseAndIsNeverResumed() throws Exception {
+    String disk = "/srv/postcopy";
+    Qemu source = Qemu.on(one, "postcopy").boot(disk);
+    Qemu destination = destination("postcopy", disk);
+    switchOver(source, disk);
+    source.is(POST_COPY, disk);
+    assertThat(destination.is(RECEIVED, disk).acquire(disk)).isEqualTo(GRANTED);
+    destination.is(RUNNING, disk).awaitHolds(disk, EXCLUSIVE);
+    assertThat(destination.acquire(disk)).isEqualTo(GRANTED);
+    assertThat(source.holds(disk)).isEqualTo(NONE);
+    destination.end();
+    assertThat(source.process().isAlive()).isTrue();
+    assertThat(source.is(SUSPENDED, disk).acquire(disk))
+        .contains("is stale, and would damage the disk", "kill -9 " + source.process().pid());
+  }
+
+  /** A host with libvirt's sanlock plugin takes no migration lease, and needs the lease free. */
+  @Test
+  void forADestinationThatDoesNotAnnounceItselfTheLeasesAreReleased() throws Exception {
+    String disk = "/srv/plugin";
+    Qemu source = Qemu.on(one, "plugin").boot(disk);
+    switchOver(source, disk);
+    assertThat(source.holds(disk)).isEqualTo(NONE);
+    source.is(RUNNING, disk).awaitHolds(disk, EXCLUSIVE);
+  }
+
+  @Test
+  void aDiskThatAMigrationCopiesIsLeasedBeforeQemuIsExecuted() throws Exception {
+    Qemu.on(one, "copied").boot("/srv/original");
+    assertThat(Qemu.on(two, "copied").is(RECEIVING_COPY, "/srv/original").exec())
+        .contains("would write over that disk while it is in use");
+    Qemu destination = Qemu.on(two, "copied").is(RECEIVING_COPY, "/srv/duplicate");
+    assertThat(destination.exec()).isEqualTo(GRANTED);
+    assertThat(destination.holds("/srv/duplicate")).isEqualTo(EXCLUSIVE);
+  }
+
+  // ---- network disks (docs/spec/libvirt-lockd.md 8.1) ----
+
+  @Test
+  void aSecondStartOnANetworkDiskIsRefusedBeforeQemuIsExecuted() throws Exception {
+    Qemu first = Qemu.on(one, "ceph").bootFromNetwork("rbd:vms/ceph rbd:vms/template");
+    assertThat(one.leases.guestsThatNeedNetworkLeases()).contains("ceph");
+    assertThat(first.lastWriter("rbd:vms/ceph")).isEqualTo(first.process().pid());
+    assertThat(start(two, "ceph", "rbd:vms/ceph"))
+        .contains("disk rbd:vms/ceph is in use by guest ceph");
+    assertThat(start(two, "other", "rbd:vms/template")).contains("has a disk that is based on it");
+    assertThat(first.is(SUSPENDED, "rbd:vms/ceph").connect()).isEqualTo(GRANTED);
+    assertThat(start(two, "ceph", "rbd:vms/ceph")).startsWith("resource busy");
+  }
+
+  @Test
+  void aNetworkDiskIsLeasedWhileItIsPluggedIn() throws Exception {
+    Qemu guest = Qemu.on(one, "grows").boot("/srv/grows");
+    guest.is(RUNNING, "/srv/grows", "rbd:vms/plugged").awaitHolds("rbd:vms/plugged", EXCLUSIVE);
+    guest.is(RUNNING, "/srv/grows").awaitHolds("rbd:vms/plugged", NONE);
+  }
+
+  @Test
+  void theDestinationOfANetworkDiskRunsOnlyWithItsShare() throws Exception {
+    String disk = "rbd:vms/moves";
+    Qemu source = Qemu.on(one, "rbd-moves").bootFromNetwork(disk);
+    Qemu destination = destination("rbd-moves", disk).is(RECEIVED, disk);
+    assertThat(source.is(SENDING, disk).connect()).isEqualTo(GRANTED);
+    FutureTask<String> cpusStart = new FutureTask<>(destination::connect);
+    Thread.ofVirtual().start(cpusStart);
+    assertThatThrownBy(() -> cpusStart.get(300, TimeUnit.MILLISECONDS))
+        .isInstanceOf(TimeoutException.class);
+
+    // A migration that is not live connects once more when the CPUs have stopped.
+    assertThat(source.is(SWITCHING_OVER, disk).connect()).isEqualTo(GRANTED);
+    assertThat(cpusStart.get()).isEqualTo(GRANTED);
+    assertThat(destination.holds(disk)).isNotEqualTo(NONE);
+    assertThat(start(three, "rbd-moves", disk)).startsWith("resource busy");
+    destination.is(RUNNING, disk);
+    source.end();
+    destination.awaitHolds(disk, EXCLUSIVE);
+  }
+
+  @Test
+  void theSourceOfANetworkDiskResumesOnlyWithItsLease() throws Exception {
+    String disk = "rbd:vms/returns";
+    Qemu source = Qemu.on(one, "rbd-returns").bootFromNetwork(disk);
+    Qemu destination = destination("rbd-returns", disk).is(RECEIVED, disk);
+    source.is(SWITCHING_OVER, disk);
+    assertThat(destination.connect()).isEqualTo(GRANTED);
+    assertThat(source.is(SUSPENDED, disk).connect()).startsWith("resource busy");
+
+    destination.end();
+    assertThat(source.is(SENDING_FAILED, disk).connect()).isEqualTo(GRANTED);
+    assertThat(source.holds(disk)).isEqualTo(EXCLUSIVE);
+  }
+
+  @Test
+  void aPausedGuestFromBeforeTheSetUpIsNotResumedOnANetworkDiskThatIsInUse() throws Exception {
+    Qemu.on(two, "rbd-new").bootFromNetwork("rbd:vms/old");
+    Qemu old = Qemu.on(one, "rbd-old").is(SUSPENDED, "rbd:vms/old").withPidInStatus();
+    assertThat(old.connect()).contains("rbd:vms/old", "guest rbd-new");
+    old.end();
+  }
+}

@@ -1,9 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-/**
- * The protocol of libvirt's {@code lockd} driver: its bytes ({@code .rpc}) and its server ({@code
- * .server}). This module translates calls, and must decide nothing about leases.
- */
-@NullMarked
-package dev.leasehold.virtlockd;
-
-import org.jspecify.annotations.NullMarked;
