@@ -3,6 +3,7 @@ package dev.leasehold.packaging;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.daemon.files.JournalText;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.holder.HolderSnapshot;
@@ -18,7 +19,6 @@ import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
 import dev.leasehold.linux.ProcFile;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.report.files.JournalText;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;

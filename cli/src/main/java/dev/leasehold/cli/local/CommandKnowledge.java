@@ -7,7 +7,7 @@ import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.engine.holder.HolderSnapshot;
 import dev.leasehold.lease.Member;
-import dev.leasehold.report.files.LossReport;
+import dev.leasehold.report.LossReport;
 import dev.leasehold.report.hostdaemon.DaemonAnswer;
 import dev.leasehold.report.hostdaemon.DaemonInquiry.Responsiveness;
 import dev.leasehold.report.hostdaemon.DaemonReport;

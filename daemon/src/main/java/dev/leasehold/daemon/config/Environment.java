@@ -2,7 +2,7 @@
 package dev.leasehold.daemon.config;
 
 import dev.leasehold.console.disk.StateDirectory;
-import dev.leasehold.report.files.EventFile;
+import dev.leasehold.daemon.files.EventFile;
 import java.nio.file.Path;
 import java.util.Map;
 

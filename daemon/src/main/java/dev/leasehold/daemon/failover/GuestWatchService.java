@@ -3,6 +3,7 @@ package dev.leasehold.daemon.failover;
 
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.daemon.files.EventName;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.service.Service;
 import dev.leasehold.engine.LeaseListener;
@@ -23,7 +24,6 @@ import dev.leasehold.report.Problem.Field;
 import dev.leasehold.report.ProblemKind;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
-import dev.leasehold.report.files.EventName;
 import dev.leasehold.storage.Reason;
 import java.time.Duration;
 import java.util.Comparator;

@@ -3,6 +3,7 @@ package dev.leasehold.daemon.failover;
 
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.files.EventName;
 import dev.leasehold.libvirt.RunningGuest;
 import dev.leasehold.libvirt.domain.DirectoryScan;
 import dev.leasehold.libvirt.domain.StatusFile;
@@ -14,7 +15,6 @@ import dev.leasehold.report.Problem;
 import dev.leasehold.report.Problem.Field;
 import dev.leasehold.report.ProblemKind;
 import dev.leasehold.report.ProblemText;
-import dev.leasehold.report.files.EventName;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;

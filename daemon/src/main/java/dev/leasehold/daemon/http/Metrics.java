@@ -3,6 +3,7 @@ package dev.leasehold.daemon.http;
 
 import dev.leasehold.cluster.state.StoredTime;
 import dev.leasehold.cluster.store.Claim;
+import dev.leasehold.daemon.files.EventName;
 import dev.leasehold.daemon.status.DaemonView;
 import dev.leasehold.engine.EngineSnapshot;
 import dev.leasehold.engine.LeaseListener;
@@ -19,7 +20,6 @@ import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.Problem;
 import dev.leasehold.report.ProblemKind;
 import dev.leasehold.report.Report;
-import dev.leasehold.report.files.EventName;
 import dev.leasehold.report.verdict.DaemonStanding;
 import dev.leasehold.report.verdict.SeenHost;
 import io.prometheus.metrics.core.metrics.Counter;

@@ -2,6 +2,9 @@
 package dev.leasehold.daemon.journal;
 
 import dev.leasehold.console.FailureMessages;
+import dev.leasehold.daemon.files.JournalStore;
+import dev.leasehold.daemon.files.JournalText;
+import dev.leasehold.daemon.files.ResetKind;
 import dev.leasehold.engine.EngineSnapshot;
 import dev.leasehold.engine.LeaseJournal;
 import dev.leasehold.engine.LeaseJournal.Changes;
@@ -18,9 +21,6 @@ import dev.leasehold.linux.FileCredentials;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.report.files.JournalStore;
-import dev.leasehold.report.files.JournalText;
-import dev.leasehold.report.files.ResetKind;
 import java.io.IOException;
 import java.util.HashSet;
 import java.util.Optional;

@@ -2,6 +2,11 @@
 package dev.leasehold.daemon.journal;
 
 import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.files.EventName;
+import dev.leasehold.daemon.files.JournalFile;
+import dev.leasehold.daemon.files.JournalStore;
+import dev.leasehold.daemon.files.JournalText;
+import dev.leasehold.daemon.files.ResetKind;
 import dev.leasehold.daemon.guard.HolderReporter;
 import dev.leasehold.daemon.watchdog.HostWatchdog;
 import dev.leasehold.daemon.watchdog.JournaledLockspace;
@@ -16,12 +21,7 @@ import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.linux.FileCredentials;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.report.files.EventName;
-import dev.leasehold.report.files.JournalFile;
-import dev.leasehold.report.files.JournalStore;
-import dev.leasehold.report.files.JournalText;
-import dev.leasehold.report.files.LossReport;
-import dev.leasehold.report.files.ResetKind;
+import dev.leasehold.report.LossReport;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

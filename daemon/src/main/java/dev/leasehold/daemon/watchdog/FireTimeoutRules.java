@@ -2,8 +2,8 @@
 package dev.leasehold.daemon.watchdog;
 
 import dev.leasehold.cluster.config.OutageSettings;
+import dev.leasehold.daemon.files.ResetKind;
 import dev.leasehold.lease.Timing;
-import dev.leasehold.report.files.ResetKind;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.watchdog;
 
-import dev.leasehold.report.files.ResetKind;
+import dev.leasehold.daemon.files.ResetKind;
 
 /**
  * What the previous daemon's journal says about the watchdog test of one lockspace.

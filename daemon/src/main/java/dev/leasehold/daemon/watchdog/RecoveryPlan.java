@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.watchdog;
 
+import dev.leasehold.daemon.files.ResetKind;
 import dev.leasehold.daemon.guard.GuardState;
-import dev.leasehold.report.files.ResetKind;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

@@ -3,6 +3,8 @@ package dev.leasehold.daemon.events;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.daemon.files.DaemonEvent;
+import dev.leasehold.daemon.files.EventName;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LockspaceSpec;
@@ -38,8 +40,6 @@ import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.OutageTerms;
-import dev.leasehold.report.files.DaemonEvent;
-import dev.leasehold.report.files.EventName;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -3,9 +3,9 @@ package dev.leasehold.daemon.events;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.daemon.files.DaemonEvent;
+import dev.leasehold.daemon.files.EventName;
 import dev.leasehold.linux.LinuxClock;
-import dev.leasehold.report.files.DaemonEvent;
-import dev.leasehold.report.files.EventName;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -3,6 +3,8 @@ package dev.leasehold.daemon.journal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.daemon.files.JournalFile;
+import dev.leasehold.daemon.files.ResetKind;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.holder.HolderId;
@@ -12,8 +14,6 @@ import dev.leasehold.engine.holder.Lifetime;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.linux.NoWatchdog;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.report.files.JournalFile;
-import dev.leasehold.report.files.ResetKind;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

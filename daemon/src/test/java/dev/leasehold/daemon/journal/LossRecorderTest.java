@@ -3,6 +3,8 @@ package dev.leasehold.daemon.journal;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.daemon.files.JournalFile;
+import dev.leasehold.daemon.files.LossFile;
 import dev.leasehold.engine.LossReason;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.engine.holder.HolderLabel;
@@ -12,9 +14,7 @@ import dev.leasehold.engine.holder.Restrictions;
 import dev.leasehold.lease.Member;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.report.files.JournalFile;
-import dev.leasehold.report.files.LossFile;
-import dev.leasehold.report.files.LossReport;
+import dev.leasehold.report.LossReport;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;

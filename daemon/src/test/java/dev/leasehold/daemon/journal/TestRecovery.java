@@ -2,6 +2,8 @@
 package dev.leasehold.daemon.journal;
 
 import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.files.JournalFile;
+import dev.leasehold.daemon.files.JournalStore;
 import dev.leasehold.daemon.guard.DeviceState;
 import dev.leasehold.daemon.guard.GuardLink;
 import dev.leasehold.daemon.guard.GuardState;
@@ -13,8 +15,6 @@ import dev.leasehold.daemon.watchdog.WdmdLink;
 import dev.leasehold.engine.port.Watchdog;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.linux.watchdog.KernelWatchdogs;
-import dev.leasehold.report.files.JournalFile;
-import dev.leasehold.report.files.JournalStore;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

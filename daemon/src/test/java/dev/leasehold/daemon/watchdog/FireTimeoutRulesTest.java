@@ -3,7 +3,7 @@ package dev.leasehold.daemon.watchdog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.report.files.ResetKind;
+import dev.leasehold.daemon.files.ResetKind;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;

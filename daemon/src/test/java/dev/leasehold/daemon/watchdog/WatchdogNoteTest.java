@@ -3,8 +3,8 @@ package dev.leasehold.daemon.watchdog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.daemon.files.JournalFile;
 import dev.leasehold.lease.Timing;
-import dev.leasehold.report.files.JournalFile;
 import dev.leasehold.testkit.Fuzzer;
 import java.io.IOException;
 import java.nio.file.Files;

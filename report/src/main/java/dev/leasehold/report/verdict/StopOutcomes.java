@@ -3,8 +3,8 @@ package dev.leasehold.report.verdict;
 
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.engine.port.Processes.ProcessId;
-import dev.leasehold.report.files.LossReport;
-import dev.leasehold.report.files.LossReport.Stopped;
+import dev.leasehold.report.LossReport;
+import dev.leasehold.report.LossReport.Stopped;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;

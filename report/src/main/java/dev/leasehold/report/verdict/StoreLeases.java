@@ -5,7 +5,7 @@ import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.ondisk.HolderNote;
-import dev.leasehold.report.files.LossReport;
+import dev.leasehold.report.LossReport;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;

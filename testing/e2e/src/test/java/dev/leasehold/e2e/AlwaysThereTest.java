@@ -3,7 +3,7 @@ package dev.leasehold.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.report.files.JournalFile;
+import dev.leasehold.daemon.files.JournalFile;
 import dev.leasehold.testkit.Needs;
 import dev.leasehold.testkit.Slow;
 import java.nio.file.Files;

@@ -4,7 +4,7 @@ package dev.leasehold.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.report.files.JournalFile;
+import dev.leasehold.daemon.files.JournalFile;
 import dev.leasehold.testkit.Slow;
 import java.net.InetAddress;
 import java.net.ServerSocket;

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.disk.Disk;
+import dev.leasehold.daemon.files.NotedHolders;
 import dev.leasehold.linux.Account;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.report.files.NotedHolders;
 import dev.leasehold.sanlock.client.SanlockClient;
 import dev.leasehold.sanlock.wire.WireCommand;
 import dev.leasehold.sanlock.wire.WireDisk;

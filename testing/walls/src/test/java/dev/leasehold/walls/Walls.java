@@ -174,7 +174,7 @@ final class Walls {
           .resideInAPackage("dev.leasehold.daemon");
 
   /**
-   * Only the top package and the demo run parts of a daemon. Other commands may read its options.
+   * Only the top package and the demo run parts of a daemon. Other commands may read its options and its files.
    */
   static final ArchRule COMMANDS_DO_NOT_KNOW_THE_DAEMON =
       noClasses()
@@ -185,7 +185,7 @@ final class Walls {
           .should()
           .dependOnClassesThat(
               resideInAPackage("dev.leasehold.daemon..")
-                  .and(DescribedPredicate.not(resideInAPackage("dev.leasehold.daemon.config"))))
+                  .and(DescribedPredicate.not(resideInAnyPackage("dev.leasehold.daemon.config", "dev.leasehold.daemon.files"))))
           .because("commands show the records of the module report");
 
   private static final Set<String> SOURCES_OF_REPORTS =
@@ -223,8 +223,7 @@ final class Walls {
           .resideInAnyPackage(
               "dev.leasehold.daemon..",
               "dev.leasehold.run..",
-              "dev.leasehold.report",
-              "dev.leasehold.report.files")
+              "dev.leasehold.report")
           .and()
           .resideOutsideOfPackages("dev.leasehold.daemon.http", "dev.leasehold.daemon.status")
           .should()

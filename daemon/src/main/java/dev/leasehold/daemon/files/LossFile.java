@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.report.files;
+package dev.leasehold.daemon.files;
 
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
@@ -8,7 +8,8 @@ import dev.leasehold.cluster.state.Records;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.lease.Member;
-import dev.leasehold.report.files.LossReport.Stopped;
+import dev.leasehold.report.LossReport;
+import dev.leasehold.report.LossReport.Stopped;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;

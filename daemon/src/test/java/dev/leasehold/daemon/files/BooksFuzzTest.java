@@ -1,16 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.daemon.journal;
+package dev.leasehold.daemon.files;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.console.ClockTime;
-import dev.leasehold.report.files.DaemonEvent;
-import dev.leasehold.report.files.EventFile;
-import dev.leasehold.report.files.EventName;
-import dev.leasehold.report.files.LossFile;
-import dev.leasehold.report.files.LossReport;
+import dev.leasehold.report.LossReport;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.verdict.HostStanding;
 import dev.leasehold.testkit.Fuzzer;

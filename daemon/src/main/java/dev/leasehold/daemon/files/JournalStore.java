@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.report.files;
+package dev.leasehold.daemon.files;
 
 import java.io.IOException;
 import java.nio.file.Path;

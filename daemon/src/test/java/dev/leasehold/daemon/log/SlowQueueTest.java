@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.daemon.events;
+package dev.leasehold.daemon.log;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.daemon.log.SlowQueue;
-import dev.leasehold.report.files.DaemonEvent;
-import dev.leasehold.report.files.EventName;
+import dev.leasehold.daemon.files.DaemonEvent;
+import dev.leasehold.daemon.files.EventName;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;

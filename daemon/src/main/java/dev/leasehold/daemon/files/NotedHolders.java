@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.report.files;
+package dev.leasehold.daemon.files;
 
 import dev.leasehold.engine.Resumption;
 import dev.leasehold.engine.holder.HolderSnapshot;

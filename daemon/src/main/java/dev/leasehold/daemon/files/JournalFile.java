@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.report.files;
+package dev.leasehold.daemon.files;
 
 import dev.leasehold.cluster.state.AtomicFile;
 import dev.leasehold.cluster.state.RecordDirectory;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.daemon.journal;
+package dev.leasehold.daemon.files;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -25,9 +25,6 @@ import dev.leasehold.lease.HoldMode;
 import dev.leasehold.lease.Member;
 import dev.leasehold.linux.FileCredentials;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.report.files.JournalFile;
-import dev.leasehold.report.files.JournalText;
-import dev.leasehold.report.files.ResetKind;
 import dev.leasehold.testkit.Fuzzer;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

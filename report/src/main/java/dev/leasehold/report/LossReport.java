@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.report.files;
+package dev.leasehold.report;
 
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.port.Processes.ProcessId;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.report.files;
+package dev.leasehold.daemon.files;
 
 /** What resets this host if the leases of a lockspace are lost and their holders do not end. */
 public enum ResetKind {

@@ -6,6 +6,6 @@
  * their content.
  */
 @NullMarked
-package dev.leasehold.report.files;
+package dev.leasehold.daemon.files;
 
 import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.cli.view;
+package dev.leasehold.cli.local;
 
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.ExitCode;
@@ -12,8 +12,8 @@ import dev.leasehold.console.args.DurationConverter;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
 import dev.leasehold.console.disk.StateDirectory;
-import dev.leasehold.report.files.DaemonEvent;
-import dev.leasehold.report.files.EventFile;
+import dev.leasehold.daemon.files.DaemonEvent;
+import dev.leasehold.daemon.files.EventFile;
 import dev.leasehold.report.hostdaemon.DaemonSocket;
 import dev.leasehold.report.json.Json;
 import java.io.IOException;

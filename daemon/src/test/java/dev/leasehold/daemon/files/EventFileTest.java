@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.daemon.journal;
+package dev.leasehold.daemon.files;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.leasehold.report.files.DaemonEvent;
-import dev.leasehold.report.files.EventFile;
-import dev.leasehold.report.files.EventName;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
