@@ -89,7 +89,7 @@ public record Report(
       Optional<String> obstacle,
       Duration tolerance,
       Duration failoverTime,
-      List<Witness> witnesses,
+      List<WitnessStatus> witnesses,
       Optional<Instant> announcedUntil,
       Optional<String> note,
       Optional<Duration> leasesFreeAfter) {
@@ -99,7 +99,7 @@ public record Report(
      *
      * @param promises whether it has promised lately
      */
-    public record Witness(String host, boolean promises) {}
+    public record WitnessStatus(String host, boolean promises) {}
 
     /** Copies the list, and cuts the times to whole seconds, as the JSON promises them. */
     public Outage {

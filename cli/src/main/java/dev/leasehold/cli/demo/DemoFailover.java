@@ -30,7 +30,7 @@ import java.util.Optional;
  * Runs the daemon's {@link GuestScheduler} on a demo host. The decisions, the records and the
  * leases are those of a real failover; only the start of the guest does not go through libvirt.
  */
-final class DemoFailover implements Ports.Site {
+final class DemoFailover implements Ports.DaemonPort {
   /** The factor by which the controllers' clock is sped up, to match the demo's short timeouts. */
   private static final int SPEED = 10;
 

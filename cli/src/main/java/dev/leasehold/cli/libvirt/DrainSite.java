@@ -49,7 +49,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 
 /** Connects a {@link Drain} to this host's libvirt, the guest records and the terminal. */
-final class DrainSite implements Drain.Site {
+final class DrainSite implements Drain.DrainPort {
 
   private static final int SIGINT = 2;
   private static final int MAX_INQUIRIES = 6;

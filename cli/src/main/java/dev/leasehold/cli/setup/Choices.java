@@ -40,7 +40,7 @@ record Choices(
     DEFAULT;
 
     /** Whether the part is wanted on this site. */
-    boolean isWanted(Site site) {
+    boolean isWanted(SiteSurvey site) {
       return this == ON || (this == DEFAULT && site.hasDefaults());
     }
   }

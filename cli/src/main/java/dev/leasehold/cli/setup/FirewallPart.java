@@ -32,7 +32,7 @@ final class FirewallPart {
 
   private FirewallPart() {}
 
-  static void addTo(Plan plan, Site site, Choices choices) {
+  static void addTo(Plan plan, SiteSurvey site, Choices choices) {
     Optional<String> port =
         site.config()
             .outages()

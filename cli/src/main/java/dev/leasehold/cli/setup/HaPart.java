@@ -26,7 +26,7 @@ final class HaPart {
     return new ConfLine(machine.conf(), Key.RESTART_GUESTS.text(), Key.RESTART_GUESTS.text());
   }
 
-  static void addTo(Plan plan, Site site, Choices choices) throws Failure {
+  static void addTo(Plan plan, SiteSurvey site, Choices choices) throws Failure {
     switch (choices.ha()) {
       case ON -> switchOn(plan, site);
       // A new host cannot tell whether a writer of the share hides the cluster's HA from it.
@@ -35,7 +35,7 @@ final class HaPart {
     }
   }
 
-  private static void addDefault(Plan plan, Site site) throws Failure {
+  private static void addDefault(Plan plan, SiteSurvey site) throws Failure {
     boolean isInOwnFile =
         site.files().withoutClusterSettings().place(Key.RESTART_GUESTS).isPresent();
     if (isInOwnFile || (site.config().restarts().isOn() && !site.isFounder())) {
@@ -66,7 +66,7 @@ final class HaPart {
     }
   }
 
-  private static void switchOn(Plan plan, Site site) throws Failure {
+  private static void switchOn(Plan plan, SiteSurvey site) throws Failure {
     if (site.machine().usesPlugin()) {
       throw new Failure(
           ExitCode.BAD_CONFIGURATION,
@@ -102,7 +102,7 @@ final class HaPart {
    * Sets HA before the daemon's first start. A setup that was interrupted keeps a value that root
    * has set meanwhile.
    */
-  private static void switchOnAsFounder(Plan plan, Site site) {
+  private static void switchOnAsFounder(Plan plan, SiteSurvey site) {
     if (site.lockspace().isPresent()
         && !site.settingsCopy().restartGuests().orElse(ALL).equals(ALL)) {
       return;
@@ -111,7 +111,7 @@ final class HaPart {
     plan.restartDaemon();
   }
 
-  private static void keepOut(Plan plan, Site site, boolean evenWithoutHa) {
+  private static void keepOut(Plan plan, SiteSurvey site, boolean evenWithoutHa) {
     boolean wouldTakePart = site.settings().switchesHaOn() || site.config().restarts().isOn();
     if ((wouldTakePart || evenWithoutHa) && !site.config().restarts().optsOut()) {
       ConfLine line = optOut(site.machine());
@@ -120,12 +120,12 @@ final class HaPart {
     }
   }
 
-  private static String switchedOn(Site site) {
+  private static String switchedOn(SiteSurvey site) {
     return line(
         "all guests have HA: when a host dies, its guests are restarted on the others", site);
   }
 
-  private static String line(String message, Site site) {
+  private static String line(String message, SiteSurvey site) {
     return message
         + SymbolicLinkCheck.of(site.machine().root(), site.store().path()).stream()
             .map(found -> ". Warning: " + found.message() + "; " + found.remedy())

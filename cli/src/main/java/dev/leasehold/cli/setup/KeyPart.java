@@ -27,7 +27,7 @@ import java.util.function.Consumer;
 final class KeyPart {
   private KeyPart() {}
 
-  static void addTo(Plan plan, Site site, Choices choices) throws Failure {
+  static void addTo(Plan plan, SiteSurvey site, Choices choices) throws Failure {
     if (choices.join().isPresent() && site.isFounder()) {
       throw new Failure(
           ExitCode.BAD_CONFIGURATION,
@@ -73,7 +73,7 @@ final class KeyPart {
    * Whether this host is to fetch the key of a cluster whose first host has not joined yet, as when
    * several hosts are set up at the same time.
    */
-  static boolean hasNobodyToAskYet(Site site, Choices choices) {
+  static boolean hasNobodyToAskYet(SiteSurvey site, Choices choices) {
     return site.hasDefaults()
         && !site.isFounder()
         && site.others().isEmpty()
@@ -86,8 +86,8 @@ final class KeyPart {
    * and either HA is asked for or the lockspace was never used. A cluster with the defaults has got
    * its key from the host that has created it.
    */
-  private static boolean isAlone(Site site, Choices choices) {
-    boolean isUnused = site.lockspace().filter(Site::isUnused).isPresent();
+  private static boolean isAlone(SiteSurvey site, Choices choices) {
+    boolean isUnused = site.lockspace().filter(SiteSurvey::isUnused).isPresent();
     return !site.hasDefaults()
         && site.keyIds().isEmpty()
         && site.others().isEmpty()
@@ -109,7 +109,7 @@ final class KeyPart {
   }
 
   /** The key of this host is never replaced, because the key ids in the store may be forged. */
-  private static void noteForeignKey(Plan plan, Site site) {
+  private static void noteForeignKey(Plan plan, SiteSurvey site) {
     try {
       mismatch(ClusterKey.read(site.machine().keyFile()), site)
           .ifPresent(
@@ -123,7 +123,7 @@ final class KeyPart {
   }
 
   /** Says why a key is not the cluster's, as the end of a sentence; empty if it may be. */
-  private static Optional<String> mismatch(ClusterKey key, Site site) {
+  private static Optional<String> mismatch(ClusterKey key, SiteSurvey site) {
     return site.keyIds().isEmpty() || !Collections.disjoint(site.keyIds(), key.ids())
         ? Optional.empty()
         : Optional.of(
@@ -132,7 +132,7 @@ final class KeyPart {
   }
 
   /** Whether this host is to have HA or to survive outages. Disk leases need no key. */
-  private static boolean needsKey(Site site, Choices choices) {
+  private static boolean needsKey(SiteSurvey site, Choices choices) {
     boolean wantsHa =
         switch (choices.ha()) {
           case ON -> true;
@@ -146,7 +146,7 @@ final class KeyPart {
         || site.lockspace().filter(it -> it.first().hasLeaseholdFormat()).isPresent();
   }
 
-  private static void addFetch(Plan plan, Site site, Choices choices) {
+  private static void addFetch(Plan plan, SiteSurvey site, Choices choices) {
     Consumer<String> tell =
         needsKey(site, choices) || choices.join().isPresent() ? plan::addManualStep : plan::note;
     String missing = "this host lacks the cluster key, which HA and surviving outages need. ";
@@ -178,7 +178,7 @@ final class KeyPart {
   }
 
   /** Whether this host is to get the key from another host. */
-  static boolean fetches(Site site, Choices choices) {
+  static boolean fetches(SiteSurvey site, Choices choices) {
     return !ClusterKey.exists(site.machine().keyFile())
         && choices.key().isEmpty()
         && !site.isFounder()
@@ -188,7 +188,7 @@ final class KeyPart {
   }
 
   private static Optional<ClusterKey> fetch(
-      Site site, String host, boolean isAttended, Terminal terminal) {
+      SiteSurvey site, String host, boolean isAttended, Terminal terminal) {
     List<String> command = new ArrayList<>();
     if (!isAttended) {
       command.addAll(List.of("timeout", "--foreground", "60"));

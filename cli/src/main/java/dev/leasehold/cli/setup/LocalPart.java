@@ -74,7 +74,7 @@ final class LocalPart {
     return List.copyOf(confirmed);
   }
 
-  static void addTo(Plan plan, Site site, List<String> confirmed, List<String> proposed) {
+  static void addTo(Plan plan, SiteSurvey site, List<String> confirmed, List<String> proposed) {
     proposed.stream()
         .filter(it -> confirmed.stream().noneMatch(Path.of(it)::startsWith))
         .forEach(

@@ -22,7 +22,7 @@ final class LockRecoveryPart {
 
   private LockRecoveryPart() {}
 
-  static void addTo(Plan plan, Site site, Choices choices) {
+  static void addTo(Plan plan, SiteSurvey site, Choices choices) {
     SetupHost machine = site.machine();
     Path parameter = machine.file(OutageCheck.RECOVER_LOST_LOCKS);
     if (choices.lockRecovery() == Choices.Choice.OFF

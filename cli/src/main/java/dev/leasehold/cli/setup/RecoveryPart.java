@@ -263,7 +263,7 @@ final class RecoveryPart {
             cluster, config.ioTimeout(), survivesOutages, machine.daemonUser()),
         config);
     if (survivesOutages) {
-      Site.mark(store);
+      SiteSurvey.mark(store);
     }
   }
 }

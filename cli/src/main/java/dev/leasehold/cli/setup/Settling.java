@@ -63,11 +63,11 @@ final class Settling {
    * Waits until the host that creates the cluster has joined and has sealed its records. Only then
    * can it be asked for the key.
    */
-  Site awaitFounder(Site before) throws Failure {
+  SiteSurvey awaitFounder(SiteSurvey before) throws Failure {
     terminal.progress("waiting until the host that creates the cluster has joined");
     long end = System.nanoTime() + TIMEOUT.toNanos();
     while (true) {
-      Site site = Site.read(machine, before.files(), before.store());
+      SiteSurvey site = SiteSurvey.read(machine, before.files(), before.store());
       boolean isSealed = !site.settings().switchesHaOn() || !site.keyIds().isEmpty();
       if ((!site.others().isEmpty() && isSealed) || System.nanoTime() > end) {
         terminal.endProgress();

@@ -134,7 +134,7 @@ public final class SetupCommand extends Subcommand {
             proposed,
             config.localDisks(),
             question -> asks ? terminal.ask(question) : Optional.empty());
-    Site site = Site.read(machine, files, store);
+    SiteSurvey site = SiteSurvey.read(machine, files, store);
     if (!options.dryRun && KeyPart.hasNobodyToAskYet(site, choices)) {
       site = settling.awaitFounder(site);
     }
@@ -176,7 +176,7 @@ public final class SetupCommand extends Subcommand {
    *
    * @param preparation what has to be done to the storage first, in words; empty if nothing
    */
-  static Plan planOfParts(Site site, Choices choices, Optional<String> preparation) throws Failure {
+  static Plan planOfParts(SiteSurvey site, Choices choices, Optional<String> preparation) throws Failure {
     Plan plan = new Plan();
     StorePart.addTo(plan, site, choices, preparation);
     KeyPart.addTo(plan, site, choices);
@@ -206,7 +206,7 @@ public final class SetupCommand extends Subcommand {
     return plan.exitCode(ExitCode.OK.number());
   }
 
-  private static void noteStorage(Plan plan, Site site, Choices choices, HostEnvironment host) {
+  private static void noteStorage(Plan plan, SiteSurvey site, Choices choices, HostEnvironment host) {
     String store = site.store().path();
     List<Finding> found = new ArrayList<>(LocalDirectoriesCheck.of(host, site.config(), store));
     found.removeIf(it -> it.level() == Finding.Level.OK);

@@ -27,7 +27,7 @@ final class StorePart {
    *
    * @param preparation what has to be done to the storage first, in words; empty if nothing
    */
-  static void addTo(Plan plan, Site site, Choices choices, Optional<String> preparation) {
+  static void addTo(Plan plan, SiteSurvey site, Choices choices, Optional<String> preparation) {
     OptionalInt ioTimeout = longerIoTimeout(plan, site);
     boolean hasLeaseholdFormat =
         site.lockspace()
@@ -74,13 +74,13 @@ final class StorePart {
   }
 
   /** A site whose libvirt uses the sanlock plugin may have hosts that run sanlock's daemon. */
-  private static boolean wantsLeaseholdFormat(Site site, Choices choices) {
+  private static boolean wantsLeaseholdFormat(SiteSurvey site, Choices choices) {
     return site.machine().usesPlugin()
         ? choices.outages() == Choices.Choice.ON
         : choices.outages().isWanted(site);
   }
 
-  private static void noteLeaseholdFormat(Plan plan, Site site, Choices choices) {
+  private static void noteLeaseholdFormat(Plan plan, SiteSurvey site, Choices choices) {
     if (choices.outages() == Choices.Choice.OFF) {
       plan.note(
           "the lockspace exists, and keeps Leasehold's format. To let sanlock's daemon join:"
@@ -97,7 +97,7 @@ final class StorePart {
   }
 
   private static void create(
-      Plan plan, Site site, int ioTimeout, boolean hasLeaseholdFormat, Terminal terminal)
+      Plan plan, SiteSurvey site, int ioTimeout, boolean hasLeaseholdFormat, Terminal terminal)
       throws IOException, LeaseFailure, LeaseException {
     LeaseStore store = site.store();
     UUID identity = UUID.randomUUID();
@@ -124,7 +124,7 @@ final class StorePart {
    * Returns the io timeout, in seconds, that the cluster needs on storage which a dead host stalls.
    * A timeout that an administrator has set stays, with a note if it is too short.
    */
-  private static OptionalInt longerIoTimeout(Plan plan, Site site) {
+  private static OptionalInt longerIoTimeout(Plan plan, SiteSurvey site) {
     Optional<DeadHostStall> stall = site.store().deadHostStall();
     if (stall.isEmpty()) {
       return OptionalInt.empty();

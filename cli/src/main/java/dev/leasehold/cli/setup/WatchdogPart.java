@@ -30,7 +30,7 @@ final class WatchdogPart {
 
   private WatchdogPart() {}
 
-  static void addTo(Plan plan, Site site, Choices choices) throws Failure {
+  static void addTo(Plan plan, SiteSurvey site, Choices choices) throws Failure {
     SetupHost machine = site.machine();
     if (choices.watchdog() == Choices.Choice.OFF
         || site.config().watchdog() == WatchdogChoice.NONE) {
@@ -82,7 +82,7 @@ final class WatchdogPart {
    * Returns whether the guard could use one of the host's devices. If it could not, the plan says
    * why.
    */
-  private static boolean hasUsableDevice(Plan plan, Site site) {
+  private static boolean hasUsableDevice(Plan plan, SiteSurvey site) {
     KernelWatchdogs devices = new KernelWatchdogs(site.machine().root());
     WatchdogUsers users = WatchdogUsers.of(site.machine().root());
     List<String> faults = new ArrayList<>();
@@ -112,7 +112,7 @@ final class WatchdogPart {
    * Starts a device with the timeout of the host's files, stops it again, and returns what has
    * failed.
    */
-  private static Optional<String> trial(KernelWatchdogs devices, String path, Site site) {
+  private static Optional<String> trial(KernelWatchdogs devices, String path, SiteSurvey site) {
     try {
       WatchdogDevice device = devices.open(path);
       try {

@@ -98,11 +98,11 @@ final class FakeHost {
     Files.createSymbolicLink(descriptors.resolve(target.getFileName()), target);
   }
 
-  Site site() throws Exception {
+  SiteSurvey site() throws Exception {
     ConfigFiles files =
         ConfigFiles.read(machine.conf(), machine.file("/qemu-sanlock.conf"))
             .withClusterSettings(machine.state());
-    return Site.read(machine, files, store);
+    return SiteSurvey.read(machine, files, store);
   }
 
   Plan plan(String... options) throws Exception {

@@ -560,7 +560,7 @@ class SetupPlanTest {
 
   @Test
   void aHostThatHasNotSeenTheOthersYetHasNotSettled() {
-    List<Report.Outage.Witness> witness = List.of(new Report.Outage.Witness("kvm1", true));
+    List<Report.Outage.WitnessStatus> witness = List.of(new Report.Outage.WitnessStatus("kvm1", true));
     assertThat(Settling.isSurvived(outage(Optional.empty(), List.of()), false)).isTrue();
     assertThat(Settling.isSurvived(outage(Optional.empty(), List.of()), true)).isFalse();
     assertThat(Settling.isSurvived(outage(Optional.empty(), witness), true)).isTrue();
@@ -569,7 +569,7 @@ class SetupPlanTest {
   }
 
   private static Report.Outage outage(
-      Optional<String> obstacle, List<Report.Outage.Witness> witnesses) {
+      Optional<String> obstacle, List<Report.Outage.WitnessStatus> witnesses) {
     return new Report.Outage(
         "/leases",
         true,

@@ -31,8 +31,8 @@ record OwnerLiveness(
    *     again; false if the owner no longer holds the lease, so that the caller can run a ballot
    * @param lost the owner, if it is gone without having released the lease
    */
-  record Verdict(boolean leaderChanged, Optional<LostOwner> lost) {
-    private static final Verdict GIVEN_BACK = new Verdict(false, Optional.empty());
+  record OwnerFate(boolean leaderChanged, Optional<LostOwner> lost) {
+    private static final OwnerFate GIVEN_BACK = new OwnerFate(false, Optional.empty());
   }
 
   /**
@@ -43,7 +43,7 @@ record OwnerLiveness(
    *     known and the caller does not wait; EPERM if the wait was cancelled; a fault of the owner's
    *     delta record, which proves nothing; or an I/O error
    */
-  Verdict evaluate(LeaderRecord leader) throws LeaseException {
+  OwnerFate evaluate(LeaderRecord leader) throws LeaseException {
     long owner = leader.ownerId();
     if (owner < 1 || owner > env.hosts().maxHosts()) {
       throw disks.refused(
@@ -80,7 +80,7 @@ record OwnerLiveness(
         }
         if (ownerNoWait) {
           if (hasGivenUpUnasked(disks, leader)) {
-            return Verdict.GIVEN_BACK;
+            return OwnerFate.GIVEN_BACK;
           }
           listener.waiting(watch.wait(leader, delta));
           throw disks.refused(
@@ -94,16 +94,16 @@ record OwnerLiveness(
         throw disks.refused(ErrorCode.EPERM, "the wait for its owner was cancelled", leader);
       }
       if (!disks.readLeader().equals(leader)) {
-        return new Verdict(true, Optional.empty());
+        return new OwnerFate(true, Optional.empty());
       }
     }
   }
 
-  private Verdict gone(LeaderRecord leader, LeaderRecord delta, LostOwner.End end) {
+  private OwnerFate gone(LeaderRecord leader, LeaderRecord delta, LostOwner.End end) {
     boolean itsRecord = delta.ownerGeneration() == leader.ownerGeneration();
     Optional<Name> name =
         Optional.of(delta.resourceName()).filter(known -> itsRecord && !known.isEmpty());
-    return new Verdict(false, Optional.of(new LostOwner(leader, name, end)));
+    return new OwnerFate(false, Optional.of(new LostOwner(leader, name, end)));
   }
 
   private static boolean showsOwner(HostSighting sighting, LeaderRecord leader) {
@@ -141,10 +141,10 @@ record OwnerLiveness(
    * Refuses a lease whose owner does not renew, in a lockspace where leases never expire. Such a
    * host need not have a watchdog, so no wait can prove that it is gone.
    */
-  private Verdict refuseUnresponsive(LeaderRecord leader, LeaderRecord delta, ErrorCode code)
+  private OwnerFate refuseUnresponsive(LeaderRecord leader, LeaderRecord delta, ErrorCode code)
       throws LeaseException {
     if (hasGivenUpUnasked(disks, leader)) {
-      return Verdict.GIVEN_BACK;
+      return OwnerFate.GIVEN_BACK;
     }
     throw disks.refused(
         code,
@@ -217,9 +217,9 @@ record OwnerLiveness(
     }
   }
 
-  private Verdict alive(LeaderRecord leader, LeaderRecord delta) throws LeaseException {
+  private OwnerFate alive(LeaderRecord leader, LeaderRecord delta) throws LeaseException {
     if (hasGivenUpUnasked(disks, leader)) {
-      return Verdict.GIVEN_BACK;
+      return OwnerFate.GIVEN_BACK;
     }
     throw disks.refused(
         ErrorCode.ACQUIRE_IDLIVE,

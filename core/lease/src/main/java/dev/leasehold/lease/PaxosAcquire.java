@@ -80,7 +80,7 @@ record PaxosAcquire(
     LeaderRecord leader = start.leader();
     Optional<LostOwner> lost = Optional.empty();
     if (!isFresh(leader)) {
-      OwnerLiveness.Verdict verdict =
+      OwnerLiveness.OwnerFate verdict =
           new OwnerLiveness(disks, env, terms.has(Term.OWNER_NO_WAIT), pause, listener)
               .evaluate(leader);
       if (verdict.leaderChanged()) {

@@ -199,7 +199,7 @@ final class ClusterOverview {
         report.addDeletedGuest(guest.record().guest().name());
       }
       if (guest.decision().isDown()) {
-        report.addProblem(down(guest.record(), guest.decision().message(ports.site()::shown)));
+        report.addProblem(down(guest.record(), guest.decision().message(ports.daemon()::shown)));
       }
     }
     guests.forEach(report::addGuest);
@@ -253,7 +253,7 @@ final class ClusterOverview {
     String reason =
         wasReset && (seemsToRun || decision.reason() == GuestReason.HOST_UNRESPONSIVE)
             ? "its host " + WAS_RESET
-            : decision.message(ports.site()::shown);
+            : decision.message(ports.daemon()::shown);
     return stateInReport(wasReset && seemsToRun ? GuestState.UNKNOWN : decision.state())
         .map(
             state ->
@@ -318,7 +318,7 @@ final class ClusterOverview {
         report.addProblem(ProblemKind.HOST_DRAINED.problem().with(Field.HOST, host.host()));
       }
     }
-    unfitHosts(facts.liveOffers(), ports.settings().machine(), ports.site().obstacle())
+    unfitHosts(facts.liveOffers(), ports.settings().machine(), ports.daemon().obstacle())
         .forEach(report::addProblem);
     for (Offer host : offline(cluster)) {
       report.addOfflineHost(new Report.OfflineHost(host.host(), lastSeen(host)));

@@ -30,7 +30,7 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 
 /** Connects the controllers of guests to the daemon's watchdog, events and log. Thread-safe. */
-final class DaemonSite implements Ports.Site {
+final class DaemonSite implements Ports.DaemonPort {
   private final DaemonContext context;
   private final LeaseholdConfig config;
   private final HostFitness fitness;

@@ -400,10 +400,10 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
   /**
    * Returns the listener for starts of guests and for their new disks. Call {@link #start} first.
    */
-  public DiskLeases.Witness witness() {
+  public DiskLeases.StartListener startListener() {
     return controllers
-        .<DiskLeases.Witness>map(it -> new ControlledStarts(it.scheduler(), it.guests()))
-        .orElse(DiskLeases.Witness.NONE);
+        .<DiskLeases.StartListener>map(it -> new ControlledStarts(it.scheduler(), it.guests()))
+        .orElse(DiskLeases.StartListener.NONE);
   }
 
   /** Whether failover takes care of a guest of this host. Does not touch the storage. */

@@ -156,7 +156,7 @@ public final class GuestWatchService implements Service, LeaseListener {
   }
 
   /** Connects the watch to this host's guests, its leases and its events. */
-  private final class ThisHost implements GuestWatch.Site {
+  private final class ThisHost implements GuestWatch.WatchPort {
     @Override
     public long nanos() {
       return context.clock().bootNanos();

@@ -103,7 +103,7 @@ public final class LibvirtService implements Service {
       DaemonContext context,
       LeaseholdConfig config,
       ClusterService clusterService,
-      DiskLeases.Witness witness,
+      DiskLeases.StartListener startListener,
       Libvirt libvirt) {
     this.libvirt = libvirt;
     this.context = context;
@@ -117,7 +117,7 @@ public final class LibvirtService implements Service {
             cluster,
             clusterService.world(),
             config,
-            witness,
+            startListener,
             clusterService.log());
   }
 

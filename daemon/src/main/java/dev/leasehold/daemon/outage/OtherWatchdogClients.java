@@ -40,7 +40,7 @@ public final class OtherWatchdogClients {
    * What this class reads of the host: the daemon's lockspaces, wdmd's clients and the mounts. No
    * method waits for the shared storage.
    */
-  interface Site {
+  interface ClientsPort {
     /** The lockspaces for which this daemon uses the watchdog. */
     List<LockspaceSpec> guardedLockspaces();
 
@@ -74,17 +74,17 @@ public final class OtherWatchdogClients {
     }
   }
 
-  private final Site site;
+  private final ClientsPort port;
   private volatile Optional<Found> found = Optional.empty();
 
-  OtherWatchdogClients(Site site) {
-    this.site = site;
+  OtherWatchdogClients(ClientsPort port) {
+    this.port = port;
   }
 
   /** Returns the finder for a real daemon. */
   public static OtherWatchdogClients of(DaemonContext context) {
     return new OtherWatchdogClients(
-        new Site() {
+        new ClientsPort() {
           @Override
           public List<LockspaceSpec> guardedLockspaces() {
             // One unguarded lockspace makes protects() false, although the watchdog may still be
@@ -118,16 +118,16 @@ public final class OtherWatchdogClients {
     }
     // The lockspaces are listed before and after wdmd is asked, so that a lockspace which is being
     // joined or left is not taken for another client.
-    Set<LockspaceSpec> own = new LinkedHashSet<>(site.guardedLockspaces());
+    Set<LockspaceSpec> own = new LinkedHashSet<>(port.guardedLockspaces());
     List<Wdmd.ArmedClient> armed;
     try {
-      armed = site.clientsOfWdmd();
+      armed = port.clientsOfWdmd();
     } catch (SocketTimeoutException e) {
       return;
     } catch (IOException e) {
       armed = List.of(); // Most hosts have no wdmd.
     }
-    own.addAll(site.guardedLockspaces());
+    own.addAll(port.guardedLockspaces());
     List<String> ownTests = own.stream().map(LockspaceSpec::watchdogTest).toList();
     List<LockspaceSpec> unprolonged =
         own.stream().filter(spec -> !StoreAddress.isStore(spec.name().toString())).toList();
@@ -140,7 +140,7 @@ public final class OtherWatchdogClients {
   }
 
   private Map<String, String> nfsServersOf(Set<LockspaceSpec> lockspaces) {
-    Mounts mounts = site.mounts();
+    Mounts mounts = port.mounts();
     Map<String, String> servers = new HashMap<>();
     for (LockspaceSpec spec : lockspaces) {
       mounts

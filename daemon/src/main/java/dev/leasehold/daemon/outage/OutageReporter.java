@@ -236,7 +236,7 @@ public final class OutageReporter implements LeaseListener {
             .orElse(Duration.ZERO),
         view.terms().map(it -> Duration.ofSeconds(it.shortTime())).orElse(usual),
         view.witnesses().stream()
-            .map(it -> new Report.Outage.Witness(standing.nameOf(it.hostId()), it.promises()))
+            .map(it -> new Report.Outage.WitnessStatus(standing.nameOf(it.hostId()), it.promises()))
             .toList(),
         standing.announced().map(AnnouncedOutage::until),
         note(standing),

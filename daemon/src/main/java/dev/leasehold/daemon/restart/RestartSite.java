@@ -32,7 +32,7 @@ import java.util.function.Supplier;
  * Connects {@link SelfRestart} to the daemon's engine, services and watchdog. Only the task that
  * polls uses this class.
  */
-final class RestartSite implements SelfRestart.Site {
+final class RestartSite implements SelfRestart.RestartPort {
 
   private final DaemonContext context;
   private final ConfigurationFiles files;

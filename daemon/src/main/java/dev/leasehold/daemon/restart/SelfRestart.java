@@ -41,7 +41,7 @@ final class SelfRestart {
   private static final String COUNT = "count";
 
   /** The port to the rest of the daemon. */
-  interface Site {
+  interface RestartPort {
     /** Returns the time of the boot-time clock, in nanoseconds. */
     long nanos();
 
@@ -90,7 +90,7 @@ final class SelfRestart {
     void exit(String cause);
   }
 
-  private final Site site;
+  private final RestartPort port;
   private final Records run;
   private int consecutiveRestarts;
 
@@ -106,10 +106,10 @@ final class SelfRestart {
    *
    * @param run the records in the daemon's run directory
    */
-  SelfRestart(Site site, Records run) {
-    this.site = site;
+  SelfRestart(RestartPort port, Records run) {
+    this.port = port;
     this.run = run;
-    this.changedAt = site.nanos();
+    this.changedAt = port.nanos();
     try {
       Optional<Fields> note = run.read(FILE, KIND);
       if (note.isPresent()) {
@@ -127,16 +127,16 @@ final class SelfRestart {
    */
   List<Problem> poll() {
     Set<Key> keys = EnumSet.noneOf(Key.class);
-    keys.addAll(site.changedSettings());
-    boolean isRepaired = site.areFilesFixed();
+    keys.addAll(port.changedSettings());
+    boolean isRepaired = port.areFilesFixed();
     if (!pending.containsAll(keys)) {
-      changedAt = site.nanos();
-    } else if (site.nanos() - changedAt >= QUIET.toNanos()) {
+      changedAt = port.nanos();
+    } else if (port.nanos() - changedAt >= QUIET.toNanos()) {
       consecutiveRestarts = 0;
     }
     pending = keys;
     if (keys.isEmpty() && !isRepaired) {
-      site.expectRestart(false);
+      port.expectRestart(false);
       return List.of();
     }
     String names = keys.stream().map(Key::text).collect(Collectors.joining(" "));
@@ -155,23 +155,23 @@ final class SelfRestart {
 
   /** Takes the next step towards a restart, and returns the outlook for the report. */
   private String restart(String cause) {
-    Optional<String> byHand = site.manualRestartReason().or(this::tooOften);
+    Optional<String> byHand = port.manualRestartReason().or(this::tooOften);
     if (byHand.isPresent()) {
-      site.expectRestart(false);
+      port.expectRestart(false);
       return BY_HAND + "; it does not restart itself, because " + byHand.get();
     }
-    Optional<String> obstacle = site.obstacle().or(site::whyStartWouldWait);
+    Optional<String> obstacle = port.obstacle().or(port::whyStartWouldWait);
     if (obstacle.isEmpty()) {
-      site.expectRestart(true);
-      if (site.hasTimeToRestart()) {
+      port.expectRestart(true);
+      if (port.hasTimeToRestart()) {
         // These steps take seconds, in which a stop or a shutdown may have begun.
         obstacle =
             count()
-                .or(site::prepareWatchdog)
-                .or(site::whyStartWouldWait)
-                .or(site::manualRestartReason);
+                .or(port::prepareWatchdog)
+                .or(port::whyStartWouldWait)
+                .or(port::manualRestartReason);
         if (obstacle.isEmpty()) {
-          site.exit(cause);
+          port.exit(cause);
         }
       }
     }

@@ -9,7 +9,7 @@ import dev.leasehold.daemon.systemd.ServiceJob;
 import dev.leasehold.engine.LockspaceState;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.engine.outage.OutageView;
-import dev.leasehold.engine.outage.PromiseMessage.Verdict;
+import dev.leasehold.engine.outage.PromiseMessage.AnswerKind;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.linux.ServiceManager;
@@ -325,7 +325,7 @@ public final class GracefulShutdown {
   static boolean reliesOnFarewell(OutageView view) {
     return view.isOverdue()
         && view.witnesses().stream()
-            .anyMatch(it -> it.answer().equals(Optional.of(Verdict.FAREWELL)));
+            .anyMatch(it -> it.answer().equals(Optional.of(AnswerKind.FAREWELL)));
   }
 
   /**

@@ -4,10 +4,10 @@ package dev.leasehold.daemon.witness;
 import dev.leasehold.cluster.key.MessageTags;
 import dev.leasehold.engine.outage.PromiseMessage;
 import dev.leasehold.engine.outage.PromiseMessage.Answer;
+import dev.leasehold.engine.outage.PromiseMessage.AnswerKind;
 import dev.leasehold.engine.outage.PromiseMessage.Question;
 import dev.leasehold.engine.outage.PromiseMessage.RenewalAnswer;
 import dev.leasehold.engine.outage.PromiseMessage.RenewalQuestion;
-import dev.leasehold.engine.outage.PromiseMessage.Verdict;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.OutageTerms;
@@ -41,8 +41,8 @@ record PromiseDatagram(UUID store, PromiseMessage message) {
   private static final short RENEWAL_ANSWER = 4;
 
   /** The verdicts by their numbers in a datagram. */
-  private static final List<Verdict> VERDICTS =
-      List.of(Verdict.PROMISED, Verdict.REFUSED, Verdict.FAREWELL);
+  private static final List<AnswerKind> VERDICTS =
+      List.of(AnswerKind.PROMISED, AnswerKind.REFUSED, AnswerKind.FAREWELL);
 
   byte[] encode(MessageTags tags) {
     ByteBuffer body = ByteBuffer.allocate(BODY).putInt(MAGIC);

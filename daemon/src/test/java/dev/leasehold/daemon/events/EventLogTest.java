@@ -501,7 +501,7 @@ class EventLogTest {
 
   @Test
   void aFailedRenewalNamesTheTimeThatOutageTermsAllow() {
-    WitnessView promising = new WitnessView(2, Optional.of(PromiseMessage.Verdict.PROMISED));
+    WitnessView promising = new WitnessView(2, Optional.of(PromiseMessage.AnswerKind.PROMISED));
     assertThat(validUntil(50)).isEqualTo("950 s");
     assertThat(validUntil(50, promising)).startsWith("950 s if ").endsWith("at least until 50 s");
     assertThat(validUntil(50, promising, new WitnessView(3, Optional.empty()))).isEqualTo("50 s");

@@ -30,7 +30,7 @@ class OtherWatchdogClientsTest {
   private final OtherWatchdogClients clients = new OtherWatchdogClients(site);
   private Optional<OutageStanding> standing = Optional.empty();
 
-  private static final class FakeSite implements OtherWatchdogClients.Site {
+  private static final class FakeSite implements OtherWatchdogClients.ClientsPort {
     final List<LockspaceSpec> joined = new ArrayList<>();
     final List<ArmedClient> armed = new ArrayList<>();
     Optional<IOException> faultOfWdmd = Optional.empty();

@@ -9,7 +9,7 @@ import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.outage.PeerView;
 import dev.leasehold.engine.outage.PeerView.Reachability;
-import dev.leasehold.engine.outage.PromiseMessage.Verdict;
+import dev.leasehold.engine.outage.PromiseMessage.AnswerKind;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.ondisk.OutageTerms;
@@ -39,8 +39,8 @@ class ProtectionEventsTest {
   /** The state of a host beside kvm2, which is its witness if there are terms. */
   private static OutageStanding standing(
       boolean isConverted, boolean hasTerms, Reachability reach) {
-    Optional<Verdict> answer =
-        Optional.of(Verdict.PROMISED).filter(_ -> reach == Reachability.ANSWERS);
+    Optional<AnswerKind> answer =
+        Optional.of(AnswerKind.PROMISED).filter(_ -> reach == Reachability.ANSWERS);
     OutageView view =
         new OutageView(
             isConverted,

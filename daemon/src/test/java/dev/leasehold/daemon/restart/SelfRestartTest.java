@@ -20,7 +20,7 @@ class SelfRestartTest {
 
   private final FakeSite site = new FakeSite();
 
-  private static final class FakeSite implements SelfRestart.Site {
+  private static final class FakeSite implements SelfRestart.RestartPort {
     final List<String> done = new ArrayList<>();
     long nanos;
     Set<Key> changed = Set.of(Key.RESTART_GUESTS);

@@ -4,7 +4,7 @@ package dev.leasehold.daemon.shutdown;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.engine.outage.OutageView;
-import dev.leasehold.engine.outage.PromiseMessage.Verdict;
+import dev.leasehold.engine.outage.PromiseMessage.AnswerKind;
 import dev.leasehold.ondisk.ErrorCode;
 import java.time.Duration;
 import java.util.List;
@@ -27,7 +27,7 @@ class GracefulShutdownTest {
     assertThat(GracefulShutdown.hangs(Optional.of(ErrorCode.EAGAIN), 100, 200, 201)).isTrue();
   }
 
-  private static OutageView view(boolean isOverdue, Verdict answer) {
+  private static OutageView view(boolean isOverdue, AnswerKind answer) {
     return new OutageView(
         true,
         List.of(),
@@ -44,8 +44,8 @@ class GracefulShutdownTest {
 
   @Test
   void aFarewellIsReliedOnOnlyInAnOutage() {
-    assertThat(GracefulShutdown.reliesOnFarewell(view(true, Verdict.FAREWELL))).isTrue();
-    assertThat(GracefulShutdown.reliesOnFarewell(view(false, Verdict.FAREWELL))).isFalse();
-    assertThat(GracefulShutdown.reliesOnFarewell(view(true, Verdict.PROMISED))).isFalse();
+    assertThat(GracefulShutdown.reliesOnFarewell(view(true, AnswerKind.FAREWELL))).isTrue();
+    assertThat(GracefulShutdown.reliesOnFarewell(view(false, AnswerKind.FAREWELL))).isFalse();
+    assertThat(GracefulShutdown.reliesOnFarewell(view(true, AnswerKind.PROMISED))).isFalse();
   }
 }

@@ -6,10 +6,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.MessageTags;
 import dev.leasehold.engine.outage.PromiseMessage.Answer;
+import dev.leasehold.engine.outage.PromiseMessage.AnswerKind;
 import dev.leasehold.engine.outage.PromiseMessage.Question;
 import dev.leasehold.engine.outage.PromiseMessage.RenewalAnswer;
 import dev.leasehold.engine.outage.PromiseMessage.RenewalQuestion;
-import dev.leasehold.engine.outage.PromiseMessage.Verdict;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.Name;
 import java.nio.ByteBuffer;
@@ -32,7 +32,7 @@ class PromiseDatagramTest {
           STORE, new Question(ASKER, Name.of("kvm1"), 3, -5, 1234, Duration.ofSeconds(80), true));
   private static final PromiseDatagram ANSWER =
       new PromiseDatagram(
-          STORE, new Answer(ASKER, 3, -5, Verdict.FAREWELL, Duration.ofMillis(1500)));
+          STORE, new Answer(ASKER, 3, -5, AnswerKind.FAREWELL, Duration.ofMillis(1500)));
 
   private static final PromiseDatagram RENEWAL_QUESTION =
       new PromiseDatagram(STORE, new RenewalQuestion(3, -5));

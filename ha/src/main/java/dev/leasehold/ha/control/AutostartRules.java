@@ -16,7 +16,7 @@ final class AutostartRules {
   private AutostartRules() {}
 
   /** Whether a guest starts at the boot of this host. */
-  enum Verdict {
+  enum BootDecision {
     STARTS,
 
     /** Another host was the last to run the guest or to use one of its disks, or may have been. */
@@ -30,40 +30,40 @@ final class AutostartRules {
   }
 
   /** Says whether a guest starts at this boot. Its {@link GuestNote#autostart} must be present. */
-  static Verdict evaluate(GuestView view) {
+  static BootDecision evaluate(GuestView view) {
     if (!view.note().autostart().orElseThrow().needsLeases()) {
-      return Verdict.STARTS;
+      return BootDecision.STARTS;
     }
     if (!view.host().settings().restarts().isOn()) {
-      return view.host().member().isPresent() ? Verdict.STARTS : Verdict.LATER;
+      return view.host().member().isPresent() ? BootDecision.STARTS : BootDecision.LATER;
     }
     Optional<Examination> found =
         view.examinationOf(view.record())
             .filter(it -> !it.isStale(view.host()) && it.fault().isEmpty());
     if (view.hosts().isEmpty() || found.isEmpty()) {
-      return Verdict.LATER;
+      return BootDecision.LATER;
     }
     return switch (found.get().file()) {
-      case MISSING -> Verdict.STARTS;
-      case LOCKED -> Verdict.LATER; // "leasehold status" reports what is wrong with the key.
-      case REFUSED -> Verdict.MOVED;
+      case MISSING -> BootDecision.STARTS;
+      case LOCKED -> BootDecision.LATER; // "leasehold status" reports what is wrong with the key.
+      case REFUSED -> BootDecision.MOVED;
       case READ -> evaluate(view, view.record().orElseThrow(), view.hosts().get(), found.get());
     };
   }
 
-  private static Verdict evaluate(
+  private static BootDecision evaluate(
       GuestView view, GuestRecord record, MembershipView hosts, Examination found) {
     End end = record.run().end();
     if (!view.isFromThisMachine(record)) {
-      return isLeftToThisHost(view, record) ? Verdict.STARTS : Verdict.MOVED;
+      return isLeftToThisHost(view, record) ? BootDecision.STARTS : BootDecision.MOVED;
     }
     if (record.run().member().equals(hosts.me())
         && end != End.CRASHED
         && !RecordedLeases.liveness(record, hosts).isGone()) {
-      return Verdict.STARTS;
+      return BootDecision.STARTS;
     }
     if (!record.wantsFailover() || found.policies().isHaOff(record) || found.leases().isSettled()) {
-      return found.leases().wasUsedElsewhere() ? Verdict.MOVED : Verdict.STARTS;
+      return found.leases().wasUsedElsewhere() ? BootDecision.MOVED : BootDecision.STARTS;
     }
     boolean mayBeStoppedOnPurpose =
         found.isTakenInHand()
@@ -73,8 +73,8 @@ final class AutostartRules {
                     .filter(it -> it.cause() != GuestNote.Cause.LEASES_LOST)
                     .isPresent());
     return RecordedLeases.seemsLost(record, hosts) && !mayBeStoppedOnPurpose
-        ? Verdict.LOST
-        : Verdict.LATER;
+        ? BootDecision.LOST
+        : BootDecision.LATER;
   }
 
   /**

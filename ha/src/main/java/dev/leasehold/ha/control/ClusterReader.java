@@ -106,7 +106,7 @@ final class ClusterReader {
                 freeAt(hosts.get()),
                 facts,
                 forecast,
-                ports.site().haDefault(),
+                ports.daemon().haDefault(),
                 keys));
     return true;
   }
@@ -145,7 +145,7 @@ final class ClusterReader {
     Optional<ClusterSnapshot> known = last.filter(it -> !it.keys().isEmpty());
     return known.isPresent()
         ? known.get().hasHa(guest, autostart)
-        : ports.store().policy(guest.toString()).hasHa(ports.site().haDefault(), autostart);
+        : ports.store().policy(guest.toString()).hasHa(ports.daemon().haDefault(), autostart);
   }
 
   /** The ids of this host's cluster keys, and the HA setting of a guest. */

@@ -27,14 +27,14 @@ final class DownAlarm {
     boolean isSettled = lost.isEmpty() && next.reason() != GuestReason.CLUSTER_UNREADABLE;
     if (next.isDown() && reportedDown.filter(it -> it.isSameRun(lost.orElseThrow())).isEmpty()) {
       reportedDown = lost;
-      ports.site().reportDown(lost.orElseThrow(), next.message(ports.site()::shown));
+      ports.daemon().reportDown(lost.orElseThrow(), next.message(ports.daemon()::shown));
     } else if (isSettled) {
       reportedDown
           .filter(_ -> !hasStarted)
           .ifPresent(
               it ->
                   ports
-                      .site()
+                      .daemon()
                       .report(GuestEvent.ofLost(GuestEvent.Kind.SETTLED, it, outcome(it, next))));
       reportedDown = Optional.empty();
       hasStarted = false;
@@ -54,7 +54,7 @@ final class DownAlarm {
     if (record.filter(it -> it.isForgotten() || !it.wantsFailover()).isPresent()) {
       return "the failover of guest " + name + " was cancelled";
     }
-    String reason = next.message(ports.site()::shown);
+    String reason = next.message(ports.daemon()::shown);
     return "guest %s no longer waits for a restart: %s"
         .formatted(name, reason.isEmpty() ? "it is " + next.state().displayName() : reason);
   }

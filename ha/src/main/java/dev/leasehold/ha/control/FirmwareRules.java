@@ -43,20 +43,20 @@ record FirmwareRules(
     Optional<FirmwareChoice> choice) {
 
   /** The result for one start. */
-  sealed interface Verdict {}
+  sealed interface FirmwareDecision {}
 
   /** The guest starts, once these files have been replaced by the recorded ones. */
-  record Start(Set<FirmwareKind> fromRecord) implements Verdict {}
+  record Start(Set<FirmwareKind> fromRecord) implements FirmwareDecision {}
 
   /**
    * The guest does not start.
    *
    * @param mayPass whether the cause usually goes away within seconds
    */
-  record Refusal(String message, boolean mayPass) implements Verdict {}
+  record Refusal(String message, boolean mayPass) implements FirmwareDecision {}
 
   /** Decides about the start. */
-  Verdict evaluate() {
+  FirmwareDecision evaluate() {
     Set<FirmwareKind> fromRecord = EnumSet.noneOf(FirmwareKind.class);
     if (choice.equals(Optional.of(FirmwareChoice.LOCAL))) {
       return new Start(fromRecord);

@@ -308,7 +308,7 @@ final class GuestController {
                 ports.settings().name());
     GuestEvent event =
         GuestEvent.of(GuestEvent.Kind.MOVED, uuid, name, message).with("how", "live");
-    ports.site().report(arrived.from().map(it -> event.with("from", it)).orElse(event));
+    ports.daemon().report(arrived.from().map(it -> event.with("from", it)).orElse(event));
   }
 
   /**
@@ -538,7 +538,7 @@ final class GuestController {
             ? new ComparisonSchedule.WithProcess(
                 now.process().get(),
                 now.leases(),
-                ports.site().hasWatchdog(),
+                ports.daemon().hasWatchdog(),
                 runs.haltOf(now.process().get().guest()))
             : new ComparisonSchedule.WithoutProcess(
                 note().ending(), snapshot.map(ClusterSnapshot::hosts));
@@ -581,9 +581,9 @@ final class GuestController {
         view.record().or(() -> view.note().outage().map(GuestNote.Outage::run));
     decided = Optional.of(new Decided(next, record));
     if (last.filter(it -> it.state() != next.state()).isPresent() && listed.isPresent()) {
-      String message = next.message(ports.site()::shown);
+      String message = next.message(ports.daemon()::shown);
       ports
-          .site()
+          .daemon()
           .log(
               System.Logger.Level.INFO,
               "guest %s: %s -> %s%s"
@@ -646,7 +646,7 @@ final class GuestController {
     pausedUntil = ports.nanos() + (isBug ? AFTER_BUG : RETRY_DELAY).toNanos();
     comparisons.dueAt(pausedUntil);
     ports
-        .site()
+        .daemon()
         .log(
             isBug ? System.Logger.Level.ERROR : System.Logger.Level.DEBUG,
             "the controller of guest %s has failed, and tries again: %s"
@@ -727,7 +727,7 @@ final class GuestController {
           .ifPresent(
               owner ->
                   ports
-                      .site()
+                      .daemon()
                       .wantFencing(owner, snapshot.freeAt().getOrDefault(owner, ports.nanos())));
     }
   }
@@ -761,7 +761,7 @@ final class GuestController {
   private Optional<String> restart(GuestView view, Decision chosen) throws IOException {
     GuestRecord lost = view.record().orElseThrow();
     Optional<Ports.Claim> claim =
-        ports.processes().isHostShuttingDown() ? Optional.empty() : ports.site().claim(lost);
+        ports.processes().isHostShuttingDown() ? Optional.empty() : ports.daemon().claim(lost);
     if (claim.isEmpty()) {
       return Optional.empty();
     }
@@ -829,10 +829,10 @@ final class GuestController {
     }
   }
 
-  private void skipAutostart(AutostartRules.Verdict verdict) {
+  private void skipAutostart(AutostartRules.BootDecision verdict) {
     Optional<GuestNote.Autostart> due = note().autostart();
     ledger.change(it -> it.withAutostart(Optional.empty()));
-    if (verdict == AutostartRules.Verdict.MOVED && due.isPresent()) {
+    if (verdict == AutostartRules.BootDecision.MOVED && due.isPresent()) {
       reportNotAutostarted(
           due.get(),
           record()
@@ -850,12 +850,12 @@ final class GuestController {
     }
     return run.machine().equals(ports.settings().machine())
         ? "another host has had one of its disks since; see \"leasehold why\""
-        : "it has been on host %s since %s".formatted(run.host(), ports.site().shown(run.since()));
+        : "it has been on host %s since %s".formatted(run.host(), ports.daemon().shown(run.since()));
   }
 
   private void reportNotAutostarted(GuestNote.Autostart due, String cause) {
     ports
-        .site()
+        .daemon()
         .report(
             GuestEvent.of(
                 GuestEvent.Kind.AUTOSTART_SKIPPED,

@@ -139,12 +139,12 @@ public final class GuestScheduler {
         ports.nanos(),
         ports.clock().wallTime(),
         ports.cluster().member(),
-        ports.site().fireTimeout(),
-        ports.site().obstacle(),
+        ports.daemon().fireTimeout(),
+        ports.daemon().obstacle(),
         ports.starts().canCallLibvirt(),
         isRetired,
         ports.starts().hasLibvirtAnswered(),
-        ports.site().losses());
+        ports.daemon().losses());
   }
 
   // ---- the two tasks ----
@@ -217,7 +217,7 @@ public final class GuestScheduler {
 
   private synchronized void observeProcesses() {
     LocalProcesses.Poll poll = ports.processes().poll();
-    List<StoreLoss> losses = ports.site().losses();
+    List<StoreLoss> losses = ports.daemon().losses();
     poll.exits().forEach(exit -> controllerOf(exit.last().guest().uuid()).hasExited(exit, losses));
     long now = ports.nanos();
     if (!poll.running().equals(processes)) {
@@ -279,7 +279,7 @@ public final class GuestScheduler {
             host.mayStart(),
             host.losses(),
             definitions,
-            ports.site().hasWatchdog(),
+            ports.daemon().hasWatchdog(),
             ports.processes().halts(),
             snapshot.map(
                 it -> new ClusterFacts(it.hosts(), it.facts().policies(), it.ha(), it.keys())));

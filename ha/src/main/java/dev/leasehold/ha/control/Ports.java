@@ -35,7 +35,7 @@ public record Ports(
     LocalProcesses processes,
     LocalDefinitions definitions,
     GuestStarts starts,
-    Site site) {
+    DaemonPort daemon) {
 
   /**
    * What does not change while the daemon runs.
@@ -80,7 +80,7 @@ public record Ports(
   }
 
   /** The port to the rest of the daemon. Only {@link #claim} may block. Thread-safe. */
-  public interface Site {
+  public interface DaemonPort {
 
     /** Whether a watchdog resets this host before its leases are free. */
     boolean hasWatchdog();
@@ -146,7 +146,7 @@ public record Ports(
   }
 
   void warn(String line) {
-    site.log(System.Logger.Level.WARNING, line);
+    daemon.log(System.Logger.Level.WARNING, line);
   }
 
   /** Returns when this host was booted, by its present time of day. */

@@ -169,7 +169,7 @@ final class RunRecorder {
   void follow(GuestProcess process, List<RecordedLease> held) {
     Guest guest = process.guest();
     Outline outline =
-        new Outline(process.outline(), held, ports.site().hasWatchdog(), haltOf(guest));
+        new Outline(process.outline(), held, ports.daemon().hasWatchdog(), haltOf(guest));
     Details details = new Details(process.details(), cluster.settingsOf(guest.uuid()));
     long now = ports.nanos();
     Optional<Compared> alike = compared.filter(it -> it.outline().equals(outline));
@@ -242,7 +242,7 @@ final class RunRecorder {
       fault = Optional.of(cause);
       if (!wasCopy) {
         ports
-            .site()
+            .daemon()
             .report(
                 GuestEvent.of(
                     GuestEvent.Kind.DUPLICATE_UUID,
@@ -391,8 +391,8 @@ final class RunRecorder {
               ports.settings().machine(),
               ports.settings().name(),
               hasAllLeases ? me : own.orElseThrow().run().member(),
-              ports.site().hasWatchdog(),
-              ports.site().fireTimeout(),
+              ports.daemon().hasWatchdog(),
+              ports.daemon().fireTimeout(),
               process.id(),
               runOnThisMachine().map(Run::since).orElse(now),
               withSameDisks().map(it -> it.run().noted()).orElse(now),
@@ -499,7 +499,7 @@ final class RunRecorder {
         if (!next.leftOut().isEmpty()
             && !packing.map(Packing::leftOut).equals(Optional.of(next.leftOut()))) {
           ports
-              .site()
+              .daemon()
               .reportProblem(
                   new RecordProblem(
                       RecordProblem.Kind.INCOMPLETE,
@@ -576,7 +576,7 @@ final class RunRecorder {
   private void fail(Guest guest, String why) {
     if (!fault.equals(Optional.of(why))) {
       fault = Optional.of(why);
-      ports.site().reportProblem(new RecordProblem(RecordProblem.Kind.NOT_KEPT, guest.name(), why));
+      ports.daemon().reportProblem(new RecordProblem(RecordProblem.Kind.NOT_KEPT, guest.name(), why));
     }
   }
 

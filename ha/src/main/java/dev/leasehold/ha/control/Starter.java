@@ -267,7 +267,7 @@ final class Starter {
               .formatted(name, lost.run().host(), ports.settings().name()));
       clauses.addAll(leftOut);
       ports
-          .site()
+          .daemon()
           .report(
               GuestEvent.of(GuestEvent.Kind.MOVED, lost.uuid(), name, String.join("; ", clauses))
                   .with("from", lost.run().host())
@@ -289,7 +289,7 @@ final class Starter {
                 it ->
                     heartbeat.isPresent()
                         ? ", and down for about %d s, since %s"
-                            .formatted(it, ports.site().shown(since.orElseThrow()))
+                            .formatted(it, ports.daemon().shown(since.orElseThrow()))
                         : ", and down for at most %d s".formatted(it))
             .orElse("");
     clauses.add(
@@ -304,7 +304,7 @@ final class Starter {
     }
     GuestEvent event =
         GuestEvent.ofLost(GuestEvent.Kind.RESTARTED, lost, String.join("; ", clauses));
-    ports.site().report(seconds.map(it -> event.with("down_seconds", it)).orElse(event));
+    ports.daemon().report(seconds.map(it -> event.with("down_seconds", it)).orElse(event));
   }
 
   // ---- from this host's definition ----
@@ -328,7 +328,7 @@ final class Starter {
     }
     ledger.change(GuestNote::running);
     ports
-        .site()
+        .daemon()
         .report(
             GuestEvent.of(
                 GuestEvent.Kind.RESTARTED,

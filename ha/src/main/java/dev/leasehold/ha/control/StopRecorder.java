@@ -182,7 +182,7 @@ final class StopRecorder {
     if (isOwnRun(record)
         && run.end() == End.NONE
         && ports.cluster().member().equals(Optional.of(run.member()))
-        && ports.site().losses().stream().noneMatch(loss -> loss.pids().contains(run.pid()))) {
+        && ports.daemon().losses().stream().noneMatch(loss -> loss.pids().contains(run.pid()))) {
       GuestNote.Cause cause =
           ports.processes().isHostShuttingDown()
               ? GuestNote.Cause.HOST_SHUTDOWN
@@ -336,7 +336,7 @@ final class StopRecorder {
               ? "it has HA, and is restarted"
               : "it is not restarted, because it has no HA or was suspended; " + start;
       ports
-          .site()
+          .daemon()
           .report(
               GuestEvent.of(
                   GuestEvent.Kind.CRASHED,
@@ -346,7 +346,7 @@ final class StopRecorder {
                       .formatted(name, host, outcome)));
     } else if (cause == GuestNote.Cause.UNKNOWN && record.guest().wanted()) {
       ports
-          .site()
+          .daemon()
           .report(
               GuestEvent.of(
                   GuestEvent.Kind.DOWN,

@@ -9,7 +9,7 @@ import dev.leasehold.libvirt.leases.Guest;
 
 /** Passes libvirt's requests for leases to the {@link StartGate} of each guest. Thread-safe. */
 public record ControlledStarts(GuestScheduler scheduler, LocalGuests guests)
-    implements DiskLeases.Witness {
+    implements DiskLeases.StartListener {
 
   @Override
   public void admit(Guest guest) throws LeaseFailure {

@@ -7,7 +7,7 @@ import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.Verdicts;
-import dev.leasehold.ha.record.Verdicts.Verdict;
+import dev.leasehold.ha.record.Verdicts.StartVerdict;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.LinkedHashMap;
@@ -43,7 +43,7 @@ public final class GuestChecker {
   private static final Duration RECHECK_INTERVAL = Duration.ofSeconds(30);
 
   /** The port through which the checker reaches the clock, the storage and the host. */
-  public interface Site {
+  public interface CheckPort {
     /** Returns the time of a clock that never jumps, in nanoseconds. */
     long nanos();
 
@@ -64,23 +64,23 @@ public final class GuestChecker {
   @FunctionalInterface
   public interface Examination {
     /** Returns the verdict, given what the host has now. */
-    Verdict verdict(HostInventory host);
+    StartVerdict verdict(HostInventory host);
   }
 
   /**
    * A guest that was examined.
    *
    * @param kept its record, and an archive that has only the definitions
-   * @param storage see {@link Site#storageVersion}
+   * @param storage see {@link CheckPort#storageVersion}
    */
   private record Checked(
-      RecordWithArchive kept, Examination examination, Verdict verdict, Object storage, long at) {
-    Checked with(Verdict next) {
+      RecordWithArchive kept, Examination examination, StartVerdict verdict, Object storage, long at) {
+    Checked with(StartVerdict next) {
       return new Checked(kept, examination, next, storage, at);
     }
   }
 
-  private final Site site;
+  private final CheckPort port;
   private final Map<UUID, Checked> checked = new LinkedHashMap<>();
   private Verdicts verdicts = Verdicts.NONE;
   private Object storage = List.of();
@@ -101,9 +101,9 @@ public final class GuestChecker {
   private boolean isTurnOfObstacle;
 
   /** Creates a checker that has checked no guest yet. */
-  public GuestChecker(Site site) {
-    this.site = site;
-    this.inventoryDue = site.nanos();
+  public GuestChecker(CheckPort port) {
+    this.port = port;
+    this.inventoryDue = port.nanos();
     this.routineDue = inventoryDue;
   }
 
@@ -114,16 +114,16 @@ public final class GuestChecker {
    */
   public Verdicts round(List<GuestRecord> records) throws IOException {
     if (settled.equals(Optional.of(records))
-        && site.nanos() - inventoryDue < 0
-        && site.nanos() - routineDue < 0) {
+        && port.nanos() - inventoryDue < 0
+        && port.nanos() - routineDue < 0) {
       return verdicts;
     }
-    HostInventory host = site.inventory();
-    if (!records.isEmpty() && site.nanos() - inventoryDue >= 0) {
+    HostInventory host = port.inventory();
+    if (!records.isEmpty() && port.nanos() - inventoryDue >= 0) {
       evaluateAll(host);
     }
     if (settled.equals(Optional.of(records))) {
-      if (site.nanos() - routineDue >= 0 && examineOldest(host)) {
+      if (port.nanos() - routineDue >= 0 && examineOldest(host)) {
         collectVerdicts();
       }
       return verdicts;
@@ -141,11 +141,11 @@ public final class GuestChecker {
                     .filter(guest -> !guest.storage().equals(storage))
                     .map(guest -> guest.kept().record()))
             .toList();
-    long end = site.nanos() + ROUND.toNanos();
-    for (int i = 0; i < urgent.size() && site.nanos() - end < 0; i++) {
+    long end = port.nanos() + ROUND.toNanos();
+    for (int i = 0; i < urgent.size() && port.nanos() - end < 0; i++) {
       examine(urgent.get(i), host);
     }
-    if (urgent.isEmpty() && site.nanos() - routineDue >= 0) {
+    if (urgent.isEmpty() && port.nanos() - routineDue >= 0) {
       boolean _ = examineOldest(host);
     }
     collectVerdicts();
@@ -155,14 +155,14 @@ public final class GuestChecker {
 
   /** Compares all guests with the inventory, and notices a change of this host's storage. */
   private void evaluateAll(HostInventory host) {
-    long begun = site.nanos();
-    Object now = site.storageVersion();
+    long begun = port.nanos();
+    Object now = port.storageVersion();
     if (!now.equals(storage)) {
       storage = now;
       settled = Optional.empty();
     }
     for (Map.Entry<UUID, Checked> guest : checked.entrySet()) {
-      Verdict verdict = guest.getValue().examination().verdict(host);
+      StartVerdict verdict = guest.getValue().examination().verdict(host);
       if (!verdict.equals(guest.getValue().verdict())) {
         guest.setValue(guest.getValue().with(verdict));
         settled = Optional.empty();
@@ -182,14 +182,14 @@ public final class GuestChecker {
 
   /** Returns the end of the pause that follows the work since {@code begun}, in nanoseconds. */
   private long pauseEndAfter(long begun, long minNanos) {
-    long now = site.nanos();
+    long now = port.nanos();
     long rest = Math.max(minNanos, (now - begun) * PAUSE_FACTOR);
     return now + Math.clamp(rest, MIN_PAUSE.toNanos(), MAX_PAUSE.toNanos());
   }
 
   /** Examines the guest whose turn it is, and returns whether its verdict has changed. */
   private boolean examineOldest(HostInventory host) throws IOException {
-    long begun = site.nanos();
+    long begun = port.nanos();
     isTurnOfObstacle = !isTurnOfObstacle;
     Optional<Checked> oldest = nextInTurn(begun);
     boolean hasChanged = false;
@@ -225,7 +225,7 @@ public final class GuestChecker {
     Checked before = checked.get(record.uuid());
     GuestArchive definitions = before == null ? GuestArchive.EMPTY : before.kept().archive();
     if (definitions.bytes().length == 0) {
-      Optional<RecordWithArchive> file = site.kept(record.uuid());
+      Optional<RecordWithArchive> file = port.kept(record.uuid());
       long fingerprint = Verdicts.fingerprintOf(record);
       if (file.filter(it -> Verdicts.fingerprintOf(it.record()) != fingerprint).isPresent()) {
         return; // The next round has the newer record.
@@ -233,9 +233,9 @@ public final class GuestChecker {
       definitions = file.map(GuestChecker::definitionsOf).orElse(GuestArchive.EMPTY);
     }
     RecordWithArchive kept = new RecordWithArchive(record, definitions);
-    Examination found = site.examine(kept);
+    Examination found = port.examine(kept);
     checked.put(
-        record.uuid(), new Checked(kept, found, found.verdict(host), storage, site.nanos()));
+        record.uuid(), new Checked(kept, found, found.verdict(host), storage, port.nanos()));
   }
 
   private static GuestArchive definitionsOf(RecordWithArchive file) {

@@ -62,7 +62,7 @@ public final class HostOffers {
       return;
     }
     requireKey();
-    Optional<FailoverObstacle> obstacle = ports.site().obstacle();
+    Optional<FailoverObstacle> obstacle = ports.daemon().obstacle();
     boolean isDue =
         isOver(surveyedAt, RENEWAL)
             || last.filter(it -> it.keys().equals(keys) && it.member().equals(me.get())).isEmpty();

@@ -8,7 +8,7 @@ import dev.leasehold.ha.record.GuestArchive;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
-import dev.leasehold.ha.record.Verdicts.Verdict;
+import dev.leasehold.ha.record.Verdicts.StartVerdict;
 import dev.leasehold.libvirt.client.Capabilities;
 import dev.leasehold.libvirt.domain.HostNeeds;
 import dev.leasehold.linux.Mounts;
@@ -25,7 +25,7 @@ import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 
 /** Connects the {@link GuestChecker} to this host, its storage and its libvirt. Not thread-safe. */
-public final class LocalCheck implements GuestChecker.Site {
+public final class LocalCheck implements GuestChecker.CheckPort {
   private static final Duration EXAMINATION = Duration.ofSeconds(10);
 
   private final GuestStore store;
@@ -65,7 +65,7 @@ public final class LocalCheck implements GuestChecker.Site {
     try {
       return examinations.run(() -> mountsOf(guest.record()), EXAMINATION, () -> onStorage(guest));
     } catch (IOException e) {
-      Verdict failed = Verdict.on(guest.record(), Optional.of(FailoverObstacle.of(Reason.of(e))));
+      StartVerdict failed = StartVerdict.on(guest.record(), Optional.of(FailoverObstacle.of(Reason.of(e))));
       return _ -> failed;
     }
   }
@@ -73,7 +73,7 @@ public final class LocalCheck implements GuestChecker.Site {
   private Examination onStorage(RecordWithArchive guest) throws IOException {
     GuestRecord record = guest.record();
     if (record.run().machine().equals(machine)) {
-      Verdict own = OwnGuestCheck.of(guest, Mounts.own(), inventory());
+      StartVerdict own = OwnGuestCheck.of(guest, Mounts.own(), inventory());
       List<HostNeeds.Need> needs =
           guest
               .archive()
@@ -89,7 +89,7 @@ public final class LocalCheck implements GuestChecker.Site {
     Optional<FailoverObstacle> ofVolumes =
         LogicalVolumes.HOST.obstacle(DiskIdentities.recordedData(record, plan.domain()));
     return host ->
-        Verdict.on(record, check.forecast(host, libvirt).or(() -> ofVolumes))
+        StartVerdict.on(record, check.forecast(host, libvirt).or(() -> ofVolumes))
             .ejecting(ejects)
             .withDeadLink(check.deadLink(host));
   }

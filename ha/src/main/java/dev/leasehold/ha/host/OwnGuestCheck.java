@@ -7,7 +7,7 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.HugePages;
 import dev.leasehold.ha.record.Verdicts;
-import dev.leasehold.ha.record.Verdicts.Verdict;
+import dev.leasehold.ha.record.Verdicts.StartVerdict;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.HostNeeds;
 import dev.leasehold.linux.Mounts;
@@ -20,7 +20,7 @@ public final class OwnGuestCheck {
   private OwnGuestCheck() {}
 
   /** Returns this host's verdict on one of its guests. Blocks for as long as the disks do. */
-  public static Verdict of(GuestStore.RecordWithArchive kept, Mounts mounts, HostInventory host)
+  public static StartVerdict of(GuestStore.RecordWithArchive kept, Mounts mounts, HostInventory host)
       throws IOException {
     byte[] xml = kept.archive().xml(GuestArchive.RUNNING).orElse(new byte[0]);
     long memoryKiB = GuestFiles.parse(xml).map(Domain::memoryKiB).orElse(0L);
@@ -31,7 +31,7 @@ public final class OwnGuestCheck {
             .filter(size -> size > 0)
             .map(size -> new HugePages(size, Math.ceilDiv(memoryKiB, size)));
     GuestRecord record = kept.record();
-    return new Verdict(
+    return new StartVerdict(
         Verdicts.fingerprintOf(record),
         survivingLocks(record, mounts),
         pages,

@@ -34,7 +34,7 @@ public final class Drain {
   private static final int MAX_HOSTS = 2;
 
   /**
-   * The most calls of {@link Site#pause} for which a guest waits until the other hosts have checked
+   * The most calls of {@link DrainPort#pause} for which a guest waits until the other hosts have checked
    * it.
    */
   private static final int MAX_PAUSES = 30;
@@ -55,7 +55,7 @@ public final class Drain {
   }
 
   /** The port through which a drain reaches libvirt, the cluster's records and its user. */
-  public interface Site {
+  public interface DrainPort {
     /** Lists the guests that have a process on this host. */
     List<HostedGuest> guests();
 
@@ -104,7 +104,7 @@ public final class Drain {
 
   private static final String INTERRUPTED = "the command was interrupted";
 
-  private final Site site;
+  private final DrainPort port;
   private final String machine;
   private final Optional<String> target;
   private final boolean mayMoveCold;
@@ -119,8 +119,8 @@ public final class Drain {
    * @param target the only host that is to get guests, if the user has named one
    * @param mayMoveCold whether a guest that cannot migrate is shut down and started elsewhere
    */
-  public Drain(Site site, String machine, Optional<String> target, boolean mayMoveCold) {
-    this.site = site;
+  public Drain(DrainPort port, String machine, Optional<String> target, boolean mayMoveCold) {
+    this.port = port;
     this.machine = machine;
     this.target = target;
     this.mayMoveCold = mayMoveCold;
@@ -128,11 +128,11 @@ public final class Drain {
 
   /** Tells what would happen to each guest, and returns the names of those that would stay. */
   public List<String> dryRun() throws IOException {
-    List<HostedGuest> guests = site.guests().stream().sorted(order()).toList();
+    List<HostedGuest> guests = port.guests().stream().sorted(order()).toList();
     List<Step> steps = plan(guests, request(Set.of()), Optional.empty());
     List<String> staying = new ArrayList<>();
     for (int i = 0; i < guests.size(); i++) {
-      site.report(guests.get(i), forecast(steps.get(i)));
+      port.report(guests.get(i), forecast(steps.get(i)));
       if (steps.get(i) instanceof Stay) {
         staying.add(guests.get(i).name());
       }
@@ -161,21 +161,21 @@ public final class Drain {
    */
   public List<String> run() throws IOException {
     Set<UUID> tried = new HashSet<>();
-    while (!site.isInterrupted()) {
+    while (!port.isInterrupted()) {
       List<HostedGuest> left =
-          site.guests().stream().filter(it -> !tried.contains(it.uuid())).toList();
+          port.guests().stream().filter(it -> !tried.contains(it.uuid())).toList();
       if (left.isEmpty()) {
         break;
       }
       Optional<HostedGuest> next = left.stream().filter(it -> !it.isBusy()).min(order());
       if (next.isPresent()) {
         tried.add(next.get().uuid());
-        site.report(next.get(), move(next.get()));
+        port.report(next.get(), move(next.get()));
       } else {
-        site.pause("the end of the start or migration of " + left.getFirst().name());
+        port.pause("the end of the start or migration of " + left.getFirst().name());
       }
     }
-    return site.guests().stream().map(HostedGuest::name).sorted().toList();
+    return port.guests().stream().map(HostedGuest::name).sorted().toList();
   }
 
   /** The order of a failover, so that the most important guests get the free memory. */
@@ -187,7 +187,7 @@ public final class Drain {
   }
 
   private FailoverFacts facts() throws IOException {
-    return site.facts().orElse(NO_FACTS);
+    return port.facts().orElse(NO_FACTS);
   }
 
   private boolean hasRecord(HostedGuest guest, FailoverFacts facts) {
@@ -205,7 +205,7 @@ public final class Drain {
         // A host to which the guest could not migrate may still be able to start it.
         step = plan(guest, request(Set.of()), Optional.of(String.join("; ", causes)));
       }
-      if (site.isInterrupted()) {
+      if (port.isInterrupted()) {
         return "stays: " + INTERRUPTED;
       }
       switch (step) {
@@ -217,7 +217,7 @@ public final class Drain {
         }
         case Migrate(String host, _) -> {
           Optional<String> failure =
-              site.migrate(guest, host, () -> site.isInterrupted() || isDrained(host));
+              port.migrate(guest, host, () -> port.isInterrupted() || isDrained(host));
           if (failure.isEmpty()) {
             unrecorded.merge(host, unpublished, Long::sum);
             return "migrated to " + host + warningAbout(host);
@@ -229,7 +229,7 @@ public final class Drain {
                   : "the migration to " + host + " failed: " + failure.get());
         }
       }
-      if (site.guests().stream().noneMatch(it -> it.uuid().equals(guest.uuid()))) {
+      if (port.guests().stream().noneMatch(it -> it.uuid().equals(guest.uuid()))) {
         return "has ended here: " + causes.getLast() + "; see \"leasehold why GUEST\"";
       }
     }
@@ -243,7 +243,7 @@ public final class Drain {
 
   private String moveCold(HostedGuest guest, MoveCold move) throws IOException {
     Optional<String> failure =
-        site.moveCold(guest, move.host(), move.record(), () -> objection(guest, move));
+        port.moveCold(guest, move.host(), move.record(), () -> objection(guest, move));
     if (failure.isPresent()) {
       return "was not moved: " + move.cause() + "; its cold move failed: " + failure.get();
     }
@@ -264,7 +264,7 @@ public final class Drain {
   private Optional<String> objection(HostedGuest guest, MoveCold move) throws IOException {
     Request request = new Request(machine, Optional.of(move.host()), Set.of(), true);
     Step step = plan(guest, request, Optional.of(move.cause()));
-    if (site.isInterrupted()) {
+    if (port.isInterrupted()) {
       return Optional.of(INTERRUPTED);
     }
     if (step instanceof Stay stay) {
@@ -296,20 +296,20 @@ public final class Drain {
   private List<Step> plan(List<HostedGuest> guests, Request request, Optional<String> failure)
       throws IOException {
     for (int pauses = 0; ; pauses++) {
-      DrainPlan plan = new DrainPlan(request, facts(), unrecorded, site::obstacleOn);
+      DrainPlan plan = new DrainPlan(request, facts(), unrecorded, port::obstacleOn);
       List<Step> steps = new ArrayList<>();
       for (HostedGuest guest : guests) {
         steps.add(
-            site.mobility(guest)
+            port.mobility(guest)
                 .map(mobility -> plan.next(guest, mobility, failure))
                 .orElse(new Stay(Optional.empty(), "it has just ended or was restarted", false)));
       }
       boolean isPending =
           steps.stream().anyMatch(it -> it instanceof Stay stay && stay.isPending());
-      if (!isPending || pauses == MAX_PAUSES || site.isInterrupted()) {
+      if (!isPending || pauses == MAX_PAUSES || port.isInterrupted()) {
         return steps;
       }
-      site.pause("the other hosts to check the guests");
+      port.pause("the other hosts to check the guests");
     }
   }
 
@@ -320,7 +320,7 @@ public final class Drain {
    */
   private boolean isDrained(String host) {
     try {
-      return site.facts().stream()
+      return port.facts().stream()
           .anyMatch(
               facts ->
                   facts.liveOffers().stream()

@@ -91,7 +91,7 @@ final class DrainPlan {
    * @param all has no records and no offers in a cluster without HA
    * @param unpublished for each host name, the MiB of guests without records that the host's offer
    *     may not count yet
-   * @param remoteCheck see {@link Drain.Site#obstacleOn}
+   * @param remoteCheck see {@link Drain.DrainPort#obstacleOn}
    */
   DrainPlan(
       Request request,

@@ -49,25 +49,25 @@ public final class Verdicts {
    * @param deadLink a bridge or an interface that the guest uses, and that has no carrier on this
    *     host
    */
-  public record Verdict(
+  public record StartVerdict(
       long fingerprint,
       Optional<FailoverObstacle> obstacle,
       Optional<HugePages> hugePages,
       boolean ejects,
       Optional<String> deadLink) {
     /** Returns the verdict on a guest that has no huge pages. */
-    public static Verdict on(GuestRecord guest, Optional<FailoverObstacle> obstacle) {
-      return new Verdict(fingerprintOf(guest), obstacle, Optional.empty(), false, Optional.empty());
+    public static StartVerdict on(GuestRecord guest, Optional<FailoverObstacle> obstacle) {
+      return new StartVerdict(fingerprintOf(guest), obstacle, Optional.empty(), false, Optional.empty());
     }
 
     /** Returns this verdict with another value of {@link #ejects}. */
-    public Verdict ejecting(boolean ejects) {
-      return new Verdict(fingerprint, obstacle, hugePages, ejects, deadLink);
+    public StartVerdict ejecting(boolean ejects) {
+      return new StartVerdict(fingerprint, obstacle, hugePages, ejects, deadLink);
     }
 
     /** Returns this verdict with another value of {@link #deadLink}. */
-    public Verdict withDeadLink(Optional<String> link) {
-      return new Verdict(fingerprint, obstacle, hugePages, ejects, link);
+    public StartVerdict withDeadLink(Optional<String> link) {
+      return new StartVerdict(fingerprint, obstacle, hugePages, ejects, link);
     }
   }
 
@@ -102,21 +102,21 @@ public final class Verdicts {
   }
 
   /** Collects the verdicts on single guests. */
-  public static Verdicts of(Collection<Verdict> all) {
+  public static Verdicts of(Collection<StartVerdict> all) {
     Map<Long, FailoverObstacle> obstacles = new LinkedHashMap<>();
     Map<Long, HugePages> hugePages = new LinkedHashMap<>();
     Map<Long, String> deadLinks = new LinkedHashMap<>();
-    for (Verdict verdict : all) {
+    for (StartVerdict verdict : all) {
       verdict.deadLink().ifPresent(link -> deadLinks.put(verdict.fingerprint(), link));
       verdict.obstacle().ifPresent(obstacle -> obstacles.put(verdict.fingerprint(), obstacle));
       verdict.hugePages().ifPresent(pages -> hugePages.put(verdict.fingerprint(), pages));
     }
     return new Verdicts(
-        all.stream().mapToLong(Verdict::fingerprint).toArray(),
+        all.stream().mapToLong(StartVerdict::fingerprint).toArray(),
         obstacles,
         hugePages,
         deadLinks,
-        all.stream().filter(Verdict::ejects).mapToLong(Verdict::fingerprint).toArray(),
+        all.stream().filter(StartVerdict::ejects).mapToLong(StartVerdict::fingerprint).toArray(),
         Map.of());
   }
 

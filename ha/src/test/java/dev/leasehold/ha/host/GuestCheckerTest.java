@@ -9,7 +9,7 @@ import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore.RecordWithArchive;
 import dev.leasehold.ha.record.SampleRecords;
 import dev.leasehold.ha.record.Verdicts;
-import dev.leasehold.ha.record.Verdicts.Verdict;
+import dev.leasehold.ha.record.Verdicts.StartVerdict;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashSet;
@@ -22,7 +22,7 @@ import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
 /** What the checker reads and examines, and when. An examination takes 10 ms. */
-class GuestCheckerTest implements GuestChecker.Site {
+class GuestCheckerTest implements GuestChecker.CheckPort {
   private final Map<UUID, GuestRecord> records = new LinkedHashMap<>();
   private final Set<String> withoutDisk = new HashSet<>();
   private final Set<String> withoutNetwork = new HashSet<>();
@@ -132,7 +132,7 @@ class GuestCheckerTest implements GuestChecker.Site {
     boolean lacksDisk = withoutDisk.contains(name);
     return _ -> {
       comparisons++;
-      return Verdict.on(
+      return StartVerdict.on(
           guest.record(),
           Optional.of(new FailoverObstacle("no", ""))
               .filter(_ -> lacksDisk || withoutNetwork.contains(name)));

@@ -85,7 +85,7 @@ class GuestStarterTest implements Clock {
             proxy(LeaseManager.class, (_, _, _) -> leases),
             new DiskLeases.World(unused(Tasks.class), unused(Processes.class), this, state),
             libvirt,
-            new GuestWatch(libvirt, proxy(GuestWatch.Site.class, (_, _, _) -> bootNanos())),
+            new GuestWatch(libvirt, proxy(GuestWatch.WatchPort.class, (_, _, _) -> bootNanos())),
             state,
             (_, _) -> {},
             () -> false);

@@ -300,7 +300,7 @@ class StartCheckTest implements Capabilities {
     assertThat(own("nfs nas:/a rw,vers=3,local_lock=none").obstacle()).isPresent();
   }
 
-  private Verdicts.Verdict own(String mount) throws IOException {
+  private Verdicts.StartVerdict own(String mount) throws IOException {
     String xml =
         "<domain><uuid>%s</uuid><memory>65536</memory><memoryBacking><hugepages/></memoryBacking></domain>"
             .formatted(WEB.uuid());

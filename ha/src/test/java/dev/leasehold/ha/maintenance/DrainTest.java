@@ -13,7 +13,7 @@ import dev.leasehold.ha.record.Policy;
 import dev.leasehold.ha.record.SampleOffers;
 import dev.leasehold.ha.record.SampleRecords;
 import dev.leasehold.ha.record.Verdicts;
-import dev.leasehold.ha.record.Verdicts.Verdict;
+import dev.leasehold.ha.record.Verdicts.StartVerdict;
 import dev.leasehold.lease.Member;
 import java.io.IOException;
 import java.time.Instant;
@@ -31,7 +31,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Drains of kvm1, beside kvm2 with 100 MiB and kvm3 with 70 MiB. */
-class DrainTest implements Drain.Site {
+class DrainTest implements Drain.DrainPort {
   private final Map<String, HostedGuest> here = new TreeMap<>();
   private final Map<String, GuestRecord> records = new TreeMap<>();
   private final Map<String, Policy> policies = new HashMap<>();
@@ -324,11 +324,11 @@ class DrainTest implements Drain.Site {
   }
 
   private Offer offer(int host, long room, List<GuestRecord> checked) {
-    List<Verdict> verdicts =
+    List<StartVerdict> verdicts =
         checked.stream()
             .map(
                 it ->
-                    Verdict.on(it, Optional.empty())
+                    StartVerdict.on(it, Optional.empty())
                         .withDeadLink(Optional.of("br0").filter(_ -> unplugged.contains(host)))
                         .ejecting(lackingCd.contains(it.guest().name() + ">kvm" + host)))
             .toList();

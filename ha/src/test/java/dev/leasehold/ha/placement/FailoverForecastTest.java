@@ -17,7 +17,7 @@ import dev.leasehold.ha.record.Policy;
 import dev.leasehold.ha.record.SampleOffers;
 import dev.leasehold.ha.record.SampleRecords;
 import dev.leasehold.ha.record.Verdicts;
-import dev.leasehold.ha.record.Verdicts.Verdict;
+import dev.leasehold.ha.record.Verdicts.StartVerdict;
 import dev.leasehold.lease.Member;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -174,13 +174,13 @@ class FailoverForecastTest {
     Verdicts own =
         Verdicts.of(
             List.of(
-                new Verdict(
+                new StartVerdict(
                     Verdicts.fingerprintOf(runs("a", 1, 0)),
                     Optional.empty(),
                     pages,
                     false,
                     Optional.empty()),
-                new Verdict(
+                new StartVerdict(
                     Verdicts.fingerprintOf(runs("b", 1, 0)),
                     Optional.empty(),
                     pages,
@@ -222,7 +222,7 @@ class FailoverForecastTest {
   void aHostWithoutAWatchdogNeedsAnotherOneThatFences() {
     GuestRecord guest = SampleRecords.on(1, false, SampleRecords.of("a"));
     records.add(guest);
-    Verdicts fine = Verdicts.of(List.of(Verdict.on(guest, Optional.empty())));
+    Verdicts fine = Verdicts.of(List.of(StartVerdict.on(guest, Optional.empty())));
     offers.add(SampleOffers.of(1, new MemoryCapacity(9, List.of()), true, fine));
     offers.add(SampleOffers.of(2, new MemoryCapacity(9, List.of()), false, fine));
     assertThat(

@@ -99,7 +99,7 @@ class GuestStoreTest {
             true,
             Verdicts.of(
                 List.of(
-                    new Verdicts.Verdict(
+                    new Verdicts.StartVerdict(
                         Verdicts.fingerprintOf(WEB),
                         Optional.of(new FailoverObstacle("cause", "remedy")),
                         Optional.of(new HugePages(2048, 4)),

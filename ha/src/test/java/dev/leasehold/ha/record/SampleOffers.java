@@ -2,7 +2,7 @@
 package dev.leasehold.ha.record;
 
 import dev.leasehold.ha.record.GuestStore.Offer;
-import dev.leasehold.ha.record.Verdicts.Verdict;
+import dev.leasehold.ha.record.Verdicts.StartVerdict;
 import dev.leasehold.lease.Member;
 import java.time.Instant;
 import java.util.Collection;
@@ -35,11 +35,11 @@ public final class SampleOffers {
    */
   public static Offer of(
       int host, long room, Collection<GuestRecord> checked, Map<String, String> obstacles) {
-    List<Verdict> verdicts =
+    List<StartVerdict> verdicts =
         checked.stream()
             .map(
                 guest ->
-                    Verdict.on(
+                    StartVerdict.on(
                         guest,
                         Optional.ofNullable(obstacles.get(guest.guest().name()))
                             .map(cause -> new FailoverObstacle(cause, ""))))

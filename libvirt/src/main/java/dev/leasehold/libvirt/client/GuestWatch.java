@@ -66,7 +66,7 @@ public final class GuestWatch implements Libvirt.Listener {
   }
 
   /** The port through which the watch reaches the clock, the leases and the events. */
-  public interface Site {
+  public interface WatchPort {
     /** Returns the time of a clock that never jumps, in nanoseconds. */
     long nanos();
 
@@ -131,7 +131,7 @@ public final class GuestWatch implements Libvirt.Listener {
       Guest guest, Halt cause, long dueAt, Duration pause, Optional<Long> runsSince) {}
 
   private final Libvirt libvirt;
-  private final Site site;
+  private final WatchPort port;
 
   // These fields are guarded by this object's lock, which is never held during a call of libvirt.
   private final Map<String, ProcessHistory> histories = new LinkedHashMap<>();
@@ -154,10 +154,10 @@ public final class GuestWatch implements Libvirt.Listener {
   private String lastRefusal = "";
 
   /** Creates the watch. The caller subscribes it to libvirt's events. */
-  public GuestWatch(Libvirt libvirt, Site site) {
+  public GuestWatch(Libvirt libvirt, WatchPort port) {
     this.libvirt = libvirt;
-    this.site = site;
-    this.availabilitySince = site.nanos();
+    this.port = port;
+    this.availabilitySince = port.nanos();
   }
 
   // ---- libvirt's events ----
@@ -166,15 +166,15 @@ public final class GuestWatch implements Libvirt.Listener {
   public synchronized void availability(Availability now) {
     if (availability == Availability.STOPPED && now != Availability.STOPPED) {
       hasLibvirtStarted = true;
-      site.wake();
+      port.wake();
     }
     availability = now;
-    availabilitySince = site.nanos();
+    availabilitySince = port.nanos();
     if (now == Availability.CONNECTED) {
       histories.clear(); // A guest may have been started again while events were lost.
       wasConnected = true;
       readsAll = true;
-      site.wake();
+      port.wake();
     }
   }
 
@@ -182,7 +182,7 @@ public final class GuestWatch implements Libvirt.Listener {
   public synchronized void refused(String error) {
     if (!error.equals(lastRefusal)) {
       lastRefusal = error;
-      site.warn("the daemon gets no events from libvirt: " + error);
+      port.warn("the daemon gets no events from libvirt: " + error);
     }
   }
 
@@ -192,7 +192,7 @@ public final class GuestWatch implements Libvirt.Listener {
     next(before, event).ifPresent(history -> histories.put(guest, history));
     if (event == LifecycleEvent.HALTED || halted.containsKey(guest)) {
       toRead.add(guest);
-      site.wake();
+      port.wake();
     }
     forgetOldest(histories.keySet());
     forgetOldest(toRead);
@@ -236,7 +236,7 @@ public final class GuestWatch implements Libvirt.Listener {
 
   /** For how long {@link #availability()} has had its value. */
   public synchronized Duration availabilityAge() {
-    return Duration.ofNanos(site.nanos() - availabilitySince);
+    return Duration.ofNanos(port.nanos() - availabilitySince);
   }
 
   /** Whether libvirt has ever answered this daemon. It answers nobody before its autostart ends. */
@@ -254,7 +254,7 @@ public final class GuestWatch implements Libvirt.Listener {
    * @param isCleanedUp whether libvirt has removed the status file of that process
    */
   public synchronized Optional<Ending> endingOf(Guest process, boolean isCleanedUp) {
-    Inquiry inquiry = inquiries.computeIfAbsent(process, _ -> new Inquiry(site.nanos()));
+    Inquiry inquiry = inquiries.computeIfAbsent(process, _ -> new Inquiry(port.nanos()));
     forgetOldest(inquiries.keySet());
     ProcessHistory history = histories.get(process.name());
     inquiry.wasSignalled |= history == ProcessHistory.SIGNALLED;
@@ -288,7 +288,7 @@ public final class GuestWatch implements Libvirt.Listener {
     if (state.isEmpty()) {
       inquiry.answer = Optional.empty();
       inquiry.isWanted = true;
-      site.wake();
+      port.wake();
       // A libvirt that is started again will have forgotten the reason.
       boolean hasExited =
           availability == Availability.STOPPED || availability == Availability.DORMANT;
@@ -320,7 +320,7 @@ public final class GuestWatch implements Libvirt.Listener {
   }
 
   private boolean isOver(long since, Duration time) {
-    return site.nanos() - since >= time.toNanos();
+    return port.nanos() - since >= time.toNanos();
   }
 
   // ---- halts ----
@@ -366,7 +366,7 @@ public final class GuestWatch implements Libvirt.Listener {
       hasLibvirtStarted = false;
     }
     Set<Guest> alive =
-        site.names().stream().flatMap(name -> site.find(name).stream()).collect(Collectors.toSet());
+        port.names().stream().flatMap(name -> port.find(name).stream()).collect(Collectors.toSet());
     synchronized (this) {
       survivors = alive;
     }
@@ -379,7 +379,7 @@ public final class GuestWatch implements Libvirt.Listener {
   private void forgetEnded() {
     for (Halted known : halted()) {
       String name = known.guest().name();
-      if (!site.find(name).equals(Optional.of(known.guest()))) {
+      if (!port.find(name).equals(Optional.of(known.guest()))) {
         synchronized (this) {
           halted.remove(name);
         }
@@ -421,7 +421,7 @@ public final class GuestWatch implements Libvirt.Listener {
     synchronized (this) {
       // The cause of an I/O error is not known if QEMU's monitor did not answer the last time.
       if (isOver(errorsReadAt, MAX_PAUSE)) {
-        errorsReadAt = site.nanos();
+        errorsReadAt = port.nanos();
         halted.values().stream()
             .filter(it -> it.cause() == Halt.IO_ERROR)
             .forEach(it -> toRead.add(it.guest().name()));
@@ -432,17 +432,17 @@ public final class GuestWatch implements Libvirt.Listener {
       toRead.clear();
     }
     if (all) {
-      names.addAll(site.names());
+      names.addAll(port.names());
     }
     return List.copyOf(names);
   }
 
   /** Reads the state of a guest, and reports a new halt. */
   private void read(String name) {
-    Optional<Guest> guest = site.find(name);
+    Optional<Guest> guest = port.find(name);
     Optional<DomainState> state = guest.flatMap(it -> stateOf(it.uuid()));
     if (guest.isPresent() && note(guest.get(), state)) {
-      site.halted(guest.get(), state.orElseThrow().halt().orElseThrow());
+      port.halted(guest.get(), state.orElseThrow().halt().orElseThrow());
     }
   }
 
@@ -452,7 +452,7 @@ public final class GuestWatch implements Libvirt.Listener {
       toRead.add(guest.name());
       return false;
     }
-    long now = site.nanos();
+    long now = port.nanos();
     Optional<Halted> known = Optional.ofNullable(halted.remove(guest.name()));
     Optional<Halt> cause = state.get().halt();
     if (cause.isPresent()) {
@@ -473,7 +473,7 @@ public final class GuestWatch implements Libvirt.Listener {
     Guest guest = known.guest();
     if (known.runsSince().isPresent()) {
       if (isOver(known.runsSince().get(), STEADY) && remove(known)) {
-        site.resumed(guest, known.cause());
+        port.resumed(guest, known.cause());
       }
     } else if (isOver(known.dueAt(), Duration.ZERO) && mayResume(known)) {
       Duration next = known.pause().multipliedBy(2);
@@ -484,10 +484,10 @@ public final class GuestWatch implements Libvirt.Listener {
           libvirt.resume(guest.uuid());
         }
       } catch (LibvirtException e) {
-        site.warn("guest " + guest.name() + " cannot be resumed: " + e.message());
+        port.warn("guest " + guest.name() + " cannot be resumed: " + e.message());
       }
       synchronized (this) {
-        long dueAt = site.nanos() + pause.toNanos();
+        long dueAt = port.nanos() + pause.toNanos();
         halted.put(guest.name(), new Halted(guest, known.cause(), dueAt, pause, Optional.empty()));
         toRead.add(guest.name());
       }
@@ -502,9 +502,9 @@ public final class GuestWatch implements Libvirt.Listener {
 
   private boolean mayResume(Halted known) {
     boolean isWanted =
-        (known.cause() == Halt.NO_SPACE && site.hasHa(known.guest()))
-            || (isStorageFault(known.cause()) && site.isAfterOutage());
-    return isWanted && site.hasValidLeases(known.guest());
+        (known.cause() == Halt.NO_SPACE && port.hasHa(known.guest()))
+            || (isStorageFault(known.cause()) && port.isAfterOutage());
+    return isWanted && port.hasValidLeases(known.guest());
   }
 
   private static boolean isStorageFault(Halt cause) {

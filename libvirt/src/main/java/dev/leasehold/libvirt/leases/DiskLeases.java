@@ -50,7 +50,7 @@ public final class DiskLeases implements AutoCloseable {
   private final DirectoryScan<List<String>> statusFiles;
 
   private final World world;
-  private final Witness witness;
+  private final StartListener startListener;
   private final Log log;
   private final Tasks.Signal closed;
 
@@ -69,9 +69,9 @@ public final class DiskLeases implements AutoCloseable {
   }
 
   /** A listener that is told of starts and of new disks while libvirt waits. It may block. */
-  public interface Witness {
+  public interface StartListener {
     /** A listener that does nothing. */
-    Witness NONE = new Witness() {};
+    StartListener NONE = new StartListener() {};
 
     /**
      * A guest that needs leases has a new process, which may be that of libvirt's autostart. A
@@ -119,9 +119,9 @@ public final class DiskLeases implements AutoCloseable {
       Cluster cluster,
       World world,
       LeaseholdConfig config,
-      Witness witness,
+      StartListener startListener,
       Log log) {
-    this.witness = witness;
+    this.startListener = startListener;
     this.manager = manager;
     this.config = config;
     this.world = world;
@@ -141,7 +141,7 @@ public final class DiskLeases implements AutoCloseable {
             planner,
             new LocalLocks(config.localDisks(), planner, manager, world.guests()),
             cluster,
-            witness,
+            startListener,
             files,
             log);
     this.holders = new GuestHolders(services, new LossProgram(config), follower::follow);
@@ -250,24 +250,24 @@ public final class DiskLeases implements AutoCloseable {
     boolean isLocal =
         status.filter(it -> GuestDisks.isLocal(it.domain(), config.localDisks())).isPresent();
     if (!isLocal) {
-      files.run("the record of " + guest, () -> witness.admit(guest));
+      files.run("the record of " + guest, () -> startListener.admit(guest));
     }
     if (status.isEmpty()) {
-      witness.startsUnchecked(guest);
+      startListener.startsUnchecked(guest);
       return;
     }
     List<GrantedLease> inherited = holders.claimInheritance(guest);
     try {
       if (status.get().is(Operation.MIGRATION_IN)) {
-        witness.arrives(guest);
+        startListener.arrives(guest);
       }
       boolean isWitnessed = !isLocal && !status.get().migrates() && inherited.isEmpty();
       if (isWitnessed && status.get().is(Operation.START)) {
-        files.run("the record of " + guest, () -> witness.starts(guest, status.get()));
+        files.run("the record of " + guest, () -> startListener.starts(guest, status.get()));
       }
       holder.start(status.get(), inherited);
       if (isWitnessed && keepsRecords()) {
-        files.run("the record of " + guest, () -> witness.beforeExec(guest, status.get()));
+        files.run("the record of " + guest, () -> startListener.beforeExec(guest, status.get()));
       }
     } finally {
       holders.releaseUnclaimed(inherited);
@@ -336,7 +336,7 @@ public final class DiskLeases implements AutoCloseable {
   private void notifyWitness(GuestHolder holder, Wanted wanted, String disk) throws LeaseFailure {
     Guest guest = holder.guest();
     try {
-      files.run("the record of " + guest, () -> witness.onAcquired(guest, disk));
+      files.run("the record of " + guest, () -> startListener.onAcquired(guest, disk));
     } catch (LeaseFailure e) {
       holder.release(wanted.key());
       throw e;

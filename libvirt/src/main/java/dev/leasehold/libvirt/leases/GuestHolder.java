@@ -733,7 +733,7 @@ final class GuestHolder {
     unneeded.removeIf(lease -> held.mode(lease).isEmpty());
     held.release(unneeded);
     if (!unneeded.isEmpty()) {
-      services.witness().gaveUpLeases();
+      services.startListener().gaveUpLeases();
     }
     return isDone;
   }

@@ -18,6 +18,6 @@ record GuestServices(
     Planner planner,
     LocalLocks localLocks,
     Cluster cluster,
-    DiskLeases.Witness witness,
+    DiskLeases.StartListener startListener,
     TimedCalls files,
     Log log) {}

@@ -192,7 +192,7 @@ public final class OtherHosts {
     Verdicts verdicts =
         Verdicts.of(
             store.records().stream()
-                .map(guest -> Verdicts.Verdict.on(guest, Optional.empty()))
+                .map(guest -> Verdicts.StartVerdict.on(guest, Optional.empty()))
                 .toList());
     for (int turn = 0; ; turn++) {
       Member host = hosts.get(turn % hosts.size()).member();

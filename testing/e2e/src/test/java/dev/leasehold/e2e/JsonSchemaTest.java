@@ -69,7 +69,7 @@ class JsonSchemaTest {
             Optional.empty(),
             time,
             time,
-            List.of(new Report.Outage.Witness("kvm2", true)),
+            List.of(new Report.Outage.WitnessStatus("kvm2", true)),
             Optional.of(Instant.EPOCH),
             Optional.of("a note"),
             Optional.of(time)));

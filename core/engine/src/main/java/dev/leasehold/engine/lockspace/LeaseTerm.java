@@ -219,7 +219,7 @@ final class LeaseTerm implements RenewalTerms {
       return false;
     }
     long length = Math.min(answer.length().toNanos(), round.get().length().toNanos());
-    boolean isFarewell = answer.verdict() == PromiseMessage.Verdict.FAREWELL;
+    boolean isFarewell = answer.verdict() == PromiseMessage.AnswerKind.FAREWELL;
     long until = isFarewell ? NO_EXPIRY : round.get().sentAt() + length;
     credits.computeIfPresent(answer.witness(), (_, credit) -> Math.max(credit, until));
     return true;

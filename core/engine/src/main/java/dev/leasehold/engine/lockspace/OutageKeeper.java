@@ -10,10 +10,10 @@ import dev.leasehold.engine.outage.OutagePort;
 import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.outage.PromiseMessage;
 import dev.leasehold.engine.outage.PromiseMessage.Answer;
+import dev.leasehold.engine.outage.PromiseMessage.AnswerKind;
 import dev.leasehold.engine.outage.PromiseMessage.Question;
 import dev.leasehold.engine.outage.PromiseMessage.RenewalAnswer;
 import dev.leasehold.engine.outage.PromiseMessage.RenewalQuestion;
-import dev.leasehold.engine.outage.PromiseMessage.Verdict;
 import dev.leasehold.engine.outage.WitnessNotes;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.port.Watchdog.WatchdogException;
@@ -76,7 +76,7 @@ final class OutageKeeper {
   /** The most unconverted host ids that are reported. */
   private static final int MAX_UNCONVERTED = 4;
 
-  private record Heard(Verdict verdict, long at) {}
+  private record Heard(AnswerKind verdict, long at) {}
 
   /**
    * The last question of a host.
@@ -719,7 +719,7 @@ final class OutageKeeper {
             host ->
                 host.lastCheck() - host.lastLive()
                         <= lockspace.timing().hostDead(host.ioTimeout()).toSeconds()
-                    || answerOf(host.hostId()).equals(Optional.of(Verdict.PROMISED)))
+                    || answerOf(host.hostId()).equals(Optional.of(AnswerKind.PROMISED)))
         .toList();
   }
 
@@ -735,13 +735,13 @@ final class OutageKeeper {
 
   // ---- status ----
 
-  private Optional<Verdict> answerOf(long hostId) {
+  private Optional<AnswerKind> answerOf(long hostId) {
     return answerOf(hostId, idleRoundInterval().multipliedBy(MISSED_ROUNDS));
   }
 
-  private Optional<Verdict> answerOf(long hostId, Duration within) {
+  private Optional<AnswerKind> answerOf(long hostId, Duration within) {
     if (term.hasFarewellOf(hostId)) {
-      return Optional.of(Verdict.FAREWELL);
+      return Optional.of(AnswerKind.FAREWELL);
     }
     long oldest = services.clock().bootNanos() - within.toNanos();
     return Optional.ofNullable(heard.get(hostId))

@@ -2,8 +2,8 @@
 package dev.leasehold.engine.lockspace;
 
 import dev.leasehold.engine.outage.PromiseMessage.Answer;
+import dev.leasehold.engine.outage.PromiseMessage.AnswerKind;
 import dev.leasehold.engine.outage.PromiseMessage.Question;
-import dev.leasehold.engine.outage.PromiseMessage.Verdict;
 import dev.leasehold.lease.Clock;
 import dev.leasehold.lease.Promises;
 import dev.leasehold.lease.Timing;
@@ -266,7 +266,7 @@ final class Witness implements Promises {
     Optional<Seen> current =
         seen.filter(it -> Long.compareUnsigned(it.record().ownerGeneration(), generation) >= 0);
     if (current.filter(it -> it.isGone() || !isSignedBy(it.record(), question)).isPresent()) {
-      return Optional.of(answer(question, Verdict.REFUSED, 0));
+      return Optional.of(answer(question, AnswerKind.REFUSED, 0));
     }
     if (current.filter(it -> isOld(question, it, now)).isPresent()) {
       return Optional.empty();
@@ -278,11 +278,11 @@ final class Witness implements Promises {
       overdueSince.remove(hostId);
     }
     if (notedParting.contains(hostId)) {
-      return Optional.of(answer(question, Verdict.FAREWELL, 0));
+      return Optional.of(answer(question, AnswerKind.FAREWELL, 0));
     }
     Duration length = question.length();
     long until = now + current.map(it -> limited(length, it.record())).orElse(length.toNanos());
-    Verdict verdict = Verdict.PROMISED;
+    AnswerKind verdict = AnswerKind.PROMISED;
     if (current.isPresent() && !isReconnecting(now)) {
       long io = Duration.ofSeconds(timing.orOwn(current.get().record().ioTimeout())).toNanos();
       long heartbeatAge = now - current.get().since();
@@ -298,7 +298,7 @@ final class Witness implements Promises {
       if (isWanted || heartbeatAge < 5 * io) {
         until = Math.min(until, current.get().since() + 8 * io);
       }
-      verdict = isWanted && heartbeatAge >= 5 * io ? Verdict.REFUSED : verdict;
+      verdict = isWanted && heartbeatAge >= 5 * io ? AnswerKind.REFUSED : verdict;
     }
     promised.merge(hostId, until, Math::max);
     return Optional.of(answer(question, verdict, Math.max(0, until - now)));
@@ -310,7 +310,7 @@ final class Witness implements Promises {
     return max == 0 ? length.toNanos() : Math.min(length.toNanos(), max);
   }
 
-  private Answer answer(Question question, Verdict verdict, long nanos) {
+  private Answer answer(Question question, AnswerKind verdict, long nanos) {
     return new Answer(
         question.asker(), ownHostId, question.nonce(), verdict, Duration.ofNanos(nanos));
   }

@@ -42,10 +42,10 @@ public record OutageView(
    *
    * @param answer what it has answered lately; empty if it does not answer
    */
-  public record WitnessView(long hostId, Optional<PromiseMessage.Verdict> answer) {
+  public record WitnessView(long hostId, Optional<PromiseMessage.AnswerKind> answer) {
     /** Whether this host can expect the promises that it needs of this witness. */
     public boolean promises() {
-      return answer.filter(verdict -> verdict != PromiseMessage.Verdict.REFUSED).isPresent();
+      return answer.filter(verdict -> verdict != PromiseMessage.AnswerKind.REFUSED).isPresent();
     }
   }
 

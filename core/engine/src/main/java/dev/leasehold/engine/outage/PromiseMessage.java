@@ -35,7 +35,7 @@ public sealed interface PromiseMessage {
    * @param nonce the nonce of the question
    * @param length for how long it promises, counted from the moment when the question was sent
    */
-  record Answer(Member asker, long witness, long nonce, Verdict verdict, Duration length)
+  record Answer(Member asker, long witness, long nonce, AnswerKind verdict, Duration length)
       implements PromiseMessage {}
 
   /**
@@ -59,7 +59,7 @@ public sealed interface PromiseMessage {
       implements PromiseMessage {}
 
   /** The kinds of answer to a {@link Question}. */
-  enum Verdict {
+  enum AnswerKind {
     /** The witness promises, and is willing to promise again. */
     PROMISED,
     /** The asker's disks are wanted, or the asker is fenced: the promise will not be extended. */

@@ -7,8 +7,8 @@ import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.outage.OutagePolicy;
 import dev.leasehold.engine.outage.OutagePort;
 import dev.leasehold.engine.outage.PromiseMessage.Answer;
+import dev.leasehold.engine.outage.PromiseMessage.AnswerKind;
 import dev.leasehold.engine.outage.PromiseMessage.Question;
-import dev.leasehold.engine.outage.PromiseMessage.Verdict;
 import dev.leasehold.engine.outage.WitnessNotes;
 import dev.leasehold.engine.resource.fake.Fault;
 import dev.leasehold.lease.DeltaHold;
@@ -225,7 +225,7 @@ class OutageTest {
           term.confirmed(new DeltaHold(own, clock.monotonicSeconds(), begun, Optional.of(terms)));
           lab.sleep(1);
           assertThat(term.asking(7)).hasSeconds(16);
-          Answer answer = new Answer(own, 2, 7, Verdict.PROMISED, Duration.ofSeconds(80));
+          Answer answer = new Answer(own, 2, 7, AnswerKind.PROMISED, Duration.ofSeconds(80));
           assertThat(term.onAnswer(answer)).isTrue();
           lab.sleep(10);
           assertThat(term.prolong()).isTrue();

@@ -184,7 +184,7 @@ final class TestHost implements AutoCloseable {
         of,
         in,
         config,
-        DiskLeases.Witness.NONE,
+        DiskLeases.StartListener.NONE,
         (level, line) -> log.add(level + " " + line));
   }
 

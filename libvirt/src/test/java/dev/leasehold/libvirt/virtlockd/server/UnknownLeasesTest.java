@@ -80,7 +80,7 @@ class UnknownLeasesTest {
               host.cluster,
               world,
               config,
-              DiskLeases.Witness.NONE,
+              DiskLeases.StartListener.NONE,
               (_, line) -> log.add(line))) {
         next.start();
         assertThat(inquiries.await(1, TimeUnit.MINUTES)).isTrue();

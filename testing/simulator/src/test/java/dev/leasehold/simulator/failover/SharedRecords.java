@@ -258,7 +258,7 @@ final class SharedRecords implements GuestRecords {
   void offer(Member me) throws IOException {
     Verdicts verdicts =
         Verdicts.of(
-            records().stream().map(it -> Verdicts.Verdict.on(it, Optional.empty())).toList());
+            records().stream().map(it -> Verdicts.StartVerdict.on(it, Optional.empty())).toList());
     Offer offer =
         new Offer(
             host.machine(),

@@ -42,7 +42,7 @@ import java.util.UUID;
  * The real controllers of one daemon process, wired as {@code FailoverService} wires them. After
  * {@link #end} their tasks may still run, but nothing that they do has an effect.
  */
-final class SimControllers implements Ports.Site {
+final class SimControllers implements Ports.DaemonPort {
   private static final long OFFER = 60 * World.SECOND;
 
   private final World world;

@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.Optional;
 
 /** A host with the real {@link GuestWatch} over a {@link ModelLibvirt}, on a simulated clock. */
-final class WatchedHost implements GuestWatch.Site {
+final class WatchedHost implements GuestWatch.WatchPort {
   private static final Duration TICK = Duration.ofMillis(500);
 
   final ModelLibvirt libvirt = new ModelLibvirt();

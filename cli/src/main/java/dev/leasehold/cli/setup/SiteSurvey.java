@@ -44,7 +44,7 @@ import java.util.UUID;
  * @param others the records of the other hosts, those of present members first
  * @param keyIds the ids of the keys with which the store's records claim to be sealed
  */
-record Site(
+record SiteSurvey(
     SetupHost machine,
     ConfigFiles files,
     LeaseStore store,
@@ -69,14 +69,14 @@ record Site(
    *
    * @throws Failure also if this host knows another lockspace at that path
    */
-  static Site read(SetupHost machine, ConfigFiles files, LeaseStore store) throws Failure {
+  static SiteSurvey read(SetupHost machine, ConfigFiles files, LeaseStore store) throws Failure {
     try {
       Optional<LockspaceSnapshot> lockspace =
           store.hasLockspace() ? store.lockspace() : Optional.empty();
       KnownStore known = new KnownStore(machine.system(), store);
       if (lockspace.isEmpty()) {
         known.requireNew();
-        return new Site(
+        return new SiteSurvey(
             machine,
             files,
             store,
@@ -92,7 +92,7 @@ record Site(
       boolean isFounder =
           founding.isPresent()
               && lockspace.get().has(founding.get().get("identity", UUID::fromString));
-      return new Site(
+      return new SiteSurvey(
           machine,
           files,
           store,
