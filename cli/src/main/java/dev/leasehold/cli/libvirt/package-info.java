@@ -2,7 +2,7 @@
 
 /**
  * The commands for a host with libvirt and for its guests: {@code check}, {@code guests}, {@code
- * ha} and {@code drain}. They decide nothing about leases.
+ * ha}, {@code drain} and {@code migrate}. They decide nothing about leases.
  */
 @NullMarked
 package dev.leasehold.cli.libvirt;
