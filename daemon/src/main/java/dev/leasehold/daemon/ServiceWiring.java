@@ -55,7 +55,11 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter) {
     starter.start(
         () ->
             new LibvirtService(
-                context, config, cluster, failover.startListener(), failover.guestWatch().libvirt()));
+                context,
+                config,
+                cluster,
+                failover.startListener(),
+                failover.guestWatch().libvirt()));
     starter.start(cluster::unprotected);
     startFencing(config).ifPresent(fencing -> failover.fenceBy(fencing::wanted));
     startHttp(settings, status, cluster.cluster()::hosts);

@@ -39,7 +39,8 @@ public final class OutageText {
 
   /** Why the guests survive an outage, as a clause. */
   public static String reason(Report.Outage outage) {
-    List<String> hosts = outage.witnesses().stream().map(Report.Outage.WitnessStatus::host).toList();
+    List<String> hosts =
+        outage.witnesses().stream().map(Report.Outage.WitnessStatus::host).toList();
     if (!hosts.isEmpty()) {
       return String.join(", ", hosts) + (hosts.size() == 1 ? " promises" : " promise") + " to wait";
     }

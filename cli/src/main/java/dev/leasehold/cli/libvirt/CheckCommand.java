@@ -184,7 +184,8 @@ public final class CheckCommand extends Subcommand {
     if (LocalHost.ask(leases).storage() != DaemonInquiry.Responsiveness.SOON) {
       return List.of();
     }
-    List<String> names = outage.witnesses().stream().map(Report.Outage.WitnessStatus::host).toList();
+    List<String> names =
+        outage.witnesses().stream().map(Report.Outage.WitnessStatus::host).toList();
     try {
       return HostRecord.readAll(leases.store().records()).stream()
           .filter(record -> names.contains(record.name()))

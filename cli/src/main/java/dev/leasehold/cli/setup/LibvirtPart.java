@@ -154,7 +154,8 @@ final class LibvirtPart {
   }
 
   /** Adds the steps. They come last, so that the daemon starts with its key and its settings. */
-  void addTo(Plan plan, SiteSurvey site, HostEnvironment host, LeaseDirectory leases) throws Failure {
+  void addTo(Plan plan, SiteSurvey site, HostEnvironment host, LeaseDirectory leases)
+      throws Failure {
     String directory = leases.path();
     boolean moved = !DIRECTORY.is(directory);
     if (moved) {

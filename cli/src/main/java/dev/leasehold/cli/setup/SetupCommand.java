@@ -176,7 +176,8 @@ public final class SetupCommand extends Subcommand {
    *
    * @param preparation what has to be done to the storage first, in words; empty if nothing
    */
-  static Plan planOfParts(SiteSurvey site, Choices choices, Optional<String> preparation) throws Failure {
+  static Plan planOfParts(SiteSurvey site, Choices choices, Optional<String> preparation)
+      throws Failure {
     Plan plan = new Plan();
     StorePart.addTo(plan, site, choices, preparation);
     KeyPart.addTo(plan, site, choices);
@@ -206,7 +207,8 @@ public final class SetupCommand extends Subcommand {
     return plan.exitCode(ExitCode.OK.number());
   }
 
-  private static void noteStorage(Plan plan, SiteSurvey site, Choices choices, HostEnvironment host) {
+  private static void noteStorage(
+      Plan plan, SiteSurvey site, Choices choices, HostEnvironment host) {
     String store = site.store().path();
     List<Finding> found = new ArrayList<>(LocalDirectoriesCheck.of(host, site.config(), store));
     found.removeIf(it -> it.level() == Finding.Level.OK);

@@ -560,7 +560,8 @@ class SetupPlanTest {
 
   @Test
   void aHostThatHasNotSeenTheOthersYetHasNotSettled() {
-    List<Report.Outage.WitnessStatus> witness = List.of(new Report.Outage.WitnessStatus("kvm1", true));
+    List<Report.Outage.WitnessStatus> witness =
+        List.of(new Report.Outage.WitnessStatus("kvm1", true));
     assertThat(Settling.isSurvived(outage(Optional.empty(), List.of()), false)).isTrue();
     assertThat(Settling.isSurvived(outage(Optional.empty(), List.of()), true)).isFalse();
     assertThat(Settling.isSurvived(outage(Optional.empty(), witness), true)).isTrue();

@@ -850,7 +850,8 @@ final class GuestController {
     }
     return run.machine().equals(ports.settings().machine())
         ? "another host has had one of its disks since; see \"leasehold why\""
-        : "it has been on host %s since %s".formatted(run.host(), ports.daemon().shown(run.since()));
+        : "it has been on host %s since %s"
+            .formatted(run.host(), ports.daemon().shown(run.since()));
   }
 
   private void reportNotAutostarted(GuestNote.Autostart due, String cause) {

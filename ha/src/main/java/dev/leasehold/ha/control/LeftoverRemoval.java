@@ -102,7 +102,9 @@ final class LeftoverRemoval {
     String moved = "guest %s has moved to host %s".formatted(left.name(), host);
     try {
       ports.starts().undefine(ledger.uuid(), left);
-      ports.daemon().log(System.Logger.Level.INFO, moved + ", so its definition here was put aside");
+      ports
+          .daemon()
+          .log(System.Logger.Level.INFO, moved + ", so its definition here was put aside");
       return true;
     } catch (IOException e) {
       hasFailed(moved + ", but its definition stays here: " + Reason.of(e));

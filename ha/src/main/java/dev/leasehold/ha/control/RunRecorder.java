@@ -576,7 +576,9 @@ final class RunRecorder {
   private void fail(Guest guest, String why) {
     if (!fault.equals(Optional.of(why))) {
       fault = Optional.of(why);
-      ports.daemon().reportProblem(new RecordProblem(RecordProblem.Kind.NOT_KEPT, guest.name(), why));
+      ports
+          .daemon()
+          .reportProblem(new RecordProblem(RecordProblem.Kind.NOT_KEPT, guest.name(), why));
     }
   }
 

@@ -74,7 +74,11 @@ public final class GuestChecker {
    * @param storage see {@link CheckPort#storageVersion}
    */
   private record Checked(
-      RecordWithArchive kept, Examination examination, StartVerdict verdict, Object storage, long at) {
+      RecordWithArchive kept,
+      Examination examination,
+      StartVerdict verdict,
+      Object storage,
+      long at) {
     Checked with(StartVerdict next) {
       return new Checked(kept, examination, next, storage, at);
     }

@@ -65,7 +65,8 @@ public final class LocalCheck implements GuestChecker.CheckPort {
     try {
       return examinations.run(() -> mountsOf(guest.record()), EXAMINATION, () -> onStorage(guest));
     } catch (IOException e) {
-      StartVerdict failed = StartVerdict.on(guest.record(), Optional.of(FailoverObstacle.of(Reason.of(e))));
+      StartVerdict failed =
+          StartVerdict.on(guest.record(), Optional.of(FailoverObstacle.of(Reason.of(e))));
       return _ -> failed;
     }
   }

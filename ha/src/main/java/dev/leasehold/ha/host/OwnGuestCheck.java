@@ -20,8 +20,8 @@ public final class OwnGuestCheck {
   private OwnGuestCheck() {}
 
   /** Returns this host's verdict on one of its guests. Blocks for as long as the disks do. */
-  public static StartVerdict of(GuestStore.RecordWithArchive kept, Mounts mounts, HostInventory host)
-      throws IOException {
+  public static StartVerdict of(
+      GuestStore.RecordWithArchive kept, Mounts mounts, HostInventory host) throws IOException {
     byte[] xml = kept.archive().xml(GuestArchive.RUNNING).orElse(new byte[0]);
     long memoryKiB = GuestFiles.parse(xml).map(Domain::memoryKiB).orElse(0L);
     Optional<HugePages> pages =

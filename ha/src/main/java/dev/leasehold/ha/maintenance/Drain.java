@@ -34,8 +34,8 @@ public final class Drain {
   private static final int MAX_HOSTS = 2;
 
   /**
-   * The most calls of {@link DrainPort#pause} for which a guest waits until the other hosts have checked
-   * it.
+   * The most calls of {@link DrainPort#pause} for which a guest waits until the other hosts have
+   * checked it.
    */
   private static final int MAX_PAUSES = 30;
 

@@ -57,7 +57,8 @@ public final class Verdicts {
       Optional<String> deadLink) {
     /** Returns the verdict on a guest that has no huge pages. */
     public static StartVerdict on(GuestRecord guest, Optional<FailoverObstacle> obstacle) {
-      return new StartVerdict(fingerprintOf(guest), obstacle, Optional.empty(), false, Optional.empty());
+      return new StartVerdict(
+          fingerprintOf(guest), obstacle, Optional.empty(), false, Optional.empty());
     }
 
     /** Returns this verdict with another value of {@link #ejects}. */

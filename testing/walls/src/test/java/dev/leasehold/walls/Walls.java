@@ -42,17 +42,8 @@ final class Walls {
               "libvirt", "ha", "console"),
           entry("simulator", "ondisk", "storage", "lease", "engine", "linux", "cluster", "console"),
           entry(
-              "daemon",
-              "ondisk",
-              "storage",
-              "lease",
-              "engine",
-              "linux",
-              "sanlock",
-              "cluster",
-              "libvirt", "ha",
-              "console",
-              "report"),
+              "daemon", "ondisk", "storage", "lease", "engine", "linux", "sanlock", "cluster",
+              "libvirt", "ha", "console", "report"),
           entry(
               "run", "ondisk", "storage", "lease", "engine", "linux", "sanlock", "cluster",
               "console", "report", "daemon"),
@@ -76,7 +67,8 @@ final class Walls {
               "linux",
               "sanlock",
               "cluster",
-              "libvirt", "ha",
+              "libvirt",
+              "ha",
               "console",
               "report",
               "daemon",
@@ -150,7 +142,8 @@ final class Walls {
       slices().matching("dev.leasehold.cli.(*)..").should().beFreeOfCycles();
 
   /** So do the parts of HA: the records know no controller, and the controllers no real host. */
-  static final ArchRule HA_HAS_NO_CYCLES = slices().matching("dev.leasehold.ha.(*)..").should().beFreeOfCycles();
+  static final ArchRule HA_HAS_NO_CYCLES =
+      slices().matching("dev.leasehold.ha.(*)..").should().beFreeOfCycles();
 
   /** So do the parts of the module libvirt: the leases of guests know no socket. */
   static final ArchRule LIBVIRT_HAS_NO_CYCLES =
@@ -174,7 +167,8 @@ final class Walls {
           .resideInAPackage("dev.leasehold.daemon");
 
   /**
-   * Only the top package and the demo run parts of a daemon. Other commands may read its options and its files.
+   * Only the top package and the demo run parts of a daemon. Other commands may read its options
+   * and its files.
    */
   static final ArchRule COMMANDS_DO_NOT_KNOW_THE_DAEMON =
       noClasses()
@@ -185,7 +179,10 @@ final class Walls {
           .should()
           .dependOnClassesThat(
               resideInAPackage("dev.leasehold.daemon..")
-                  .and(DescribedPredicate.not(resideInAnyPackage("dev.leasehold.daemon.config", "dev.leasehold.daemon.files"))))
+                  .and(
+                      DescribedPredicate.not(
+                          resideInAnyPackage(
+                              "dev.leasehold.daemon.config", "dev.leasehold.daemon.files"))))
           .because("commands show the records of the module report");
 
   private static final Set<String> SOURCES_OF_REPORTS =
@@ -221,9 +218,7 @@ final class Walls {
       noClasses()
           .that()
           .resideInAnyPackage(
-              "dev.leasehold.daemon..",
-              "dev.leasehold.run..",
-              "dev.leasehold.report")
+              "dev.leasehold.daemon..", "dev.leasehold.run..", "dev.leasehold.report")
           .and()
           .resideOutsideOfPackages("dev.leasehold.daemon.http", "dev.leasehold.daemon.status")
           .should()

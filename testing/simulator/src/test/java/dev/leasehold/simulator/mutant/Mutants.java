@@ -120,19 +120,12 @@ final class Mutants {
             .inScenario("crashes/a-guest-crashes-too-often.txt")
             .causing("too-often"),
         Mutant.of("guests: a host without a watchdog counts as fenced")
-            .patch(
-                "ha",
-                "placement.Veto",
-                "!record.run().watchdog() && !loss.isHostOff()",
-                "false")
+            .patch("ha", "placement.Veto", "!record.run().watchdog() && !loss.isHostOff()", "false")
             .inScenario("fencing/a-host-without-a-watchdog-freezes.txt")
             .causing("runs-twice"),
         Mutant.of("guests: the files of a transient guest are not held open")
             .patch(
-                "ha",
-                "control.HeldFirmware",
-                "return isAwaitedBy(kept.record())",
-                "return false")
+                "ha", "control.HeldFirmware", "return isAwaitedBy(kept.record())", "return false")
             .inScenario("firmware/a-transient-guest-writes-as-it-shuts-down.txt")
             .causing("old-firmware"));
   }
@@ -167,10 +160,7 @@ final class Mutants {
             .causing("was-stopped"),
         Mutant.of("guests: a guest waits for ever for the reboot of its host")
             .patch(
-                "ha",
-                "control.RestartRules",
-                "&& !host.isOver(downtime.since(), rebootWait)",
-                "")
+                "ha", "control.RestartRules", "&& !host.isOver(downtime.since(), rebootWait)", "")
             .from(101)
             .within(500)
             .causing("stays-down"),
