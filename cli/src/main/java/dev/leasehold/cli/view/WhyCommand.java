@@ -327,7 +327,7 @@ public final class WhyCommand extends Subcommand {
     return StatusVerdict.ok(subject.description() + state + subject.nobody(), "");
   }
 
-  /** A verdict for each disk that has a file lock although nobody holds its lease. */
+  /** A verdict for each disk that has or may have a file lock although nobody holds its lease. */
   private static List<StatusVerdict> foreignLocks(
       Subject subject, List<LeaseLine> leases, View view) {
     List<String> held =
@@ -337,16 +337,29 @@ public final class WhyCommand extends Subcommand {
             .toList();
     return subject.exclusiveFiles(leases).stream()
         .filter(disk -> !held.contains(Disk.leaseName(disk)))
-        .filter(disk -> TimedFileAccess.call(() -> ImageProbe.isLocked(disk), false))
-        .map(
-            disk ->
-                StatusVerdict.critical(
-                    "disk %s has a file lock of a program without a lease, so QEMU cannot write to it"
-                        .formatted(Printable.line(disk)),
-                    "end that program, which \"lslocks\" names on its host. If no host has one, the"
-                        + " file server has kept the lock: reboot the host that used the disk"
-                        + " last"))
+        .flatMap(disk -> foreignLock(disk).stream())
         .toList();
+  }
+
+  private static Optional<StatusVerdict> foreignLock(String disk) {
+    Optional<Boolean> isLocked =
+        TimedFileAccess.call(() -> Optional.of(ImageProbe.isLocked(disk)), Optional.empty());
+    if (isLocked.isEmpty()) {
+      return Optional.of(
+          StatusVerdict.unknown(
+              "NOT KNOWN: whether disk %s has a file lock: its storage does not answer"
+                  .formatted(Printable.line(disk)),
+              "check that storage"));
+    }
+    if (!isLocked.get()) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        StatusVerdict.critical(
+            "disk %s has a file lock of a program without a lease, so QEMU cannot write to it"
+                .formatted(Printable.line(disk)),
+            "end that program, which \"lslocks\" names on its host. If no host has one, the"
+                + " file server has kept the lock: reboot the host that used the disk last"));
   }
 
   /**
