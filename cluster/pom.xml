@@ -8,7 +8,7 @@
   </parent>
   <artifactId>leasehold-cluster</artifactId>
   <name>Leasehold: cluster</name>
-  <description>The lease stores of a cluster, its hosts and its settings.</description>
+  <description>The lease store of a cluster, its hosts and its settings.</description>
 
   <properties>
     <test.nativeAccess>--enable-native-access=ALL-UNNAMED</test.nativeAccess>

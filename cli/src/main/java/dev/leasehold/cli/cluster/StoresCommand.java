@@ -89,7 +89,7 @@ public final class StoresCommand extends Subcommand {
           e);
     }
     terminal.print(
-        "This host has forgotten its stores. To put it into a cluster: leasehold setup"
+        "This host has forgotten its store. To put it into a cluster: leasehold setup"
             + " DIRECTORY\n");
     return ExitCode.OK.number();
   }
