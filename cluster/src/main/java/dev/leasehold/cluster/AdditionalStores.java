@@ -179,6 +179,29 @@ public final class AdditionalStores {
     }
   }
 
+  /**
+   * Drops this host's copy of the list once all stores in it are removed. A host that has missed
+   * the removal would otherwise refuse every other lease store, which has no entry for them.
+   */
+  void forgetRemoved() throws LeaseFailure {
+    Set<String> removed = last.map(Listing::removed).orElse(Set.of());
+    if (removed.isEmpty()) {
+      return;
+    }
+    calls.run(
+        "the copy of the list of stores",
+        () -> {
+          Set<String> remembered = remembered().keySet();
+          try {
+            if (!remembered.isEmpty() && removed.containsAll(remembered)) {
+              host.memory(ClusterSettings.MEMORY).remove(COPY);
+            }
+          } catch (IOException e) {
+            // The next round tries again.
+          }
+        });
+  }
+
   private Listing read() throws IOException {
     Map<String, String> found = remembered();
     Set<String> removed = new HashSet<>();

@@ -80,6 +80,7 @@ public final class Cluster implements AutoCloseable {
         if (membership.isHealthy()) {
           additionalStores.refresh();
           settings.follow(membership);
+          additionalStores.forgetRemoved();
         }
       } catch (LeaseFailure e) {
         services.log().debug(e.message()); // The values that were read last stay in effect.

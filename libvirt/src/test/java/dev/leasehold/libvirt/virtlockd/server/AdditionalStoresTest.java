@@ -164,6 +164,9 @@ class AdditionalStoresTest {
 
     list("REMOVED");
     assertThat(refusalOf(disk)).isEmpty();
+    Path file = Path.of(host.system.memory(ClusterSettings.MEMORY).describe("stores"));
+    Waiting.until("the removal of the copy", TIMEOUT, () -> Files.notExists(file));
+    assertThat(host.system.memory(ClusterSettings.MEMORY).read("stores")).isEmpty();
   }
 
   @Test
