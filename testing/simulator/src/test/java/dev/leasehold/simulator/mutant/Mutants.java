@@ -111,7 +111,7 @@ final class Mutants {
             .patch(
                 "ha",
                 "control.LeaseEvidence",
-                "(mayBeFree && isRecordedVersion)",
+                "(isExplained && isRecordedVersion)",
                 "isRecordedVersion")
             .inScenario("failover/a-guest-is-stopped-just-before-the-power-fails.txt")
             .causing("was-stopped"),
@@ -175,7 +175,7 @@ final class Mutants {
             .causing("stays-down"),
         Mutant.of("guests: an unfinished ballot is not counted")
             .patch("ha", "control.LeaseEvidence", "if (record.tried()) {", "if (false) {")
-            .from(1285)
+            .from(1493)
             .within(1000)
             .causing("stays-down"));
   }
