@@ -17,4 +17,19 @@ class LeaseVersionTest {
     assertThat(LeaseVersion.of(fresh.toBuilder().ownerId(-1).build())).isEmpty();
     assertThat(LeaseVersion.of(fresh.toBuilder().ownerId(2).build())).isPresent();
   }
+
+  @Test
+  void theCleanupAfterAFailedStartDoesNotCountAsAReleaseByAnEarlierGeneration() {
+    LeaderRecord released =
+        LeaderRecord.freshPaxos(Name.of("LS"), Name.of("a"), Geometry.SECTOR_512, 1).toBuilder()
+            .ownerId(1)
+            .ownerGeneration(3)
+            .writeId(1)
+            .writeGeneration(3)
+            .build();
+    LeaderRecord cleanedUp = released.toBuilder().writeGeneration(4).build();
+
+    assertThat(LeaseVersion.of(released).map(LeaseVersion::free)).contains(true);
+    assertThat(LeaseVersion.of(cleanedUp).map(LeaseVersion::free)).contains(false);
+  }
 }

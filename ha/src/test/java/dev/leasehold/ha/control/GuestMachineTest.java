@@ -216,6 +216,14 @@ class GuestMachineTest {
     assertStaysDown(GuestReason.DISKS_USED);
   }
 
+  /** Another host's ballot has completed the acquisition, so no process will release the lease. */
+  @Test
+  void aLeaseThatAFailedStartHasLeftWithThisHostIsNotWaitedFor() {
+    leases.put("/web", held(KVM2, 7));
+    liveness.put(KVM1, FENCED);
+    assertStaysDown(GuestReason.DISKS_USED);
+  }
+
   // ---- the cluster ----
 
   private static LeaseVersion held(Member owner, long lver) {

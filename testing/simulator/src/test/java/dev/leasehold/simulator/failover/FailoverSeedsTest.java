@@ -66,23 +66,8 @@ class FailoverSeedsTest {
   }
 
   @Test
-  void oneFreeLeaseOfTwoDoesNotCountAsAStop() {
-    assertThat(FailoverRun.play(6601, false).violation()).as("after a failed start").isEmpty();
-  }
-
-  @Test
-  void aLeaseThatAFailedStartHasLeftWithALiveHostRaisesTheRightAlarm() {
-    assertThat(FailoverRun.play(9270, false).violation()).isEmpty();
-  }
-
-  @Test
   void aFailedStartDoesNotReleaseTheLeaseOfAnEarlierBoot() {
     assertThat(FailoverRun.play(2813, false).violation()).isEmpty();
-  }
-
-  @Test
-  void theFirmwareStateOfAGuestThatHasJustArrivedOutlivesAFailedWriteOfItsRecord() {
-    assertThat(FailoverRun.play(5521, false).violation()).isEmpty();
   }
 
   @Test

@@ -303,6 +303,8 @@ public final class Scenario implements World.Driver {
       case "lease files are removed" -> guest.losesLeaseFiles();
       case "record is unreadable" -> guest.traits().add(Vm.Trait.UNREADABLE_RECORD);
       case "record is readable" -> guest.traits().remove(Vm.Trait.UNREADABLE_RECORD);
+      case "record is unwritable" -> guest.traits().add(Vm.Trait.UNWRITABLE_RECORD);
+      case "record is writable" -> guest.traits().remove(Vm.Trait.UNWRITABLE_RECORD);
       case "record is damaged" -> world.records().damage(guest.uuid());
       case "record is removed" -> world.records().remove(guest.uuid());
       default -> throw new IllegalArgumentException("a guest cannot: " + what);

@@ -196,6 +196,9 @@ final class SharedRecords implements GuestRecords {
   @Override
   public void keep(GuestRecord record, GuestArchive archive) throws IOException {
     Vm guest = world.guest(record.uuid());
+    if (guest.has(Vm.Trait.UNWRITABLE_RECORD)) {
+      throw new IOException("the storage has failed");
+    }
     Optional<GuestRecord> read = seen.getOrDefault(record.uuid(), Optional.empty());
     long delay = world.driver().delayOfWrite(host, guest);
     if (delay > 0) {
