@@ -14,7 +14,6 @@ import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;
-import dev.leasehold.report.status.ScanMode;
 import dev.leasehold.report.verdict.DaemonStanding;
 import dev.leasehold.report.verdict.SeenHost;
 import dev.leasehold.report.verdict.StopOutcomes;
@@ -65,7 +64,7 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
   /**
    * Returns those hosts of a lockspace that the page and the metrics name one by one. If there are
    * too many, this host and the unresponsive hosts are preferred. The lease store is shown in full,
-   * and the other lockspaces get equal shares of {@link ScanMode#maxHosts}.
+   * and the other lockspaces get equal shares of {@link #MAX_HOSTS}.
    *
    * @param lockspaces how many lockspaces this host has joined
    */
