@@ -13,6 +13,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -75,10 +78,12 @@ class SelfRestartRuns {
       return status.out();
     }
 
-    void restartsItself() throws Exception {
+    /** Waits until the daemon has exited for a restart, and returns its successor. */
+    Cli restartsItself() throws Exception {
       daemon.awaitErr("exiting for a restart").expect(0);
       assertThat(shortTime()).as("the time for the restart").isEqualTo(8 * IO_TIMEOUT);
       daemon = startDaemon(machine, file);
+      return daemon;
     }
   }
 
@@ -135,8 +140,12 @@ class SelfRestartRuns {
 
   private static void change(List<Host> hosts, String... command) throws Exception {
     Cli run = hosts.getFirst().machine.startWith(hosts.getFirst().file, command);
-    for (Host host : hosts) {
-      host.restartsItself();
+    // Each host has its own systemd, so no daemon waits for the start of another.
+    try (ExecutorService systemd = Executors.newCachedThreadPool()) {
+      for (Future<Cli> restart :
+          hosts.stream().map(host -> systemd.submit(host::restartsItself)).toList()) {
+        restart.get();
+      }
     }
     assertThat(run.expect(0).out())
         .contains("It is in effect on kvm1, kvm2.")
