@@ -42,7 +42,7 @@ class DeviceGuardTest {
               _ -> {});
       String[] why = {"why", "--lease-dir", device.toString(), box.disk("new.img").toString()};
       change(device, HOST, host -> host.deltaAcquired(7, Name.of("kvm7"), 100, 10));
-      assertThat(box.start(why).expect(0).out()).contains("can be used");
+      assertThat(box.start(why).expect(0).out()).contains("is free");
 
       change(
           device,
@@ -53,7 +53,7 @@ class DeviceGuardTest {
           .contains("the index of " + device + " is in use on host kvm7 (host id 7)");
 
       change(device, HOST, host -> LeaseFormat.SANLOCK_5.of(host).deltaDeclaredDead(1, 2, 1));
-      assertThat(box.start(why).expect(0).out()).contains("can be used");
+      assertThat(box.start(why).expect(0).out()).contains("is free");
     }
   }
 
