@@ -210,6 +210,9 @@ public final class RecordDirectory implements Records {
     }
     String name = String.valueOf(directory.getFileName());
     try (OpenDirectory parent = openParent(creates).asOwner()) {
+      if (location == Location.SHARED) {
+        parent.refreshIfMissing(name);
+      }
       try {
         return (creates ? parent.createChild(name) : parent.child(name)).asOwner();
       } catch (NotDirectoryException e) {

@@ -5,6 +5,8 @@ import dev.leasehold.linux.ffi.AccountCalls;
 import dev.leasehold.linux.ffi.Errno;
 import dev.leasehold.linux.ffi.FileSystemCalls;
 import dev.leasehold.linux.ffi.OpenFlags;
+import dev.leasehold.linux.ffi.StatResult;
+import dev.leasehold.linux.ffi.Statx;
 import dev.leasehold.storage.StorageException;
 import java.io.Closeable;
 import java.io.IOException;
@@ -393,10 +395,26 @@ public final class OpenDirectory implements Closeable {
    * file would hang for the server's lease time (docs/spec/nfs.md).
    */
   public SeekableByteChannel readShared(String name) throws IOException {
-    return isOnNfs()
-        ? new DirectNfsChannel(
-            openRegular(name, OpenFlags.READ_ONLY | OpenFlags.DIRECT), path.resolve(name))
-        : read(name);
+    if (!isOnNfs()) {
+      return read(name);
+    }
+    refreshIfMissing(name);
+    return new DirectNfsChannel(
+        openRegular(name, OpenFlags.READ_ONLY | OpenFlags.DIRECT), path.resolve(name));
+  }
+
+  /**
+   * Makes a name visible that another host has just created. An NFS client remembers for up to a
+   * minute that a name was missing, unless it fetches the directory's attributes anew
+   * (docs/spec/nfs.md).
+   */
+  public void refreshIfMissing(String name) throws IOException {
+    if (find(name).isEmpty()) {
+      StatResult status = call(() -> Statx.ofDescriptor(fd, Statx.Freshness.FRESH));
+      if (status instanceof StatResult.Failed(int errno)) {
+        checked(-errno, path);
+      }
+    }
   }
 
   private boolean isOnNfs() throws IOException {
