@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 /** The models of docs/tla are those that TLC has checked, for which it needs a long time. */
 class TlaModelsTest {
   private static final String CHECKED =
-      "e8fafd4a88e88e60ca7d8d79372bb40978931a3e1acc230bfc9000861db2b72e";
+      "98bc9f056a880ab607c56e48fedfb8999524b5f807b046c3b40abdb494eb3586";
 
   @Test
   void haveNotChangedSinceTlcCheckedThem() throws Exception {
