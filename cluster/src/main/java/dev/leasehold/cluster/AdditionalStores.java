@@ -93,6 +93,10 @@ public final class AdditionalStores {
    */
   public void requireNone() throws LeaseFailure {
     refresh();
+    requireNoneFound();
+  }
+
+  private void requireNoneFound() throws LeaseFailure {
     Optional<String> why = refusal().or(this::fault);
     if (why.isPresent()) {
       throw LeaseFailure.unavailable(why.get());
@@ -153,7 +157,13 @@ public final class AdditionalStores {
 
   private void admit() throws LeaseException {
     try {
-      requireNone();
+      refresh();
+      // Without its lockspace the engine refuses the lease anyway, and has the better advice.
+      if (fault.isEmpty()
+          || refusal().isPresent()
+          || calls.get(store.path(), store::hasLockspace)) {
+        requireNoneFound();
+      }
     } catch (LeaseFailure e) {
       throw ErrorCode.EPERM.fault(e.message());
     }
