@@ -90,7 +90,9 @@ final class LeaseCheck {
       boolean held = wanted.stream().anyMatch(one -> one.disk().equals(disk));
       String answer = ask(new WhyCommand(), disk).text();
       // A disk without a lease is not called free while a QEMU has a file lock on it.
-      String unheld = answer.contains("has a file lock") ? "null" : "false";
+      // Neither is a path that has no lease file, and that exists only inside the lab's hosts.
+      boolean isUnknown = answer.contains("\"leases\": []") && !Files.exists(Path.of(disk));
+      String unheld = isUnknown || answer.contains("has a file lock") ? "null" : "false";
       assertThat(answer).as("why %s", disk).contains("\"in_use\": " + (held ? "true" : unheld));
     }
   }
