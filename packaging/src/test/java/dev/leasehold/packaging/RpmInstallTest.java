@@ -22,7 +22,23 @@ import org.junit.jupiter.api.Test;
 class RpmInstallTest {
   /** What the scripts call. */
   private static final List<String> PROGRAMS =
-      List.of("sh", "ln", "mkdir", "rm", "rmdir", "readlink", "cat", "grep", "tail");
+      List.of(
+          "sh",
+          "ln",
+          "mkdir",
+          "rm",
+          "rmdir",
+          "readlink",
+          "cat",
+          "grep",
+          "tail",
+          "sed",
+          "tr",
+          "head",
+          "cut",
+          "sort",
+          "timeout",
+          "dd");
 
   private Path work = Tool.TARGET;
   private Path root = Tool.TARGET;
