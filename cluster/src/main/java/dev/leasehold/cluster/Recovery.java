@@ -144,7 +144,7 @@ public record Recovery(LockspaceIdentity identity, String fingerprint, List<Stri
    */
   public static Recovery begin(HostSystem host, LeaseStore store, List<String> hosts)
       throws IOException, LeaseException, LeaseFailure {
-    // Only version 0.4.0 can bring the forwarding records of a backup up to date.
+    // A backup of version 0.4.0 may list additional stores, whose leases this version cannot see.
     new AdditionalStores(host, store).requireNone();
     LockspaceSnapshot found =
         store

@@ -167,7 +167,7 @@ public final class ReportMaker {
     if (readsGuests) {
       wait.awaitGuests(guests.get());
     }
-    // In a large cluster a snapshot is costly, so it is made again only if it may have changed.
+    // A HostStatus is costly in a large cluster, so the first one is reused unless it may be stale.
     boolean isOld = readsGuests || hasPassed(KEEP_ALIVE, askedAt);
     HostStatus status =
         isOld || hasRead ? new HostStatus(isOld ? later.get() : host, scanner, mode, clock) : first;
