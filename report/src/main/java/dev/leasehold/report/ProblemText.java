@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report;
 
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.Problem.Severity;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.Printable;
 import dev.leasehold.ondisk.ShellWord;
-import dev.leasehold.report.Problem.Field;
-import dev.leasehold.report.Problem.Severity;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;

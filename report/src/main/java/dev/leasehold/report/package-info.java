@@ -5,7 +5,7 @@
  * problems (docs/reference/report.md). The daemon serves the report as JSON, and commands, the
  * status page and the metrics decide by its kinds and fields, never by its sentences.
  *
- * <p>{@link dev.leasehold.report.ProblemKind} says how a new kind of problem is added.
+ * <p>{@link dev.leasehold.cluster.fault.ProblemKind} says how a new kind of problem is added.
  */
 @NullMarked
 package dev.leasehold.report;

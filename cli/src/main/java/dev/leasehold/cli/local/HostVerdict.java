@@ -3,13 +3,13 @@ package dev.leasehold.cli.local;
 
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.libvirt.RunningGuest;
 import dev.leasehold.libvirt.check.LockSocket;
-import dev.leasehold.report.ProblemKind;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.hostdaemon.DaemonAnswer;
 import dev.leasehold.report.hostdaemon.DaemonReport;

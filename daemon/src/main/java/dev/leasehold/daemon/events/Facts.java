@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.events;
 
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.TakeOver;
@@ -11,9 +14,6 @@ import dev.leasehold.engine.spi.LateWriter;
 import dev.leasehold.lease.LostOwner;
 import dev.leasehold.libvirt.leases.LossProgram;
 import dev.leasehold.ondisk.HostNames;
-import dev.leasehold.report.Problem;
-import dev.leasehold.report.Problem.Field;
-import dev.leasehold.report.ProblemKind;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.StoreText;
 import java.util.LinkedHashMap;

@@ -2,12 +2,12 @@
 package dev.leasehold.daemon.events;
 
 import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.spi.LateWriter;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.report.Problem;
-import dev.leasehold.report.Problem.Field;
-import dev.leasehold.report.ProblemKind;
 import dev.leasehold.report.ProblemText;
 import java.time.Duration;
 import java.util.List;

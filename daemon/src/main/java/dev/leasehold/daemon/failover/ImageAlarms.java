@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.failover;
 
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.files.EventName;
@@ -11,9 +14,6 @@ import dev.leasehold.linux.Account;
 import dev.leasehold.linux.FileCredentials;
 import dev.leasehold.linux.ImageProbe;
 import dev.leasehold.ondisk.ShellWord;
-import dev.leasehold.report.Problem;
-import dev.leasehold.report.Problem.Field;
-import dev.leasehold.report.ProblemKind;
 import dev.leasehold.report.ProblemText;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.http;
 
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.state.StoredTime;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.daemon.files.EventName;
@@ -17,8 +19,6 @@ import dev.leasehold.lease.HoldMode;
 import dev.leasehold.linux.io.IoCounts;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.report.Problem;
-import dev.leasehold.report.ProblemKind;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.verdict.DaemonStanding;
 import dev.leasehold.report.verdict.SeenHost;

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.libvirt;
 
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.events.ProblemRegistry;
@@ -11,9 +14,6 @@ import dev.leasehold.libvirt.RunningGuest;
 import dev.leasehold.libvirt.domain.DirectoryScan;
 import dev.leasehold.libvirt.domain.StatusFile;
 import dev.leasehold.linux.ProcFile;
-import dev.leasehold.report.Problem;
-import dev.leasehold.report.Problem.Field;
-import dev.leasehold.report.ProblemKind;
 import dev.leasehold.report.ProblemText;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -3,14 +3,14 @@ package dev.leasehold.daemon.libvirt;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.service.Service;
 import dev.leasehold.libvirt.check.LockSocket;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.report.Problem;
-import dev.leasehold.report.Problem.Field;
-import dev.leasehold.report.ProblemKind;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
 import java.time.Duration;

@@ -3,12 +3,12 @@ package dev.leasehold.daemon.outage;
 
 import dev.leasehold.cluster.OutageStanding;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.engine.outage.PeerView.Reachability;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.OutageText;
-import dev.leasehold.report.Problem;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
 import java.time.Duration;

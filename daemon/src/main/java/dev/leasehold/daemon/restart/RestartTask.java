@@ -2,6 +2,9 @@
 package dev.leasehold.daemon.restart;
 
 import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.OwnName;
@@ -12,9 +15,6 @@ import dev.leasehold.daemon.shutdown.GracefulShutdown;
 import dev.leasehold.daemon.startup.ConfigurationFiles;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.report.Problem;
-import dev.leasehold.report.Problem.Field;
-import dev.leasehold.report.ProblemKind;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;

@@ -2,13 +2,13 @@
 package dev.leasehold.daemon.restart;
 
 import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordKind;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.console.FailureMessages;
-import dev.leasehold.report.Problem;
-import dev.leasehold.report.Problem.Field;
-import dev.leasehold.report.ProblemKind;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.service;
 
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.FailureMessages;
 import dev.leasehold.daemon.events.ProblemRegistry;
-import dev.leasehold.report.Problem.Field;
-import dev.leasehold.report.ProblemKind;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

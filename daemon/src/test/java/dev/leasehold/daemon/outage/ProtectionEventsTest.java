@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.OutageStanding;
 import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.outage.PeerView;
@@ -13,8 +15,6 @@ import dev.leasehold.engine.outage.PromiseMessage.AnswerKind;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.linux.LinuxClock;
 import dev.leasehold.ondisk.OutageTerms;
-import dev.leasehold.report.Problem;
-import dev.leasehold.report.ProblemKind;
 import dev.leasehold.report.Report;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -3,12 +3,12 @@ package dev.leasehold.daemon.status;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.linux.LinuxPorts;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.UnixSockets;
-import dev.leasehold.report.Problem;
-import dev.leasehold.report.Problem.Field;
-import dev.leasehold.report.ProblemKind;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.ReportSocket;
 import java.io.IOException;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.hostdaemon;
 
-import dev.leasehold.report.Problem;
-import dev.leasehold.report.ProblemKind;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.ProblemKind;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;

@@ -3,10 +3,10 @@ package dev.leasehold.report.hostdaemon;
 
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Obstacle;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.lease.Member;
-import dev.leasehold.report.Problem;
-import dev.leasehold.report.ProblemKind;
 import dev.leasehold.report.Report;
 import java.time.Instant;
 import java.util.List;

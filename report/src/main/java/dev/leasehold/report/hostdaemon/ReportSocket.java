@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.hostdaemon;
 
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.UnixSockets;
-import dev.leasehold.report.Problem.Field;
-import dev.leasehold.report.ProblemKind;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.json.ReportJson;
 import java.io.ByteArrayOutputStream;

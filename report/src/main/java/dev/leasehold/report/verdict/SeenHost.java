@@ -3,6 +3,7 @@ package dev.leasehold.report.verdict;
 
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.Liveness;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.area.LockspaceImage.Slot;
@@ -18,7 +19,6 @@ import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.ShellWord;
-import dev.leasehold.report.Problem;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.json.Json;

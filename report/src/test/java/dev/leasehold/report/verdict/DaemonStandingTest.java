@@ -4,12 +4,12 @@ package dev.leasehold.report.verdict;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.fault.Obstacle;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.report.LossReport;
-import dev.leasehold.report.Problem;
-import dev.leasehold.report.ProblemKind;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;

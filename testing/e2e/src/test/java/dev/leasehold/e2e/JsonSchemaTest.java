@@ -4,8 +4,8 @@ package dev.leasehold.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.fault.Obstacle;
-import dev.leasehold.report.Problem;
-import dev.leasehold.report.ProblemKind;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.testkit.Slow;

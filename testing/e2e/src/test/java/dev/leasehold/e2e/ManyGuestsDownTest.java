@@ -4,13 +4,13 @@ package dev.leasehold.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.linux.socket.SocketFile;
 import dev.leasehold.linux.socket.StreamConnection;
 import dev.leasehold.linux.socket.StreamListener;
 import dev.leasehold.linux.socket.UnixSockets;
-import dev.leasehold.report.Problem.Field;
-import dev.leasehold.report.ProblemKind;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.json.ReportJson;

@@ -3,8 +3,8 @@ package dev.leasehold.e2e.sanlock;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.report.ProblemKind;
 import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.ReportSocket;

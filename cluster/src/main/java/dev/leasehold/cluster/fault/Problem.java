@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.report;
+package dev.leasehold.cluster.fault;
 
 import dev.leasehold.cluster.state.StoredTime;
 import java.time.Instant;
@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * One thing that is wrong on a host. {@link ProblemKind#problem} creates a problem, and {@link
+ * One thing that is wrong on a host. {@link ProblemKind#problem} creates a problem, and {@code
  * ProblemText} makes a sentence of it.
  *
  * @param fields what the problem is about; docs/reference/report.md lists the fields of each kind

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-package dev.leasehold.report;
+package dev.leasehold.cluster.fault;
 
-import dev.leasehold.report.Problem.Severity;
+import dev.leasehold.cluster.fault.Problem.Severity;
 import java.util.Map;
 
 /**
@@ -11,7 +11,7 @@ import java.util.Map;
  *
  * <ol>
  *   <li>Add a constant here. Its name in lower case is the {@code kind} in JSON.
- *   <li>Give it a sentence in {@link ProblemText}; the compiler insists on that.
+ *   <li>Give it a sentence in {@code ProblemText}; the compiler insists on that.
  *   <li>Add a row to the table in docs/reference/report.md; a test insists on that.
  *   <li>Report it from the daemon: in {@code Service.report} of the service that knows of it, or
  *       through {@code ProblemRegistry} if it belongs to no service.
