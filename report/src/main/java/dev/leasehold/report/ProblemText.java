@@ -36,7 +36,7 @@ public final class ProblemText {
     public String labelled() {
       Severity severity = problem.severity();
       return switch (severity) {
-        case WARNING -> sentence;
+        case NOTICE, WARNING -> sentence;
         case UNKNOWN -> "NOT KNOWN: " + sentence;
         case CRITICAL ->
             switch (problem.kind()) {

@@ -7,6 +7,7 @@ import java.time.format.DateTimeParseException;
 import java.util.EnumMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * One thing that is wrong on a host. {@link ProblemKind#problem} creates a problem, and {@code
@@ -17,6 +18,8 @@ import java.util.Optional;
 public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fields) {
   /** How bad a problem is, the worst last. */
   public enum Severity {
+    /** The state is shown, but is ordinary: it sends no notification and changes no exit code. */
+    NOTICE,
     /** The disks of guests are protected, but an administrator has something to do. */
     WARNING,
     /** It cannot be found out whether the disks of guests are protected. */
@@ -58,7 +61,9 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
     /** Why the problem exists, in words for people. */
     CAUSE,
     /** What an administrator can do, in words for people. */
-    REMEDY
+    REMEDY,
+    /** Present only while the problem is muted: the time of the mute, in ISO 8601. */
+    MUTED
   }
 
   /** Copies the fields. */
@@ -72,6 +77,29 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
     all.putAll(fields);
     all.put(field, value.toString());
     return new Problem(kind, severity, all);
+  }
+
+  /**
+   * Returns the guest, host, file, store, service or setting that the problem is about, or an empty
+   * text if it is about this host as a whole. Kind and subject together identify a problem.
+   */
+  public String subject() {
+    return Stream.of(
+            Field.GUEST, Field.HOST, Field.FILE, Field.STORE, Field.SERVICE, Field.SETTINGS)
+        .map(this::get)
+        .filter(value -> !value.isEmpty())
+        .findFirst()
+        .orElse("");
+  }
+
+  /** Whether root has muted this problem. */
+  public boolean isMuted() {
+    return fields.containsKey(Field.MUTED);
+  }
+
+  /** Whether this problem counts for the headline, exit codes, alerts and notifications. */
+  public boolean needsAttention() {
+    return severity != Severity.NOTICE && !isMuted();
   }
 
   /** Returns this problem with a cause. */

@@ -95,7 +95,7 @@ public record StatusVerdict(
   /** Returns the verdict of a line of problems. */
   public static StatusVerdict of(ProblemText.Line line) {
     return switch (line.problem().severity()) {
-      case WARNING -> warning(line.labelled(), "");
+      case NOTICE, WARNING -> warning(line.labelled(), "");
       case UNKNOWN -> unknown(line.labelled(), "");
       case CRITICAL -> critical(line.labelled(), "");
     };
