@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report;
 
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
-import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.Printable;
 import dev.leasehold.ondisk.ShellWord;
+import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 
 /**
@@ -23,7 +23,28 @@ public final class ProblemText {
 
   private static final String UNKNOWN_TIME = "an unknown time";
 
+  private static final String CHECK_STORAGE = "check the storage now";
+
   private ProblemText() {}
+
+  /**
+   * The two parts of a problem's sentence, and the punctuation between them.
+   *
+   * @param remedy empty if the cause in the message says what to do
+   */
+  private record Words(String message, String separator, String remedy) {
+    Words(String message, String remedy) {
+      this(message, "; ", remedy);
+    }
+
+    Words(String message) {
+      this(message, "");
+    }
+
+    String sentence() {
+      return remedy.isEmpty() ? message : message + separator + remedy;
+    }
+  }
 
   /**
    * A line of {@code status}, which is safe to print.
@@ -34,198 +55,325 @@ public final class ProblemText {
   public record Line(Problem problem, String sentence) {
     /** Returns the sentence, preceded by the label of its severity. */
     public String labelled() {
-      Severity severity = problem.severity();
-      return switch (severity) {
-        case NOTICE, WARNING -> sentence;
-        case UNKNOWN -> "NOT KNOWN: " + sentence;
-        case CRITICAL ->
-            switch (problem.kind()) {
-              case STORAGE_OUTAGE -> "STORAGE OUTAGE: " + sentence;
-              case STORAGE_FULL -> "STORAGE FULL: " + sentence;
-              default -> NOT_PROTECTED + sentence;
-            };
-      };
+      return label(problem) + sentence;
     }
   }
 
+  /** Returns the words in capitals that precede an alarm, unless its message has such words. */
+  public static String label(Problem problem) {
+    return switch (problem.severity()) {
+      case NOTICE, WARNING -> "";
+      case UNKNOWN -> "NOT KNOWN: ";
+      case CRITICAL ->
+          switch (problem.kind()) {
+            case RESET_COMING, LEASE_LOST, LEASE_AT_RISK, RUN_AT_RISK -> "";
+            case STORAGE_OUTAGE -> "STORAGE OUTAGE: ";
+            case STORAGE_FULL -> "STORAGE FULL: ";
+            default -> problem.kind().isDowntime() ? "GUESTS DOWN: " : NOT_PROTECTED;
+          };
+    };
+  }
+
   /**
-   * Returns a line for each problem, except that all guests without leases share one line. That
-   * line comes first, unless the storage has split.
+   * Returns a line for each problem in the given order, except that all guests without leases share
+   * the line of the first such guest.
    */
   public static List<Line> lines(List<Problem> problems) {
+    List<Problem> withoutLeases =
+        problems.stream().filter(it -> it.kind() == ProblemKind.GUEST_WITHOUT_LEASES).toList();
     List<Line> lines = new ArrayList<>();
-    List<Problem> withoutLeases = new ArrayList<>();
     for (Problem problem : problems) {
-      if (problem.kind() == ProblemKind.GUEST_WITHOUT_LEASES) {
-        withoutLeases.add(problem);
-      } else {
-        lines.add(new Line(problem, Printable.line(sentence(problem).strip().replace("\n", "; "))));
+      if (problem.kind() != ProblemKind.GUEST_WITHOUT_LEASES) {
+        lines.add(new Line(problem, oneLine(sentence(problem))));
+      } else if (problem.equals(withoutLeases.getFirst())) {
+        lines.add(new Line(problem, withoutLeases(withoutLeases).sentence()));
       }
     }
-    if (!withoutLeases.isEmpty()) {
-      lines.addFirst(new Line(withoutLeases.getFirst(), withoutLeases(withoutLeases)));
-    }
-    lines.sort(Comparator.comparing(line -> line.problem().kind() != ProblemKind.STORAGE_SPLIT));
     return lines;
+  }
+
+  /** Joins the lines of a message, a remedy or a sentence, and escapes its control characters. */
+  public static String oneLine(String text) {
+    return Printable.line(text.strip().replace("\n", "; "));
   }
 
   /** Says what is wrong, why, and what to do. Control characters of the fields are not escaped. */
   public static String sentence(Problem problem) {
+    return words(problem).sentence();
+  }
+
+  /** Says what is wrong, and why. Control characters of the fields are not escaped. */
+  public static String message(Problem problem) {
+    return words(problem).message();
+  }
+
+  /**
+   * Says what to do, and is never empty. Where the advice is part of the cause, this names the
+   * command that tells more, which {@link #sentence} leaves out.
+   */
+  public static String remedy(Problem problem) {
+    String remedy = words(problem).remedy();
+    if (!remedy.isEmpty()) {
+      return remedy;
+    }
     String guest = problem.get(Field.GUEST);
+    if (problem.kind().isDowntime()) {
+      return "for details, run: leasehold why " + (guest.isEmpty() ? "GUEST" : ShellWord.of(guest));
+    }
+    return "for details, run \"leasehold check\", and read the log: journalctl -u leasehold";
+  }
+
+  /** A problem's own remedy replaces that of its kind, unless the latter quotes it. */
+  private static Words words(Problem problem) {
+    Words usual = wordsOfKind(problem);
+    String remedy = problem.get(Field.REMEDY);
+    boolean isQuoted =
+        problem.kind() == ProblemKind.IMAGE_DENIED || problem.kind() == ProblemKind.OTHER;
+    return remedy.isEmpty() || isQuoted ? usual : new Words(usual.message(), remedy);
+  }
+
+  private static Words wordsOfKind(Problem problem) {
+    String guest = problem.get(Field.GUEST);
+    String host = problem.get(Field.HOST);
+    String file = problem.get(Field.FILE);
     String store = problem.get(Field.STORE);
     String cause = problem.get(Field.CAUSE);
     return switch (problem.kind()) {
       case STORAGE_SPLIT ->
-          ("STORAGE SPLIT: host %s has renewed its lease in %s, but this host does not see that:"
-               + " the two write to different replicas. Guests keep running, but none is started"
-               + " and no host is fenced. Do not resynchronize the storage or fence that host yet,"
-               + " because either discards the writes of one host; follow storage_split in the"
-               + " runbook")
-              .formatted(problem.get(Field.HOST), store);
+          new Words(
+              "STORAGE SPLIT: host %s has renewed its lease in %s, but this host does not see that: the two write to different replicas. Guests keep running, but none is started and no host is fenced"
+                  .formatted(host, store),
+              ". ",
+              "Do not resynchronize the storage or fence that host yet, because either discards the writes of one host; follow storage_split in the runbook");
+      case RESET_COMING ->
+          new Words(
+              "THIS HOST IS RESET at %s at the latest, and nothing can stop that"
+                  .formatted(time(problem, Field.UNTIL)),
+              ": ",
+              "move its guests to another host");
+      case LEASE_LOST -> new Words(lost(problem) + cause + where(problem), CHECK_STORAGE);
+      case LEASE_AT_RISK, RENEWAL_FAILED ->
+          new Words(
+              "AT RISK: " + cause + where(problem),
+              CHECK_STORAGE);
+      case JOIN_FAILED -> new Words("no guest can be started: " + StoreText.reworded(cause));
+      case NOT_READY -> new Words("NOT READY: " + cause + where(problem));
+      case STORE_MISSING ->
+          new Words(
+              "no guest can be started: " + cause + where(problem),
+              "mount the directory again; if its files are lost, end all guests that have leases there, on all hosts");
+      case STORAGE_SLOW ->
+          new Words(
+              "the storage is slow: a read takes more than a few seconds",
+              "check the storage");
+      case NO_WATCHDOG ->
+          new Words(
+              "NO WATCHDOG resets this host if its storage fails and a guest hangs, which may then write over another host's data",
+              "load a driver: modprobe softdog");
       case GUEST_WITHOUT_LEASES -> withoutLeases(List.of(problem));
       case DISK_WITHOUT_LEASE ->
-          ("guest %s writes to the disk behind %s, which can have no lease, because nothing says"
-                  + " which storage it is; if no other host reaches that storage, add that path to"
-                  + " local_directories in leasehold.conf, and otherwise give the guest a <lease>"
-                  + " element")
-              .formatted(guest, cause);
+          new Words(
+              "guest %s writes to the disk behind %s, which can have no lease, because nothing says which storage it is"
+                  .formatted(guest, cause),
+              "if no other host reaches that storage, add that path to local_directories in leasehold.conf, and otherwise give the guest a <lease> element");
       case HOST_UNPROTECTED ->
-          ("libvirt on host %s starts guests without leases, even guests that run on other hosts;"
-                  + " start no guest there, and fix what \"leasehold check\" finds there")
-              .formatted(problem.get(Field.HOST));
+          new Words(
+              "libvirt on host %s starts guests without leases, even guests that run on other hosts"
+                  .formatted(host),
+              "start no guest there, and fix what \"leasehold check\" finds there");
       case HOST_IGNORES_LEASE ->
-          "guest %s has a network disk, and host %s could start it a second time, because it takes no leases for such disks; replace libvirt's sanlock plugin there by Leasehold with lock_manager = \"lockd\""
-              .formatted(guest, problem.get(Field.HOST));
+          new Words(
+              "guest %s has a network disk, and host %s could start it a second time, because it takes no leases for such disks"
+                  .formatted(guest, host),
+              "replace libvirt's sanlock plugin there by Leasehold with lock_manager = \"lockd\"");
       case SPLIT_BRAIN ->
-          ("SPLIT BRAIN: guest %s runs on this host, but %s. Both may be writing to the disk:"
-                  + " end one of them now (here: kill -9 %s), then check the disk")
-              .formatted(guest, cause, problem.get(Field.PID));
-      case GUEST_LACKS_LEASE -> "guest %s lacks a lease: %s".formatted(guest, cause);
+          new Words(
+              "SPLIT BRAIN: guest %s runs on this host, but %s. Both may be writing to the disk"
+                  .formatted(guest, cause),
+              ": ",
+              "end one of them now (here: kill -9 %s), then check the disk"
+                  .formatted(problem.get(Field.PID)));
+      case GUEST_LACKS_LEASE -> new Words("guest %s lacks a lease: %s".formatted(guest, cause));
       case GUEST_LEASES_LIMITED ->
-          ("guest %s has its leases only while its CPUs run, because %s; do not start it on another"
-                  + " host while it has a process here")
-              .formatted(guest, cause);
+          new Words(
+              "guest %s has its leases only while its CPUs run, because %s"
+                  .formatted(guest, cause),
+              "do not start it on another host while it has a process here");
       case LATE_WRITES ->
-          lateWrites(problem)
-              + ", also when another host has the lease: there is no watchdog that resets this"
-              + " host in time. Power it off before its guests are started elsewhere";
-      case GUEST_DOWN -> "guest %s, %s, is DOWN: %s".formatted(guest, describeLoss(problem), cause);
-      case GUEST_HALTED -> "guest %s is halted, because %s".formatted(guest, cause);
+          new Words(
+              lateWrites(problem) + ", also when another host has the lease: there is no watchdog that resets this host in time",
+              ". ",
+              "Power it off before its guests are started elsewhere");
+      case GUEST_DOWN ->
+          new Words(
+              "guest %s, %s, is DOWN: %s".formatted(guest, describeLoss(problem), cause));
+      case GUEST_HALTED -> new Words("guest %s is halted, because %s".formatted(guest, cause));
       case IMAGE_DENIED ->
-          ("guest %s gets I/O errors, because the owner or the mode of its image %s has changed;"
-                  + " run this, on the file server if that squashes root: %s")
-              .formatted(guest, problem.get(Field.FILE), problem.get(Field.REMEDY));
+          new Words(
+              "guest %s gets I/O errors, because the owner or the mode of its image %s has changed"
+                  .formatted(guest, file),
+              "run this, on the file server if that squashes root: " + problem.get(Field.REMEDY));
       case IMAGE_REMOVED ->
-          "the image %s of guest %s was removed, renamed or replaced, so the guest's data may be lost when it stops; do not stop it, but rename the image back, or back the guest up from inside"
-              .formatted(problem.get(Field.FILE), guest);
+          new Words(
+              "the image %s of guest %s was removed, renamed or replaced, so the guest's data may be lost when it stops"
+                  .formatted(file, guest),
+              "do not stop it, but rename the image back, or back the guest up from inside");
       case NO_CARRIER ->
-          "%s of host %s has no carrier, so guests there cannot reach that network; check its cable and its switch port"
-              .formatted(cause, problem.get(Field.HOST));
-      case FAILOVER_COMING ->
-          !problem.get(Field.REMEDY).isEmpty()
-              ? "host %s %s; the restart of %s begins at %s; %s"
-                  .formatted(
-                      problem.get(Field.HOST),
-                      cause,
-                      problem.get(Field.HOLDER),
-                      time(problem, Field.UNTIL),
-                      problem.get(Field.REMEDY))
-              : "host %s %s; the failover of %s begins at %s, unless that host is back by then"
-                  .formatted(
-                      problem.get(Field.HOST),
-                      cause,
-                      problem.get(Field.HOLDER),
-                      time(problem, Field.UNTIL));
+          new Words(
+              "%s of host %s has no carrier, so guests there cannot reach that network"
+                  .formatted(cause, host),
+              "check its cable and its switch port");
+      case FAILOVER_COMING -> failoverComing(problem);
+      case FENCING_NEEDED, GUESTS_DOWN -> new Words("host " + host + " " + cause);
+      case NO_FAILOVER ->
+          new Words(
+              "host " + host + " " + cause,
+              "\"leasehold why GUEST\" says what to do");
       case HOST_DRAINED ->
-          "host %s is drained, and takes no guests; after its maintenance, run there: leasehold drain --end"
-              .formatted(problem.get(Field.HOST));
+          new Words(
+              "host %s is drained, and takes no guests".formatted(host),
+              "after its maintenance, run there: leasehold drain --end");
       case HOST_OFFLINE ->
-          "host %s is offline since %s; bring it back, or if it is gone for good: leasehold retire %s"
-              .formatted(
-                  problem.get(Field.HOST),
-                  problem.time(Field.SINCE).map(ClockTime::withDate).orElse(UNKNOWN_TIME),
-                  ShellWord.of(problem.get(Field.HOST)));
+          new Words(
+              "host %s is offline since %s"
+                  .formatted(host, problem.time(Field.SINCE).map(ClockTime::withDate).orElse(UNKNOWN_TIME)),
+              "bring it back, or if it is gone for good: leasehold retire " + ShellWord.of(host));
       case DEFINITION_NOT_KEPT ->
-          "guest %s would not fail over if this host died: its definition cannot be saved in %s: %s"
-              .formatted(guest, store, cause);
+          new Words(
+              "guest %s would not fail over if this host died: its definition cannot be saved in %s: %s"
+                  .formatted(guest, store, cause));
       case RECORD_INCOMPLETE ->
-          "guest %s would lose something in a failover or a restart: %s".formatted(guest, cause);
+          new Words(
+              "guest %s would lose something in a failover or a restart: %s"
+                  .formatted(guest, cause));
       case GUEST_RECORD_DAMAGED ->
-          problem.get(Field.FILE)
-              + " is refused: "
-              + cause
-              + ". This host does not start its guest by itself; start it by hand, or remove the"
-              + " file";
+          new Words(
+              file + " is refused: " + cause + ". This host does not start its guest by itself",
+              "start it by hand, or remove the file");
       case HOST_LOSS_NOT_COVERED ->
-          "if host %s died now, these HA guests would not fail over: %s; \"leasehold check\" says why"
-              .formatted(problem.get(Field.HOST), problem.get(Field.HOLDER));
+          new Words(
+              "if host %s died now, these HA guests would not fail over: %s"
+                  .formatted(host, problem.get(Field.HOLDER)),
+              "\"leasehold check\" says why");
       case HOST_WITHOUT_HA ->
-          ("host %s has no HA, so its guests do not fail over and it takes none: %s; run"
-                  + " \"leasehold check\" there")
-              .formatted(problem.get(Field.HOST), cause);
+          new Words(
+              "host %s has no HA, so its guests do not fail over and it takes none: %s"
+                  .formatted(host, cause),
+              "run \"leasehold check\" there");
       case HOST_UNFIT ->
-          "host %s can start no guest, so none fails over to it: %s"
-              .formatted(problem.get(Field.HOST), cause);
-      case FAILOVER_FAILS -> "failover does not work: " + cause;
+          new Words(
+              "host %s can start no guest, so none fails over to it: %s".formatted(host, cause));
+      case FAILOVER_FAILS -> new Words("failover does not work: " + cause);
       case STORAGE_OUTAGE ->
-          "the storage of %s has not answered since %s; guests are kept until %s at most, because %s; bring the storage back"
-              .formatted(store, since(problem), time(problem, Field.UNTIL), cause);
+          new Words(
+              "the storage of %s has not answered since %s; guests are kept until %s at most, because %s"
+                  .formatted(store, since(problem), time(problem, Field.UNTIL), cause),
+              "bring the storage back");
       case STORAGE_FULL ->
-          "the storage of %s is full, so this host cannot renew its leases; guests are stopped at %s at the latest; free some space there now, or raise the quota"
-              .formatted(store, time(problem, Field.UNTIL));
+          new Words(
+              "the storage of %s is full, so this host cannot renew its leases; guests are stopped at %s at the latest"
+                  .formatted(store, time(problem, Field.UNTIL)),
+              "free some space there now, or raise the quota");
       case STORAGE_NEARLY_FULL ->
-          "the storage of %s is running out of space: %s; free some space there, because a full ZFS or Btrfs stops all guests"
-              .formatted(store, cause);
+          new Words(
+              "the storage of %s is running out of space: %s".formatted(store, cause),
+              "free some space there, because a full ZFS or Btrfs stops all guests");
       case OUTAGE_NOT_SURVIVED ->
-          problem.get(Field.HOST).isEmpty()
-              ? "an outage of the storage of %s would stop the guests: %s".formatted(store, cause)
-              : "a split of the storage of %s may go undetected: %s".formatted(store, cause);
+          new Words(
+              host.isEmpty()
+                  ? "an outage of the storage of %s would stop the guests: %s".formatted(store, cause)
+                  : "a split of the storage of %s may go undetected: %s".formatted(store, cause));
       case STORE_NOT_SHARED ->
-          cause
-              + "; set disk_lease_dir in leasehold.conf to a directory that all hosts share, or to"
-              + " another one if this host is alone";
+          new Words(
+              cause,
+              "set disk_lease_dir in leasehold.conf to a directory that all hosts share, or to another one if this host is alone");
       case LEASES_HIDDEN ->
-          cause
-              + ", but guest "
-              + guest
-              + " has a disk on storage that hosts share; set disk_lease_dir in"
-              + " leasehold.conf to a directory there, the same on all hosts";
-      case LIBVIRT_UNPROTECTED, LIBVIRT_DENIED, STORAGE_UNSUITABLE ->
-          cause + "; " + problem.get(Field.REMEDY);
+          new Words(
+              cause + ", but guest " + guest + " has a disk on storage that hosts share",
+              "set disk_lease_dir in leasehold.conf to a directory there, the same on all hosts");
+      case LIBVIRT_UNPROTECTED, LIBVIRT_DENIED, STORAGE_UNSUITABLE -> new Words(cause);
       case SETTINGS_PENDING ->
-          "the cluster's %s has changed; %s"
-              .formatted(problem.get(Field.SETTINGS).replace(" ", " and "), cause);
+          new Words(
+              "the cluster's %s has changed; %s"
+                  .formatted(problem.get(Field.SETTINGS).replace(" ", " and "), cause));
       case SETTING_NOT_APPLIED ->
-          ("the new %s is not in effect, and the daemon still uses %s%s; to apply it, shut down or"
-                  + " move this host's guests, then: systemctl stop leasehold && systemctl start"
-                  + " leasehold")
-              .formatted(
-                  problem.get(Field.SETTINGS),
-                  problem.get(Field.VALUE),
-                  cause.isEmpty() ? "" : " (" + cause + ")");
-      case LIBVIRT_SOCKET_LOST -> "no guest can be started: " + cause;
+          new Words(
+              "the new %s is not in effect, and the daemon still uses %s%s"
+                  .formatted(problem.get(Field.SETTINGS), problem.get(Field.VALUE), cause.isEmpty() ? "" : " (" + cause + ")"),
+              "to apply it, shut down or move this host's guests, then: systemctl stop leasehold && systemctl start leasehold");
+      case LIBVIRT_SOCKET_LOST -> new Words("no guest can be started: " + cause);
       case SERVICE_UNAVAILABLE ->
-          "the daemon runs without " + problem.get(Field.SERVICE) + ", and tries again: " + cause;
+          new Words(
+              "the daemon runs without %s, and tries again: %s"
+                  .formatted(problem.get(Field.SERVICE), cause));
       case CONFIGURATION_IGNORED ->
-          "the configuration is ignored since "
-              + since(problem)
-              + ", and the daemon keeps using the last valid one: "
-              + cause;
-      case CONFIGURATION_PENDING -> "the configuration is valid again: " + cause;
-      case JOURNAL_UNWRITABLE -> "no other guest can be started: " + cause;
+          new Words(
+              "the configuration is ignored since %s, and the daemon keeps using the last valid one: %s"
+                  .formatted(since(problem), cause));
+      case CONFIGURATION_PENDING -> new Words("the configuration is valid again: " + cause);
+      case JOURNAL_UNWRITABLE -> new Words("no other guest can be started: " + cause);
       case DAEMON_ENDING ->
-          "the daemon "
-              + cause
-              + " at "
-              + since(problem)
-              + ", and keeps running for "
-              + problem.get(Field.HOLDER);
+          new Words(
+              "the daemon %s at %s, and keeps running for %s"
+                  .formatted(cause, since(problem), problem.get(Field.HOLDER)));
       case REPORT_UNAVAILABLE ->
-          ("the daemon's report cannot be read at %s: %s; check its log (journalctl -u leasehold),"
-                  + " or restart it: systemctl restart leasehold")
-              .formatted(problem.get(Field.FILE), cause);
-      case ADDITIONAL_STORES, RECORD_FAILS, FOREIGN_FILES, JOURNAL_LOST, OTHER -> cause;
+          new Words(
+              "the daemon's report cannot be read at %s: %s".formatted(file, cause),
+              "check its log (journalctl -u leasehold), or restart it: systemctl restart leasehold");
+      case DAEMON_DOWN -> new Words(cause, "start it: systemctl start leasehold");
+      case DAEMON_UNREACHABLE -> new Words("the daemon of this host cannot be queried: " + cause);
+      case STORE_UNREADABLE -> new Words(cause, "check the storage of the lease directory");
+      case LEASES_UNREAD ->
+          new Words(
+              "guests may be down: not all leases have been read yet",
+              "\"leasehold status\" reads them all");
+      case RUN_AT_RISK ->
+          new Words(
+              (problem.isAlarming() ? "LOST: " : "AT RISK: ") + cause,
+              "check the storage, and whether that process is stopped");
+      case GUESTS_STOPPED, ADDITIONAL_STORES, RECORD_FAILS, FOREIGN_FILES, JOURNAL_LOST, OTHER ->
+          new Words(
+              cause);
     };
+  }
+
+  private static Words failoverComing(Problem problem) {
+    String host = problem.get(Field.HOST);
+    String state = "host " + host + " " + problem.get(Field.CAUSE);
+    if (problem.get(Field.UNTIL).isEmpty()) {
+      return new Words(state);
+    }
+    String begins = problem.get(Field.HOLDER) + " begins at " + time(problem, Field.UNTIL);
+    if (!problem.get(Field.REMEDY).isEmpty()) {
+      return new Words(state + "; the restart of " + begins);
+    }
+    String hostId = problem.get(Field.HOST_ID);
+    return new Words(
+        state + "; the failover of " + begins + ", unless that host is back by then",
+        hostId.matches("[0-9]{1,9}") ? confirmFenced(host, Long.parseLong(hostId)) : "");
+  }
+
+  /** Returns the advice to confirm a host as fenced, which frees its disks sooner. */
+  public static String confirmFenced(String host, long hostId) {
+    return "if you know that it is off: leasehold fenced " + ShellWord.ofHost(host, hostId);
+  }
+
+  private static String lost(Problem problem) {
+    return problem
+        .time(Field.SINCE)
+        .map(at -> "LOST since " + ClockTime.of(at, Instant.now()) + ": ")
+        .orElse("LOST: ");
+  }
+
+  /** Names the lockspace of a problem, unless it is that of this host's lease store. */
+  private static String where(Problem problem) {
+    String name = problem.get(Field.LOCKSPACE);
+    if (name.isEmpty()) {
+      return "";
+    }
+    return StoreAddress.isStore(name)
+        ? " (in " + problem.get(Field.STORE) + ")"
+        : " (lockspace " + name + ")";
   }
 
   /**
@@ -255,14 +403,15 @@ public final class ProblemText {
         + (storage.isEmpty() ? "a disk" : storage);
   }
 
-  private static String withoutLeases(List<Problem> problems) {
+  private static Words withoutLeases(List<Problem> problems) {
     HolderNames guests = new HolderNames();
     problems.forEach(problem -> guests.addGuest(problem.get(Field.GUEST)));
-    return ("%s %s here without leases, and can be started on other hosts at the same time; fix"
-            + " what \"leasehold check\" finds. With lock_manager = \"lockd\" a guest then gets"
-            + " its leases by itself; with libvirt's sanlock plugin it has to be restarted, and"
-            + " its network disks get none")
-        .formatted(guests.describe(), guests.isSingular() ? "runs" : "run");
+    return new Words(
+        guests.describe("runs", "run")
+            + " here without leases, and can be started on other hosts at the same time",
+        "fix what \"leasehold check\" finds. With lock_manager = \"lockd\" a guest then gets its"
+            + " leases by itself; with libvirt's sanlock plugin it has to be restarted, and its"
+            + " network disks get none");
   }
 
   private static String since(Problem problem) {

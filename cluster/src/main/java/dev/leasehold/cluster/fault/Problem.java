@@ -34,8 +34,12 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
     GUEST,
     /** The name of a host. */
     HOST,
-    /** The path of a lease store. */
+    /** The id of a host in the lease store. */
+    HOST_ID,
+    /** The path of a lease store, or of a lockspace that a client of sanlock has joined. */
     STORE,
+    /** The name of a lockspace other than that of this host's lease store. */
+    LOCKSPACE,
     /** The path of a file or a socket. */
     FILE,
     /** The id of a process on this host. */
@@ -52,7 +56,7 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
     SINCE,
     /** The time until which guests are safe, or wait for their failover, in ISO 8601. */
     UNTIL,
-    /** Whether a host answers over the network: {@code true} or {@code false}. */
+    /** Whether a host or a storage answers: {@code true} or {@code false}. */
     REACHABLE,
     /** Who holds or held leases, in words for people. */
     HOLDER,
@@ -90,6 +94,21 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
         .filter(value -> !value.isEmpty())
         .findFirst()
         .orElse("");
+  }
+
+  /** Whether the other problem has the same kind and subject. */
+  public boolean isSameAs(Problem other) {
+    return kind == other.kind && subject().equals(other.subject());
+  }
+
+  /** Whether this problem is critical or of unknown severity, be it muted or not. */
+  public boolean isAlarming() {
+    return severity == Severity.CRITICAL || severity == Severity.UNKNOWN;
+  }
+
+  /** Whether the host or the storage that this problem is about is known not to answer. */
+  public boolean isUnreachable() {
+    return get(Field.REACHABLE).equals("false");
   }
 
   /** Whether root has muted this problem. */

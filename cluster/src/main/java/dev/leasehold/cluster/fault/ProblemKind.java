@@ -28,6 +28,33 @@ public enum ProblemKind {
    */
   STORAGE_SPLIT(Severity.CRITICAL),
 
+  /** The watchdog will reset this host, and nothing can prevent that. */
+  RESET_COMING(Severity.CRITICAL),
+
+  /** This host has lost its leases in a lockspace, and has not joined it again. */
+  LEASE_LOST(Severity.CRITICAL),
+
+  /** No renewal has succeeded for half of the time after which the leases are lost. */
+  LEASE_AT_RISK(Severity.CRITICAL),
+
+  /** The last renewal has failed, and there is time for more attempts. */
+  RENEWAL_FAILED(Severity.WARNING),
+
+  /** This host cannot join its lease store, so no guest can be started. */
+  JOIN_FAILED(Severity.CRITICAL),
+
+  /** This host has not joined its lease store yet, or is leaving it. A late join is a warning. */
+  NOT_READY(Severity.NOTICE),
+
+  /** The file of a joined lockspace was removed, or its directory was unmounted. */
+  STORE_MISSING(Severity.CRITICAL),
+
+  /** Renewals succeed, but the storage of the lease store answers late. */
+  STORAGE_SLOW(Severity.WARNING),
+
+  /** No watchdog would reset this host, although the configuration does not disable it. */
+  NO_WATCHDOG(Severity.WARNING),
+
   /** A guest runs on this host, and has never asked for its leases. */
   GUEST_WITHOUT_LEASES(Severity.CRITICAL),
 
@@ -79,6 +106,18 @@ public enum ProblemKind {
 
   /** The guests of a host that is unresponsive or shut down are going to fail over. */
   FAILOVER_COMING(Severity.WARNING),
+
+  /** The guests of an unresponsive host without a watchdog wait until it is fenced. */
+  FENCING_NEEDED(Severity.CRITICAL),
+
+  /** An unresponsive host has guests that are not failing over, as those without HA. */
+  NO_FAILOVER(Severity.CRITICAL),
+
+  /** An unresponsive host has the leases of holders of which the cluster keeps no record. */
+  GUESTS_DOWN(Severity.CRITICAL),
+
+  /** Guests without HA were stopped here at a loss of leases, and were not started since. */
+  GUESTS_STOPPED(Severity.WARNING),
 
   /** A host that has taken part in failover is gone, and was neither drained nor retired. */
   HOST_OFFLINE(Severity.WARNING),
@@ -185,6 +224,21 @@ public enum ProblemKind {
   /** The daemon answers at the sanlock socket, but the command could not read its report. */
   REPORT_UNAVAILABLE(Severity.UNKNOWN),
 
+  /** No daemon runs on a host that needs one. */
+  DAEMON_DOWN(Severity.CRITICAL),
+
+  /** The daemon does not answer, or the user may not query it. */
+  DAEMON_UNREACHABLE(Severity.UNKNOWN),
+
+  /** The lease store could not be read for a command or for the status page. */
+  STORE_UNREADABLE(Severity.UNKNOWN),
+
+  /** Guests may be down, and the status page has not read all leases yet. */
+  LEASES_UNREAD(Severity.WARNING),
+
+  /** A "leasehold run" does not renew its leases. It is critical once they are lost. */
+  RUN_AT_RISK(Severity.WARNING),
+
   /** The daemon has reported a kind that this version of the command does not know. */
   OTHER(Severity.WARNING);
 
@@ -197,6 +251,24 @@ public enum ProblemKind {
   /** Whether this kind says that renewals fail in a store, and until when its guests are kept. */
   public boolean stopsRenewals() {
     return this == STORAGE_OUTAGE || this == STORAGE_FULL;
+  }
+
+  /**
+   * Whether this kind says that guests are down, or soon will be. Such a problem does not put the
+   * protection of any disk in doubt, and keeps no other guest from starting.
+   */
+  public boolean isDowntime() {
+    return switch (this) {
+      case GUEST_DOWN,
+          GUEST_HALTED,
+          FAILOVER_COMING,
+          FENCING_NEEDED,
+          NO_FAILOVER,
+          GUESTS_DOWN,
+          GUESTS_STOPPED ->
+          true;
+      default -> false;
+    };
   }
 
   /** Returns a problem of this kind with the usual severity, and without fields yet. */
