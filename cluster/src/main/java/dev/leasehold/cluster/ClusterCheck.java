@@ -4,10 +4,10 @@ package dev.leasehold.cluster;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.CheckResult;
 import dev.leasehold.cluster.fault.Findings;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.store.DeadHostStall;
 import dev.leasehold.cluster.store.LeaseStore;
@@ -46,7 +46,7 @@ public record ClusterCheck(
       "until then no guest with leases can be started on this host";
 
   /** Checks the store at an address. */
-  public List<Finding> examine(StoreAddress address) {
+  public List<CheckResult> examine(StoreAddress address) {
     Findings found = new Findings();
     examine(LeaseStore.at(host, address), found);
     return found.all();
@@ -174,15 +174,14 @@ public record ClusterCheck(
   }
 
   /** Names the hosts that lack a command or an address which other hosts have in their files. */
-  static List<Finding> lackingKeys(List<HostRecord> hosts) {
-    List<Finding> found = new ArrayList<>();
+  static List<CheckResult> lackingKeys(List<HostRecord> hosts) {
+    List<CheckResult> found = new ArrayList<>();
     for (Key key : HostSetup.COMPARED) {
       String having = names(hosts, setup -> setup.keys().contains(key));
       String lacking = names(hosts, setup -> !setup.keys().contains(key));
       if (!having.isEmpty() && !lacking.isEmpty()) {
         found.add(
-            Finding.warning(
-                Topic.CONFIGURATION,
+            Topic.CONFIGURATION.warning(
                 "%s is set on %s, but not on %s".formatted(key.text(), having, lacking),
                 "add it to leasehold.conf there, and then: systemctl restart leasehold"));
       }
@@ -237,14 +236,13 @@ public record ClusterCheck(
                 found.warning(Topic.LOCKSPACE, "fence_command cannot fence every host", remedy));
   }
 
-  private Finding examineHostId(LockspaceSnapshot lockspace) {
+  private CheckResult examineHostId(LockspaceSnapshot lockspace) {
     int id = config.hostId().orElse(0);
     if (id == 0) {
-      return Finding.ok(Topic.HOST_ID, "a free host id is found at the start");
+      return Topic.HOST_ID.ok("a free host id is found at the start");
     }
     if (id > lockspace.geometry().maxHosts()) {
-      return Finding.warning(
-          Topic.HOST_ID,
+      return Topic.HOST_ID.warning(
           "host_id = " + id + " is beyond what the lockspace has room for",
           "use one from 1 to " + lockspace.geometry().maxHosts());
     }
@@ -255,10 +253,9 @@ public record ClusterCheck(
             .filter(owner -> ownHostId.getAsLong() != id && !isOwn(owner))
             .findFirst();
     if (other.isEmpty()) {
-      return Finding.ok(Topic.HOST_ID, "host id " + id + " is free or this host's own");
+      return Topic.HOST_ID.ok("host id " + id + " is free or this host's own");
     }
-    return Finding.warning(
-        Topic.HOST_ID,
+    return Topic.HOST_ID.warning(
         "host id %s was taken by %s: this host joins only when that host is certainly gone"
             .formatted(id, HostNames.displayName(other.get()).replaceAll("\\p{Cntrl}", "?")),
         "if that host still exists, give this one another host_id, or \"auto\"");

@@ -443,7 +443,7 @@ final class StoreMembership implements AutoCloseable {
     if (remembered.isEmpty()) {
       calls
           .get(store.path(), store::lockspaceFinding)
-          .ifPresent(found -> services.log().info(found.message() + "; " + found.remedy()));
+          .ifPresent(found -> services.log().info(found.cause() + "; " + found.remedy()));
     }
     remembered = Optional.of(new Remembered(identity, hosts, fault));
   }

@@ -7,7 +7,7 @@ import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.CheckResult;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.lease.Member;
@@ -53,7 +53,7 @@ class HostSetupTest {
     publish(3, "", true);
 
     assertThat(ClusterCheck.lackingKeys(HostRecord.readAll(records())))
-        .map(Finding::message)
+        .map(CheckResult::cause)
         .containsExactly("notify_command is set on kvm1, but not on kvm2");
     assertThat(Files.readString(directory.resolve("host-1"))).doesNotContain("secret");
   }

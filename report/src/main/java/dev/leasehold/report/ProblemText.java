@@ -291,7 +291,7 @@ public final class ProblemText {
           new Words(
               cause + ", but guest " + guest + " has a disk on storage that hosts share",
               "set disk_lease_dir in leasehold.conf to a directory there, the same on all hosts");
-      case LIBVIRT_UNPROTECTED, LIBVIRT_DENIED, STORAGE_UNSUITABLE -> new Words(cause);
+      case LIBVIRT_UNPROTECTED, LIBVIRT_DENIED, STORAGE_UNSUITABLE, NO_ROOM_FOR_LEASES, SETUP_FLAW -> new Words(cause);
       case SETTINGS_PENDING ->
           new Words(
               "the cluster's %s has changed; %s"

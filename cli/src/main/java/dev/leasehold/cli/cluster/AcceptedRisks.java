@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.cluster;
 
-import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.console.args.UsageException;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.Iterator;
 import java.util.List;
-import java.util.Locale;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 import picocli.CommandLine.Option;
@@ -31,25 +31,20 @@ public final class AcceptedRisks {
   public Set<Topic> topics() throws UsageException {
     Set<Topic> accepted = EnumSet.noneOf(Topic.class);
     for (String given : names) {
-      List<Topic> named = Stream.of(Topic.values()).filter(it -> word(it).equals(given)).toList();
+      Optional<Topic> named = Topic.named(given);
       if (named.isEmpty()) {
         throw new UsageException(
             "--accept " + given + ": expected one of " + String.join(", ", new Topics()));
       }
-      accepted.addAll(named);
+      accepted.add(named.get());
     }
     return accepted;
-  }
-
-  /** Returns the word by which the option and the output of {@code check} name a topic. */
-  public static String word(Topic topic) {
-    return topic.name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
   static final class Topics implements Iterable<String> {
     @Override
     public Iterator<String> iterator() {
-      return Stream.of(Topic.values()).map(AcceptedRisks::word).iterator();
+      return Stream.of(Topic.values()).map(Topic::word).iterator();
     }
   }
 }

@@ -2,10 +2,10 @@
 package dev.leasehold.cli.cluster;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.fault.Finding.Level;
-import dev.leasehold.cluster.fault.Finding.Topic;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Severity;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -61,15 +61,13 @@ public final class ClusterStores {
   }
 
   /** Fails at an unsafe finding whose topic is not accepted, and prints the other problems. */
-  public static void requireSafe(List<Finding> findings, Set<Topic> accepted, Terminal terminal)
+  public static void requireSafe(List<Problem> findings, Set<Topic> accepted, Terminal terminal)
       throws Failure {
-    for (Finding found : findings) {
-      if (found.level() == Level.UNSAFE && !accepted.contains(found.topic())) {
-        throw new Failure(ExitCode.BAD_CONFIGURATION, found.message() + "\n" + found.remedy());
+    for (Problem found : findings) {
+      if (found.severity() == Severity.CRITICAL && !accepted.contains(found.topic())) {
+        throw new Failure(ExitCode.BAD_CONFIGURATION, found.cause() + "\n" + found.remedy());
       }
-      if (found.level() != Level.OK) {
-        terminal.printError(found.message());
-      }
+      terminal.printError(found.cause());
     }
   }
 

@@ -3,22 +3,20 @@ package dev.leasehold.cli.libvirt;
 
 import dev.leasehold.cli.cluster.AcceptedRisks;
 import dev.leasehold.cli.cluster.Configuration;
+import dev.leasehold.cli.libvirt.CheckLine.Label;
 import dev.leasehold.cli.local.LocalHost;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.fault.Finding.Level;
-import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.CheckResult;
 import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
-import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
-import dev.leasehold.console.Printable;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.disk.LeaseDirectory;
@@ -32,7 +30,6 @@ import dev.leasehold.libvirt.check.SwitchCheck;
 import dev.leasehold.libvirt.check.SymbolicLinkCheck;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.report.OutageText;
-import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonInquiry;
 import dev.leasehold.report.hostdaemon.DaemonReport;
@@ -99,9 +96,7 @@ public final class CheckCommand extends Subcommand {
     HostEnvironment host =
         HostEnvironment.here(
             StateDirectory.path(), HostPorts.storage(), HostName.current(), () -> hostId(leases));
-    List<Finding> found = Doctor.examine(host, files, directory);
-    List<Finding> findings = endangered(leases, found);
-    findings.addAll(found);
+    List<CheckResult> findings = new ArrayList<>(Doctor.examine(host, files, directory));
     ConfinementCheck.of(host.root()).ifPresent(findings::add);
     findings.addAll(SecretsCheck.of(files));
     SecretsCheck.ofPrivateFile(configuration.file()).ifPresent(findings::add);
@@ -110,14 +105,15 @@ public final class CheckCommand extends Subcommand {
     }
     findings.addAll(FailoverInquiry.check(leases, files.config(), terminal));
     findings.addAll(outages(leases, files.config(), host));
-    findings.replaceAll(one -> accepted.contains(one.topic()) ? one.accepted() : one);
+    List<CheckLine> lines = CheckLine.of(problemsOfHost(leases), findings, accepted);
+    boolean isSafe = count(lines, Label.UNSAFE) == 0;
     terminal.endProgress();
     if (json) {
-      terminal.print(Json.indented(json(findings)));
+      terminal.print(Json.indented(new CheckJson(isSafe, count(lines, Label.WARNING), lines)));
     } else {
-      report(findings, quiet, terminal);
+      report(lines, quiet, terminal);
     }
-    return (count(findings, Level.UNSAFE) == 0 ? ExitCode.OK : ExitCode.BAD_CONFIGURATION).number();
+    return (isSafe ? ExitCode.OK : ExitCode.BAD_CONFIGURATION).number();
   }
 
   private static boolean survivesOutages(LeaseDirectory leases) {
@@ -132,12 +128,12 @@ public final class CheckCommand extends Subcommand {
   /**
    * Whether the guests would survive an outage of the lease store, as this host's daemon sees it.
    */
-  private static List<Finding> outages(
+  private static List<CheckResult> outages(
       LeaseDirectory leases, LeaseholdConfig config, HostEnvironment host) {
     Optional<Report> report =
         DaemonInquiry.ask(leases, System.getenv()).reportIfAnswered().flatMap(DaemonReport::report);
     List<Report.Outage> outages = report.map(Report::outages).orElse(List.of());
-    List<Finding> found = new ArrayList<>();
+    List<CheckResult> found = new ArrayList<>();
     for (Report.Outage outage : outages) {
       // sanlock's format is no fault by itself, because a site with hosts that run sanlock has to
       // keep it.
@@ -147,21 +143,26 @@ public final class CheckCommand extends Subcommand {
               : config.outages().isolation().isPositive();
       String message =
           "an outage of the storage of " + outage.store() + " " + OutageText.outlook(outage);
-      found.add(new Finding(isFault ? Level.WARNING : Level.OK, Topic.OUTAGE, message, ""));
+      found.add(
+          isFault
+              ? Topic.OUTAGE.warning(ProblemKind.OUTAGE_NOT_SURVIVED, message, "").with(Field.STORE, outage.store())
+              : Topic.OUTAGE.ok(message));
       // In sanlock's format, a host that has never answered is no fault: it may run sanlock, or the
       // port may be closed on purpose. In Leasehold's format, a failover to it can take minutes
       // more.
-      boolean hasStopped =
+      Optional<Problem> stopped =
           report.stream()
               .flatMap(it -> it.problemsOf(ProblemKind.OUTAGE_NOT_SURVIVED).stream())
-              .anyMatch(
-                  it ->
-                      it.get(Field.STORE).equals(outage.store()) && !it.get(Field.HOST).isEmpty());
-      Level level = hasStopped || outage.hasLeaseholdFormat() ? Level.WARNING : Level.OK;
-      outage
-          .note()
-          .map(note -> "in " + outage.store() + ", " + note)
-          .ifPresent(note -> found.add(new Finding(level, Topic.OUTAGE, note, "")));
+              .filter(it -> it.get(Field.STORE).equals(outage.store()) && !it.get(Field.HOST).isEmpty())
+              .findFirst();
+      if (outage.note().isPresent()) {
+        String note = "in " + outage.store() + ", " + outage.note().get();
+        if (stopped.isPresent()) {
+          found.add(stopped.get().because(note));
+        } else {
+          found.add(outage.hasLeaseholdFormat() ? Topic.OUTAGE.warning(note, "") : Topic.OUTAGE.ok(note));
+        }
+      }
     }
     outages.stream()
         .filter(Report.Outage::hasLeaseholdFormat)
@@ -205,67 +206,39 @@ public final class CheckCommand extends Subcommand {
         .orElse(0L);
   }
 
-  /**
-   * The most urgent findings: guests that run without the daemon or without leases, a coming reset,
-   * and what keeps the daemon from joining.
-   *
-   * @param known the findings that need not be repeated
-   */
-  private static List<Finding> endangered(LeaseDirectory leases, List<Finding> known) {
+  /** Returns the problems that {@code status} shows, too. */
+  private static List<Problem> problemsOfHost(LeaseDirectory leases) {
     Instant now = HostPorts.clock().wallTime();
     LocalHost host = LocalHost.ask(leases);
     Optional<DaemonReport> facts = host.daemon().reportIfAnswered();
-    List<Finding> found = new ArrayList<>();
+    List<Problem> found = new ArrayList<>();
     facts
         .flatMap(DaemonReport::obstacle)
         .map(Obstacle::message)
-        .filter(message -> known.stream().noneMatch(finding -> message.equals(finding.message())))
-        .map(message -> Finding.warning(Topic.DAEMON, message, "no guest can be started here"))
+        .map(message -> Topic.DAEMON.warning(message, "no guest can be started here"))
         .ifPresent(found::add);
     facts.map(DaemonReport::watchdog).flatMap(CheckCommand::upcomingReset).ifPresent(found::add);
     host.abandoned()
-        .ifPresent(it -> found.add(Finding.unsafe(Topic.DAEMON, it.message(now), it.remedy(now))));
-    for (ProblemText.Line line :
-        ProblemText.lines(facts.map(DaemonReport::problems).orElse(List.of()))) {
-      Problem problem = line.problem();
-      boolean isKnown =
-          known.stream().anyMatch(it -> it.message().equals(problem.get(Field.CAUSE)));
-      boolean isCheckedHere =
-          problem.kind() == ProblemKind.LIBVIRT_UNPROTECTED
-              || problem.kind() == ProblemKind.LIBVIRT_DENIED
-              || problem.kind() == ProblemKind.STORAGE_UNSUITABLE
-              || problem.kind() == ProblemKind.STORE_NOT_SHARED
-              || problem.kind() == ProblemKind.LEASES_HIDDEN;
-      if (problem.kind().stopsRenewals() || problem.kind() == ProblemKind.STORAGE_NEARLY_FULL) {
-        found.add(Finding.warning(Topic.OUTAGE, line.sentence(), ""));
-      } else if (problem.kind() == ProblemKind.HOST_UNPROTECTED) {
-        found.add(Finding.unsafe(Topic.LIBVIRT, line.labelled(), ""));
-      } else if (problem.severity() == Severity.CRITICAL && !(isCheckedHere && isKnown)) {
-        found.add(Finding.unsafe(Topic.LIBVIRT, line.sentence(), ""));
-      } else if (problem.severity() == Severity.UNKNOWN) {
-        found.add(Finding.warning(Topic.DAEMON, line.sentence(), ""));
-      }
-    }
+        .ifPresent(it -> found.add(Topic.DAEMON.unsafe(it.message(now), it.remedy(now))));
+    facts.map(DaemonReport::problems).ifPresent(found::addAll);
     return found;
   }
 
   /** Reports that the watchdog is going to reset this host. */
-  static Optional<Finding> upcomingReset(DaemonWatchdog watchdog) {
-    return watchdog.resetIn().map(_ -> Finding.unsafe(Topic.WATCHDOG, watchdog.description(), ""));
+  static Optional<Problem> upcomingReset(DaemonWatchdog watchdog) {
+    return watchdog.resetIn().map(_ -> Topic.WATCHDOG.unsafe(watchdog.description(), ""));
   }
 
-  private static long count(List<Finding> findings, Level level) {
-    return findings.stream().filter(finding -> finding.level() == level).count();
+  private static long count(List<CheckLine> lines, Label label) {
+    return lines.stream().filter(line -> line.level() == label).count();
   }
 
-  private static void report(List<Finding> findings, boolean quiet, Terminal terminal) {
-    for (Finding finding : findings) {
-      if (finding.level() != Level.OK || !quiet) {
-        terminal.print(lines(finding));
-      }
-    }
-    long unsafe = count(findings, Level.UNSAFE);
-    long warnings = count(findings, Level.WARNING);
+  private static void report(List<CheckLine> lines, boolean quiet, Terminal terminal) {
+    lines.stream()
+        .filter(line -> !quiet || line.level() == Label.WARNING || line.level() == Label.UNSAFE)
+        .forEach(line -> terminal.print(line.text()));
+    long unsafe = count(lines, Label.UNSAFE);
+    long warnings = count(lines, Label.WARNING);
     if (!quiet || unsafe + warnings > 0) {
       terminal.print(
           (unsafe == 0 ? "Nothing unsafe was found" : "UNSAFE: " + unsafe + " to fix")
@@ -274,38 +247,5 @@ public final class CheckCommand extends Subcommand {
     }
   }
 
-  private static String lines(Finding finding) {
-    String level =
-        switch (finding.level()) {
-          case OK -> "ok     ";
-          case WARNING -> "warning";
-          case UNSAFE -> "UNSAFE ";
-        };
-    String remedy =
-        finding.remedy().isEmpty()
-            ? ""
-            : " ".repeat(10) + "-> " + Printable.line(finding.remedy()) + "\n";
-    return "%s  %s: %s\n%s"
-        .formatted(
-            level, AcceptedRisks.word(finding.topic()), Printable.line(finding.message()), remedy);
-  }
-
-  private static CheckJson json(List<Finding> findings) {
-    return new CheckJson(
-        count(findings, Level.UNSAFE) == 0,
-        count(findings, Level.WARNING),
-        findings.stream().map(CheckCommand::json).toList());
-  }
-
-  private static FindingJson json(Finding finding) {
-    return new FindingJson(
-        finding.level(),
-        AcceptedRisks.word(finding.topic()),
-        finding.message(),
-        Optional.of(finding.remedy()).filter(text -> !text.isEmpty()));
-  }
-
-  record CheckJson(boolean safe, long warnings, List<FindingJson> findings) {}
-
-  record FindingJson(Level level, String topic, String words, Optional<String> remedy) {}
+  record CheckJson(boolean safe, long warnings, List<CheckLine> findings) {}
 }

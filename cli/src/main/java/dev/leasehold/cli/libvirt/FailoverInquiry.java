@@ -7,9 +7,10 @@ import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.CheckResult;
+import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.cluster.key.ClusterKey;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.console.HostPorts;
@@ -28,7 +29,6 @@ import dev.leasehold.lease.Timing;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.linux.HostName;
 import dev.leasehold.ondisk.ShellWord;
-import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.hostdaemon.DaemonInquiry;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSighting;
@@ -42,19 +42,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.UUID;
 
 /** Reads what a command needs to know about the failover of the cluster's guests. */
 public final class FailoverInquiry {
-  /** The problems in the daemon's report that the failover check shows, too. */
-  private static final Set<ProblemKind> OF_FAILOVER =
-      Set.of(
-          ProblemKind.HOST_WITHOUT_HA,
-          ProblemKind.HOST_UNFIT,
-          ProblemKind.NO_CARRIER,
-          ProblemKind.RECORD_INCOMPLETE);
-
   /** How long {@code check} waits for hosts that have yet to check a new guest. */
   private static final Duration TIMEOUT = Duration.ofSeconds(15);
 
@@ -107,8 +98,8 @@ public final class FailoverInquiry {
    * Returns what this host lacks for high availability. The list is empty unless other hosts of the
    * cluster have HA. Blocks on storage.
    */
-  public static List<Finding> missingHere(LeaseDirectory leases, LeaseholdConfig config) {
-    List<Finding> missing = new ArrayList<>();
+  public static List<CheckResult> missingHere(LeaseDirectory leases, LeaseholdConfig config) {
+    List<CheckResult> missing = new ArrayList<>();
     try {
       String own = config.hostName().orElseGet(HostName::current);
       List<String> others =
@@ -124,8 +115,7 @@ public final class FailoverInquiry {
       String lead = "HA is on for %s, but not for this host: ".formatted(Placement.listed(others));
       if (config.restarts().optsOut()) {
         return List.of(
-            Finding.warning(
-                Topic.FAILOVER,
+            Topic.FAILOVER.warning(
                 lead + "its leasehold.conf says restart_guests = \"none\"",
                 "if this host is to take part, remove that line; then: systemctl restart"
                     + " leasehold"));
@@ -133,20 +123,18 @@ public final class FailoverInquiry {
       if (!config.restarts().isOn()
           && ClusterSettings.read(leases.store().records()).switchesHaOn()) {
         missing.add(
-            Finding.warning(
-                Topic.FAILOVER,
+            Topic.FAILOVER.warning(
                 lead + "it has not taken the cluster's restart_guests",
                 "\"leasehold status\" says why"));
       } else if (!config.restarts().isOn()) {
         missing.add(
-            Finding.warning(
-                Topic.FAILOVER,
+            Topic.FAILOVER.warning(
                 lead + "restart_guests is not set here",
                 "switch it on for all hosts: leasehold ha on"));
       }
       if (!ClusterKey.exists(ClusterKey.FILE)) {
         missing.add(
-            Finding.warning(Topic.FAILOVER, lead + "it lacks the cluster key", ClusterKey.FETCH));
+            Topic.FAILOVER.warning(lead + "it lacks the cluster key", ClusterKey.FETCH));
       } else {
         missing.addAll(
             foreignKeys(GuestStore.of(HostPorts.system(), StateDirectory.path(), leases.path())));
@@ -157,22 +145,22 @@ public final class FailoverInquiry {
     return missing;
   }
 
-  private static List<Finding> foreignKeys(GuestStore store) throws IOException {
+  private static List<CheckResult> foreignKeys(GuestStore store) throws IOException {
     List<String> keys = store.survey().foreignKeys();
     return keys.isEmpty()
         ? List.of()
-        : List.of(Finding.warning(Topic.FAILOVER, store.mismatch(keys), ""));
+        : List.of(Topic.FAILOVER.warning(ProblemKind.FAILOVER_FAILS, store.mismatch(keys), ""));
   }
 
   /** Runs the failover check. On a host without HA, it says only what that host lacks. */
-  static List<Finding> check(LeaseDirectory leases, LeaseholdConfig config, Terminal terminal) {
+  static List<CheckResult> check(LeaseDirectory leases, LeaseholdConfig config, Terminal terminal) {
     if (!config.restarts().isOn()) {
       return missingHere(leases, config);
     }
     GuestStore store =
         GuestStore.of(HostPorts.system(), StateDirectory.path(), config.diskLeaseDir());
     try {
-      List<Finding> findings = new ArrayList<>(foreignKeys(store));
+      List<CheckResult> findings = new ArrayList<>(foreignKeys(store));
       Optional<DaemonReport> daemon = DaemonInquiry.ask(leases, System.getenv()).joined();
       if (daemon.isEmpty()) {
         findings.add(unknown("the daemon of this host has not joined", "see \"leasehold status\""));
@@ -189,27 +177,23 @@ public final class FailoverInquiry {
       findings.addAll(check.findings());
       findings.addAll(withoutRecord(facts, config));
       findings.addAll(leftovers(facts, config));
-      daemon.get().problems().stream()
-          .filter(it -> OF_FAILOVER.contains(it.kind()))
-          .map(problem -> Finding.warning(Topic.FAILOVER, ProblemText.sentence(problem), ""))
-          .forEach(findings::add);
       return findings;
     } catch (ClusterKeyException e) {
       return List.of(
-          Finding.warning(Topic.FAILOVER, "failover does not work: " + Reason.of(e), ""));
+          Topic.FAILOVER.warning(ProblemKind.FAILOVER_FAILS, "failover does not work: " + Reason.of(e), ""));
     } catch (IOException e) {
       return List.of(unknown(Reason.of(e), "run this as root, with the lease directory mounted"));
     }
   }
 
-  private static Finding unknown(String cause, String remedy) {
-    return Finding.warning(
-        Topic.FAILOVER, "it is not known which guests would fail over: " + cause, remedy);
+  private static CheckResult unknown(String cause, String remedy) {
+    return Topic.FAILOVER.warning(
+        "it is not known which guests would fail over: " + cause, remedy);
   }
 
   /** Names the guests of this host that should have HA, and of which no other host knows. */
-  private static List<Finding> withoutRecord(FailoverFacts facts, LeaseholdConfig config) {
-    List<Finding> findings = new ArrayList<>();
+  private static List<CheckResult> withoutRecord(FailoverFacts facts, LeaseholdConfig config) {
+    List<CheckResult> findings = new ArrayList<>();
     List<GuestRecord> known = facts.running();
     for (String name : LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS)) {
       GuestFiles.of(name)
@@ -226,7 +210,7 @@ public final class FailoverInquiry {
    * Version 0.3.0 has left such a definition at each move. A standby definition that has never run
    * has no log.
    */
-  private static List<Finding> leftovers(FailoverFacts facts, LeaseholdConfig config) {
+  private static List<CheckResult> leftovers(FailoverFacts facts, LeaseholdConfig config) {
     String here = config.hostName().orElseGet(HostName::current);
     Map<UUID, String> hosts = new HashMap<>();
     facts.records().stream()
@@ -247,9 +231,8 @@ public final class FailoverInquiry {
         .toList();
   }
 
-  private static Finding leftover(String name, String host) {
-    return Finding.warning(
-        Topic.FAILOVER,
+  private static CheckResult leftover(String name, String host) {
+    return Topic.FAILOVER.warning(
         "guest %s lives on host %s, but is still defined here, where deleting it with its storage would destroy its disks"
             .formatted(name, host),
         "unless you want that definition: virsh undefine --keep-nvram --keep-tpm "
@@ -263,13 +246,13 @@ public final class FailoverInquiry {
         .orElseGet(() -> config.restarts().wants(guest.autostart()));
   }
 
-  private static Finding withoutRecord(GuestFiles guest) {
+  private static CheckResult withoutRecord(GuestFiles guest) {
     String message = "guest " + guest.name() + " on this host would not fail over: ";
     return guest.disks().isEmpty()
-        ? Finding.warning(Topic.FAILOVER, message + "it has no disk with an exclusive lease", "")
-        : Finding.warning(
-            Topic.FAILOVER,
+        ? Topic.FAILOVER.warning(message + "it has no disk with an exclusive lease", "")
+        : Topic.FAILOVER.warning(
+            ProblemKind.DEFINITION_NOT_KEPT,
             message + "its definition is not saved in the cluster",
-            "\"leasehold status\" says why");
+            "\"leasehold status\" says why").with(Field.GUEST, guest.name());
   }
 }

@@ -2,7 +2,7 @@
 package dev.leasehold.cli.local;
 
 import dev.leasehold.cluster.config.ConfigFiles;
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.HostPorts;
@@ -122,8 +122,8 @@ final class HostVerdict {
         .orElse(verdict);
   }
 
-  private static StatusVerdict notProtected(Finding found) {
-    return StatusVerdict.critical(ProblemText.NOT_PROTECTED + found.message(), found.remedy());
+  private static StatusVerdict notProtected(Problem found) {
+    return StatusVerdict.critical(ProblemText.NOT_PROTECTED + found.cause(), found.remedy());
   }
 
   /** Adds a denial by SELinux, which sanlock's daemon does not report. */
@@ -131,7 +131,7 @@ final class HostVerdict {
     return LockSocket.denied()
         .filter(
             _ -> facts.problems().stream().noneMatch(it -> it.kind() == ProblemKind.LIBVIRT_DENIED))
-        .map(denial -> StatusVerdict.critical(denial.message(), denial.remedy()))
+        .map(denial -> StatusVerdict.critical(denial.cause(), denial.remedy()))
         .map(denial -> verdict.combinedWith(List.of(denial)))
         .orElse(verdict);
   }

@@ -128,7 +128,7 @@ final class HaPart {
   private static String line(String message, SiteSurvey site) {
     return message
         + SymbolicLinkCheck.of(site.machine().root(), site.store().path()).stream()
-            .map(found -> ". Warning: " + found.message() + "; " + found.remedy())
+            .map(found -> ". Warning: " + found.cause() + "; " + found.remedy())
             .collect(Collectors.joining());
   }
 

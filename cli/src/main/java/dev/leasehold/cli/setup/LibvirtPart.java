@@ -7,8 +7,8 @@ import dev.leasehold.cluster.StoreSwitch;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.ExitCode;
@@ -100,9 +100,9 @@ final class LibvirtPart {
   private static void requireDriver(HostEnvironment host, LeaseholdConfig config, Path directory)
       throws Failure {
     if (!MANAGER.is(SANLOCK)) {
-      Optional<Finding> fault = Doctor.lockdDriver(host, config).stream().findFirst();
+      Optional<Problem> fault = Doctor.lockdDriver(host, config).stream().findFirst();
       if (fault.isPresent()) {
-        throw wrong(fault.get().message() + "\n" + fault.get().remedy());
+        throw wrong(fault.get().cause() + "\n" + fault.get().remedy());
       }
       return;
     }

@@ -141,7 +141,7 @@ final class Settling {
     return config.restarts().optsOut() && HaPart.optOut(machine).isOurs()
         ? List.of()
         : FailoverInquiry.missingHere(leases, config).stream()
-            .map(it -> it.remedy().isEmpty() ? it.message() : it.message() + "; " + it.remedy())
+            .map(it -> it.remedy().isEmpty() ? it.cause() : it.cause() + "; " + it.remedy())
             .toList();
   }
 

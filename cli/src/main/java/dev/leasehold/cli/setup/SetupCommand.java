@@ -6,7 +6,9 @@ import dev.leasehold.cli.cluster.ClusterStores;
 import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.CheckResult;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -210,18 +212,18 @@ public final class SetupCommand extends Subcommand {
   private static void noteStorage(
       Plan plan, SiteSurvey site, Choices choices, HostEnvironment host) {
     String store = site.store().path();
-    List<Finding> found = new ArrayList<>(LocalDirectoriesCheck.of(host, site.config(), store));
-    found.removeIf(it -> it.level() == Finding.Level.OK);
+    List<Problem> found = new ArrayList<>(LocalDirectoriesCheck.of(host, site.config(), store));
+    found.removeIf(it -> it.severity() == Severity.NOTICE);
     if (choices.outages().isWanted(site)) {
-      OutageCheck.of(host, site.config(), store).stream()
-          .filter(it -> it.level() != Finding.Level.OK && !OutageCheck.isLostLocksWarning(it))
+      CheckResult.problems(OutageCheck.of(host, site.config(), store)).stream()
+          .filter(it -> !OutageCheck.isLostLocksWarning(it))
           .forEach(found::add);
       if (site.isFounder()) {
         SwitchCheck.of(host.root(), site.config(), store, List.of()).ifPresent(found::add);
       }
     }
     ConfinementCheck.of(host.root()).ifPresent(found::add);
-    found.forEach(it -> plan.note(it.message() + "; " + it.remedy() + "."));
+    found.forEach(it -> plan.note(it.cause() + "; " + it.remedy() + "."));
   }
 
   private int remove(LeaseDirectory leases, Terminal terminal) throws Failure {

@@ -4,7 +4,7 @@ package dev.leasehold.cli.setup;
 import dev.leasehold.cli.cluster.StoresCommand;
 import dev.leasehold.cluster.StoreFormat;
 import dev.leasehold.cluster.config.Key;
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.CheckResult;
 import dev.leasehold.cluster.fault.LeaseFailure;
 import dev.leasehold.cluster.store.DeadHostStall;
 import dev.leasehold.cluster.store.LeaseStore;
@@ -130,12 +130,12 @@ final class StorePart {
       return OptionalInt.empty();
     }
     OptionalInt chosen = site.settings().ioTimeout();
-    Finding found = stall.get().evaluate(chosen.orElse(site.config().ioTimeout()));
-    if (found.level() == Finding.Level.OK) {
+    CheckResult found = stall.get().evaluate(chosen.orElse(site.config().ioTimeout()));
+    if (found instanceof CheckResult.Passed) {
       return OptionalInt.empty();
     }
     if (chosen.isPresent() || site.files().place(Key.IO_TIMEOUT).isPresent()) {
-      plan.note(found.message() + "; " + found.remedy() + ".");
+      plan.note(found.cause() + "; " + found.remedy() + ".");
       return OptionalInt.empty();
     }
     return OptionalInt.of(stall.get().ioTimeout());

@@ -3,7 +3,7 @@ package dev.leasehold.cli.view;
 
 import dev.leasehold.cli.local.Reports;
 import dev.leasehold.cluster.config.ConfigFiles;
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Printable;
@@ -109,9 +109,9 @@ public final class StatusCommand extends Subcommand {
       if (isUrgent && view.fault().isEmpty() && view.hosts().stream().anyMatch(View::needsWatch)) {
         terminal.printWrapped("\nSome hosts were not watched; --wait finds out their states.\n");
       }
-      for (Finding risk : risks(view)) {
+      for (Problem risk : risks(view)) {
         terminal.printWrapped(
-            "\nSecurity: %s; %s.\n".formatted(Printable.line(risk.message()), risk.remedy()));
+            "\nSecurity: %s; %s.\n".formatted(Printable.line(risk.cause()), risk.remedy()));
       }
     }
     view.requireNoError();
@@ -164,7 +164,7 @@ public final class StatusCommand extends Subcommand {
    * Returns the precautions of SECURITY.md that a host of guests lacks. They do not change the
    * verdict, which is about accidents.
    */
-  private static List<Finding> risks(View view) {
+  private static List<Problem> risks(View view) {
     Path root = Path.of("/");
     if (view.store().here().isEmpty() || !Files.exists(ConfigFiles.LIBVIRT.resolve("qemu.conf"))) {
       return List.of();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -286,9 +286,9 @@ public final class WhyCommand extends Subcommand {
           .with(reasons);
     }
     if (!view.directory().isDefault() && subject.needsNewLease(leases)) {
-      List<Finding> full = new CopyOnWriteArrayList<>();
+      List<Problem> full = new CopyOnWriteArrayList<>();
       view.read(() -> view.directory().store().full().ifPresent(full::add));
-      full.forEach(it -> reasons.add(StatusVerdict.critical(it.message(), it.remedy())));
+      full.forEach(it -> reasons.add(StatusVerdict.critical(it.cause(), it.remedy())));
       for (Holding guard : view.stuckGuard()) {
         String index = guard.use("the index of " + view.directory().displayPath(), view);
         reasons.add(

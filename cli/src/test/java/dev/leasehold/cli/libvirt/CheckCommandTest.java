@@ -4,8 +4,9 @@ package dev.leasehold.cli.libvirt;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Severity;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Terminal;
@@ -80,10 +81,10 @@ class CheckCommandTest {
   @Test
   void aComingResetIsUnsafe() {
     assertThat(CheckCommand.upcomingReset(watchdog(Optional.empty()))).isEmpty();
-    Finding found =
+    Problem found =
         CheckCommand.upcomingReset(watchdog(Optional.of(Duration.ofSeconds(40)))).orElseThrow();
-    assertThat(found.level()).isEqualTo(Finding.Level.UNSAFE);
-    assertThat(found.message()).startsWith("THIS HOST IS RESET at ");
+    assertThat(found.severity()).isEqualTo(Severity.CRITICAL);
+    assertThat(found.cause()).startsWith("THIS HOST IS RESET at ");
   }
 
   private static DaemonWatchdog watchdog(Optional<Duration> resetIn) {

@@ -15,7 +15,8 @@ import java.util.stream.Stream;
  *
  * @param fields what the problem is about; docs/reference/report.md lists the fields of each kind
  */
-public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fields) {
+public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fields)
+    implements CheckResult {
   /** How bad a problem is, the worst last. */
   public enum Severity {
     /** The state is shown, but is ordinary: it sends no notification and changes no exit code. */
@@ -62,6 +63,8 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
     HOLDER,
     /** The storage to which a holder wrote, in words for people. */
     STORAGE,
+    /** The heading under which {@code leasehold check} prints the problem. */
+    TOPIC,
     /** Why the problem exists, in words for people. */
     CAUSE,
     /** What an administrator can do, in words for people. */
@@ -119,6 +122,22 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
   /** Whether this problem counts for the headline, exit codes, alerts and notifications. */
   public boolean needsAttention() {
     return severity != Severity.NOTICE && !isMuted();
+  }
+
+  @Override
+  public Topic topic() {
+    return Topic.named(get(Field.TOPIC)).orElse(Topic.of(kind));
+  }
+
+  @Override
+  public String cause() {
+    return get(Field.CAUSE);
+  }
+
+  /** Returns the field {@link Field#REMEDY}. {@code ProblemText} has the remedy of every kind. */
+  @Override
+  public String remedy() {
+    return get(Field.REMEDY);
   }
 
   /** Returns this problem with a cause. */

@@ -182,6 +182,10 @@ public enum ProblemKind {
    * a store or a guest's disk, such as DRBD that can split.
    */
   STORAGE_UNSUITABLE(Severity.WARNING),
+  /** A store has no room for another lease. */
+  NO_ROOM_FOR_LEASES(Severity.WARNING),
+  /** A command has found a flaw for which the daemon does not look. Its topic says where. */
+  SETUP_FLAW(Severity.WARNING),
 
   /** A record of the cluster cannot be read or written. */
   RECORD_FAILS(Severity.WARNING),

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.naming;
 
-import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.linux.Target;
 import dev.leasehold.linux.Target.Device;
@@ -63,25 +65,27 @@ public final class StorageLayers {
   }
 
   /** Returns what is unsafe below a lease store, which need not exist yet. */
-  public List<Finding> ofStore(String path) {
+  public List<Problem> ofStore(String path) {
     if (!hasDrbd() && !Files.exists(facts.root().resolve(RBD_DEVICES))) {
       return List.of();
     }
     String subject = "the lease store " + path;
     return below(path).stream()
         .flatMap(device -> drbd(subject, device).or(() -> rbd(subject, device)).stream())
+        .map(problem -> problem.with(Field.FILE, path))
         .distinct()
         .toList();
   }
 
   /** Returns what is unsafe below a disk to which a guest writes. */
-  public List<Finding> ofDisk(String guest, String path) {
+  public List<Problem> ofDisk(String guest, String path) {
     if (!hasDrbd() || !path.startsWith("/")) {
       return List.of();
     }
     String subject = "disk %s of guest %s".formatted(path, guest);
     return below(path).stream()
         .flatMap(device -> drbd(subject, device).stream())
+        .map(problem -> problem.with(Field.FILE, path))
         .distinct()
         .toList();
   }
@@ -120,7 +124,7 @@ public final class StorageLayers {
     }
   }
 
-  private Optional<Finding> drbd(String subject, Device device) {
+  private Optional<Problem> drbd(String subject, Device device) {
     if (device.major() != DRBD_MAJOR) {
       return Optional.empty();
     }
@@ -132,8 +136,8 @@ public final class StorageLayers {
         resources.orElseThrow().stream().filter(it -> it.hasMinor(device.minor())).findFirst();
     if (resource.isEmpty()) {
       return Optional.of(
-          Finding.unsafe(
-              Topic.REPLICATION,
+          Topic.REPLICATION.unsafe(
+              ProblemKind.STORAGE_UNSUITABLE,
               "%s is on /dev/drbd%d, whose fencing and quorum settings cannot be read"
                   .formatted(subject, device.minor()),
               "see why \"drbdsetup show all\" does not list that device"));
@@ -143,8 +147,8 @@ public final class StorageLayers {
         .splitRisk(programs)
         .map(
             risk ->
-                Finding.unsafe(
-                    Topic.REPLICATION,
+                Topic.REPLICATION.unsafe(
+                    ProblemKind.STORAGE_UNSUITABLE,
                     ("%s is on the DRBD resource %s, which %s: if the replication link fails, each"
                             + " host writes to a copy of its own (split brain)")
                         .formatted(subject, resource.get().name(), risk),
@@ -153,7 +157,7 @@ public final class StorageLayers {
                         + " host off"));
   }
 
-  private Optional<Finding> rbd(String subject, Device device) {
+  private Optional<Problem> rbd(String subject, Device device) {
     try {
       String name = String.valueOf(inSysfs(device).toRealPath().getFileName());
       if (!name.matches("rbd[0-9]+")) {
@@ -167,8 +171,8 @@ public final class StorageLayers {
           String.join("/", read(image, "pool"), read(image, "pool_ns"), read(image, "name"))
               .replace("//", "/");
       return Optional.of(
-          Finding.unsafe(
-              Topic.DIRECTORY,
+          Topic.DIRECTORY.unsafe(
+              ProblemKind.STORAGE_UNSUITABLE,
               ("%s is on the RBD image %s, which has the feature exclusive-lock: only one host at a"
                       + " time can write to it, so a host that dies stalls the renewals of all"
                       + " others")

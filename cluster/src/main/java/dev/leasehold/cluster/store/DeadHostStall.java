@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.store;
 
-import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.CheckResult;
+import dev.leasehold.cluster.fault.Topic;
 import java.util.Optional;
 
 /**
@@ -47,13 +47,11 @@ public record DeadHostStall(String fileSystem, int seconds, int ioTimeout) {
   }
 
   /** Judges whether the leases of a host with this io timeout, in seconds, outlast the stall. */
-  public Finding evaluate(int actualIoTimeout) {
+  public CheckResult evaluate(int actualIoTimeout) {
     return actualIoTimeout >= ioTimeout
-        ? Finding.ok(
-            Topic.LOCKSPACE,
+        ? Topic.LOCKSPACE.ok(
             "%s; an io timeout of %d s outlasts that".formatted(description(), actualIoTimeout))
-        : Finding.warning(
-            Topic.LOCKSPACE,
+        : Topic.LOCKSPACE.warning(
             "%s; with an io timeout of %d s, that can stop their guests"
                 .formatted(description(), actualIoTimeout),
             ("run \"leasehold settings io_timeout %d\", then stop and start the daemon on each host"

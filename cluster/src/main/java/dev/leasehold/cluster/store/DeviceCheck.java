@@ -2,10 +2,10 @@
 package dev.leasehold.cluster.store;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.CheckResult;
 import dev.leasehold.cluster.fault.Findings;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.lease.DeviceStorage;
 import dev.leasehold.lease.LeaseDisk;
 import dev.leasehold.lease.LeaseOwners;
@@ -72,22 +72,22 @@ record DeviceCheck(DeviceStore device) {
   }
 
   /** A warning about the first lease that cannot be used, or a finding that all are intact. */
-  Finding leases() {
+  CheckResult leases() {
     try {
       List<String> leases = device.leases();
       for (String name : leases) {
-        Optional<Finding> fault = faultOf(name);
+        Optional<CheckResult> fault = faultOf(name);
         if (fault.isPresent()) {
           return fault.get();
         }
       }
-      return Finding.ok(Topic.LEASES, leases.size() + " leases, all of them sound");
+      return Topic.LEASES.ok(leases.size() + " leases, all of them sound");
     } catch (StorageException e) {
-      return Finding.warning(Topic.LEASES, String.valueOf(e.getMessage()), NO_GUEST);
+      return Topic.LEASES.warning(String.valueOf(e.getMessage()), NO_GUEST);
     }
   }
 
-  private Optional<Finding> faultOf(String name) throws StorageException {
+  private Optional<CheckResult> faultOf(String name) throws StorageException {
     String lockspace = LeaseholdConfig.LOCKSPACE;
     try (BlockStore slot = device.open(name, LeaseStore.TIMEOUT)) {
       try {
@@ -96,8 +96,7 @@ record DeviceCheck(DeviceStore device) {
         return Optional.empty();
       } catch (LeaseException e) {
         return Optional.of(
-            Finding.warning(
-                Topic.LEASES,
+            Topic.LEASES.warning(
                 "a lease cannot be used, and blocks the start of its disk's guest: " + e.detail(),
                 "check the storage; if it is healthy, and no host uses the lease: sanlock direct init -r %s:%s:%s:%s -n %s -Z %s -A 1M"
                     .formatted(
@@ -117,8 +116,7 @@ record DeviceCheck(DeviceStore device) {
       return Optional.empty(); // A cleanup has just removed the lease.
     }
     return Optional.of(
-        Finding.warning(
-            Topic.LEASES,
+        Topic.LEASES.warning(
             "the index of %s names the lease %s, but its slot no longer holds that lease"
                 .formatted(device.path(), name),
             "\"leasehold cleanup\" finishes a removal that was interrupted. If that fails, a write"

@@ -3,9 +3,10 @@ package dev.leasehold.cluster.store;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.CheckResult;
 import dev.leasehold.cluster.fault.Findings;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.HostSystem.FileType;
 import dev.leasehold.cluster.host.LinuxHost;
@@ -327,7 +328,7 @@ final class DeviceStore extends LeaseStore {
   }
 
   @Override
-  public Optional<Finding> full() {
+  public Optional<Problem> full() {
     try {
       return full(path(), room() == 0);
     } catch (LeaseFailure e) {
@@ -336,12 +337,12 @@ final class DeviceStore extends LeaseStore {
   }
 
   @Override
-  public List<Finding> storageFindings() {
+  public List<Problem> storageFindings() {
     return List.of();
   }
 
   @Override
-  public Optional<Finding> lockspaceFinding() {
+  public Optional<Problem> lockspaceFinding() {
     return Optional.empty();
   }
 
@@ -351,7 +352,7 @@ final class DeviceStore extends LeaseStore {
   }
 
   @Override
-  public Finding checkLeases() {
+  public CheckResult checkLeases() {
     return new DeviceCheck(this).leases();
   }
 

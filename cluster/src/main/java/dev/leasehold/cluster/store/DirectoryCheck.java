@@ -2,9 +2,12 @@
 package dev.leasehold.cluster.store;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.CheckResult;
 import dev.leasehold.cluster.fault.Findings;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.linux.OpenDirectory;
@@ -75,20 +78,20 @@ record DirectoryCheck(
   }
 
   /** Whether other hosts see the file system of a directory, and whether it has room. */
-  static List<Finding> fileSystem(String directory, VerifiedStorage verified) {
+  static List<CheckResult> fileSystem(String directory, VerifiedStorage verified) {
     try (OpenDirectory leases = OpenDirectory.onStorage(Path.of(directory))) {
-      Finding sharing = sharing(directory, leases.fileSystemType(), verified);
+      CheckResult sharing = sharing(directory, leases.fileSystemType(), verified);
       return Stream.concat(Stream.of(sharing), full(directory).stream()).toList();
     } catch (IOException e) {
       return List.of(
-          Finding.unsafe(
-              Topic.SHARED,
+          Topic.SHARED.unsafe(
+              ProblemKind.STORE_NOT_SHARED,
               "the file system of " + directory + " cannot be determined: " + Reason.of(e),
-              "check /proc/mounts"));
+              "check /proc/mounts").with(Field.STORE, directory));
     }
   }
 
-  private static Optional<Finding> delegations(OpenDirectory leases) {
+  private static Optional<Problem> delegations(OpenDirectory leases) {
     try {
       return delegations(leases.fileSystemType(), DIRECTORY_DELEGATIONS);
     } catch (IOException e) {
@@ -101,13 +104,12 @@ record DirectoryCheck(
    *
    * @param parameter the kernel's parameter for those delegations, which older kernels lack
    */
-  static Optional<Finding> delegations(String fileSystemType, Path parameter) {
+  static Optional<Problem> delegations(String fileSystemType, Path parameter) {
     if (!fileSystemType.equals("nfs4") || !ProcFile.textOrEmpty(parameter).equals("Y")) {
       return Optional.empty();
     }
     return Optional.of(
-        Finding.warning(
-            Topic.DIRECTORY,
+        Topic.DIRECTORY.warning(
             "NFS directory delegations are on, so if this host dies, the other hosts may be unable"
                 + " to create leases and restart its guests for 90 s or longer",
             "run \"echo 0 >%s\", and set \"options nfsv4 directory_delegations=0\" in /etc/modprobe.d"
@@ -115,7 +117,7 @@ record DirectoryCheck(
   }
 
   /** A warning if there is no room for another lease. */
-  static Optional<Finding> full(String directory) {
+  static Optional<Problem> full(String directory) {
     try (OpenDirectory leases = OpenDirectory.onStorage(Path.of(directory))) {
       return LeaseStore.full(directory, leases.usableSpace() < ONE_LEASE);
     } catch (IOException e) {
@@ -123,28 +125,27 @@ record DirectoryCheck(
     }
   }
 
-  static Finding sharing(String directory, String type, VerifiedStorage verified) {
+  static CheckResult sharing(String directory, String type, VerifiedStorage verified) {
     Sharing sharing = Sharing.of(type);
     String message = directory + " is on " + type + ", " + sharing.description();
     return switch (sharing) {
-      case SHARED -> Finding.ok(Topic.SHARED, message);
+      case SHARED -> Topic.SHARED.ok(message);
       case LOCAL ->
-          Finding.unsafe(
-              Topic.SHARED,
+          Topic.SHARED.unsafe(
+              ProblemKind.STORE_NOT_SHARED,
               message + ": the leases protect on this host only",
               "mount storage there that all hosts share (NFS, GFS2, OCFS2 …); if this host is"
-                  + " alone, add --accept shared");
+                  + " alone, add --accept shared").with(Field.STORE, directory);
       case UNKNOWN ->
           verified.has(directory)
-              ? Finding.ok(
-                  Topic.SHARED,
+              ? Topic.SHARED.ok(
                   "%s is on %s, and has passed verify-storage with another host"
                       .formatted(directory, type))
-              : Finding.warning(
-                  Topic.SHARED,
+              : Topic.SHARED.warning(
+                  ProblemKind.STORAGE_UNSUITABLE,
                   message,
                   "run \"leasehold verify-storage --hosts 2\" there as root, on two hosts at the"
-                      + " same time");
+                      + " same time").with(Field.STORE, directory);
     };
   }
 
@@ -182,7 +183,7 @@ record DirectoryCheck(
    * Warns of each directory above the leases in which a user who may not write the lease directory
    * itself can rename entries. That user can put another directory in its place.
    */
-  static List<Finding> replaceableFromAbove(Path leases, DirectoryEntry self) throws IOException {
+  static List<Problem> replaceableFromAbove(Path leases, DirectoryEntry self) throws IOException {
     Set<Path> above = new TreeSet<>();
     for (Path named = leases.getParent(); named != null; named = named.getParent()) {
       // A link on the way has directories of its own above its target.
@@ -193,7 +194,7 @@ record DirectoryCheck(
     for (Path real = leases.toRealPath().getParent(); real != null; real = real.getParent()) {
       above.add(real);
     }
-    List<Finding> findings = new ArrayList<>();
+    List<Problem> findings = new ArrayList<>();
     for (Path path : above) {
       try (OpenDirectory directory = OpenDirectory.onStorage(path)) {
         foreignAccessIn(path, directory.self(), self).ifPresent(findings::add);
@@ -202,7 +203,7 @@ record DirectoryCheck(
     return findings;
   }
 
-  private static Optional<Finding> foreignAccessIn(
+  private static Optional<Problem> foreignAccessIn(
       Path path, DirectoryEntry above, DirectoryEntry leases) {
     String shown = ShellWord.of(path.toString());
     // With the sticky bit, only the owners of the directory and of a name can rename that name.
@@ -221,10 +222,9 @@ record DirectoryCheck(
     return Optional.empty();
   }
 
-  private static Optional<Finding> replaceableBy(String who, Path above, String remedy) {
+  private static Optional<Problem> replaceableBy(String who, Path above, String remedy) {
     return Optional.of(
-        Finding.warning(
-            Topic.PERMISSIONS,
+        Topic.PERMISSIONS.warning(
             "%s may write to %s, and so can replace the lease directory".formatted(who, above),
             remedy));
   }

@@ -3,9 +3,11 @@ package dev.leasehold.cluster.store;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.CheckResult;
 import dev.leasehold.cluster.fault.Findings;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.HostSystem.FileType;
 import dev.leasehold.cluster.host.LinuxHost;
@@ -126,7 +128,7 @@ final class DirectoryStore extends LeaseStore {
     Findings found = new Findings();
     if (absence().isEmpty()) {
       boolean _ = check(config, found);
-      return new Plan(found.all(), Optional.empty());
+      return new Plan(found.problems(), Optional.empty());
     }
     String above = Path.of(path()).resolveSibling(".").normalize().toString();
     if (host.typeOf(above) != FileType.DIRECTORY) {
@@ -138,7 +140,7 @@ final class DirectoryStore extends LeaseStore {
     boolean _ =
         new DirectoryCheck(storage, new VerifiedStorage(host), config, above, found).check();
     return new Plan(
-        found.all().stream().filter(it -> it.topic() != Finding.Topic.PERMISSIONS).toList(),
+        found.problems().stream().filter(it -> it.topic() != Topic.PERMISSIONS).toList(),
         Optional.of("make " + path()));
   }
 
@@ -383,13 +385,13 @@ final class DirectoryStore extends LeaseStore {
   }
 
   @Override
-  public Optional<Finding> full() {
+  public Optional<Problem> full() {
     return DirectoryCheck.full(path());
   }
 
   @Override
-  public List<Finding> storageFindings() {
-    return DirectoryCheck.fileSystem(path(), new VerifiedStorage(host));
+  public List<Problem> storageFindings() {
+    return CheckResult.problems(DirectoryCheck.fileSystem(path(), new VerifiedStorage(host)));
   }
 
   /**
@@ -397,11 +399,11 @@ final class DirectoryStore extends LeaseStore {
    * the lockspace, if it has the permission.
    */
   @Override
-  public Optional<Finding> lockspaceFinding() {
+  public Optional<Problem> lockspaceFinding() {
     return storageType().flatMap(this::withoutSharingBit);
   }
 
-  Optional<Finding> withoutSharingBit(String fileSystemType) {
+  Optional<Problem> withoutSharingBit(String fileSystemType) {
     String lockspace = address.lockspacePath();
     if (!fileSystemType.startsWith("nfs")) {
       return Optional.empty();
@@ -417,8 +419,7 @@ final class DirectoryStore extends LeaseStore {
       return Optional.empty(); // The next user of the lockspace reports the error.
     }
     return Optional.of(
-        Finding.warning(
-            Finding.Topic.LOCKSPACE,
+        Topic.LOCKSPACE.warning(
             lockspace
                 + " has no set-group-ID bit, so hosts can lose their leases when the NFS service is"
                 + " restarted",
@@ -429,14 +430,14 @@ final class DirectoryStore extends LeaseStore {
   public boolean check(LeaseholdConfig config, Findings found) {
     if (host.typeOf(path()) == FileType.BLOCK_DEVICE) {
       found.warning(
-          Finding.Topic.DIRECTORY, absence().orElse(path()), "until then no guest can be started");
+          Topic.DIRECTORY, absence().orElse(path()), "until then no guest can be started");
       return false;
     }
     return new DirectoryCheck(storage, new VerifiedStorage(host), config, path(), found).check();
   }
 
   @Override
-  public Finding checkLeases() {
+  public CheckResult checkLeases() {
     return LeasesCheck.of(path());
   }
 

@@ -3,9 +3,13 @@ package dev.leasehold.cluster.store;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.CheckResult;
 import dev.leasehold.cluster.fault.Findings;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.cluster.host.BoundedCalls;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.LinuxHost;
@@ -68,10 +72,10 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
   /**
    * What {@link #initialize} would do.
    *
-   * @param findings whether the storage is fit for leases
+   * @param findings what makes the storage unfit for leases
    * @param work what has to be done, in words; empty if nothing
    */
-  public record Plan(List<Finding> findings, Optional<String> work) {}
+  public record Plan(List<Problem> findings, Optional<String> work) {}
 
   /**
    * Describes the lockspace that is created for a new cluster.
@@ -358,20 +362,20 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
   public abstract Records guestRecords(Claim.Source claims);
 
   /** A warning if there is no room for another lease. */
-  public abstract Optional<Finding> full();
+  public abstract Optional<Problem> full();
 
   /** The findings about the storage that need neither a write nor a read of its leases. */
-  public abstract List<Finding> storageFindings();
+  public abstract List<Problem> storageFindings();
 
   /** The findings about the block devices below the store, such as DRBD that can split. */
-  public final List<Finding> layerFindings() {
+  public final List<Problem> layerFindings() {
     return new StorageLayers().ofStore(path());
   }
 
   /**
    * A warning about the lockspace that is specific to this kind of store; empty if there is none.
    */
-  public abstract Optional<Finding> lockspaceFinding();
+  public abstract Optional<Problem> lockspaceFinding();
 
   /**
    * Checks the storage thoroughly.
@@ -381,17 +385,17 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
   public abstract boolean check(LeaseholdConfig config, Findings found);
 
   /** Checks every lease. */
-  public abstract Finding checkLeases();
+  public abstract CheckResult checkLeases();
 
   /** How a store whose lockspace is destroyed is replaced, as the end of a sentence. */
   public abstract String replacement();
 
-  static Optional<Finding> full(String path, boolean isFull) {
+  static Optional<Problem> full(String path, boolean isFull) {
     return Optional.of(
-            Finding.warning(
-                Finding.Topic.DIRECTORY,
+            Topic.DIRECTORY.warning(
+                ProblemKind.NO_ROOM_FOR_LEASES,
                 path + " is full: no guest can be started whose disk has no lease yet",
-                "make room there; \"leasehold cleanup\" removes the leases of deleted disks"))
+                "make room there; \"leasehold cleanup\" removes the leases of deleted disks").with(Field.STORE, path))
         .filter(_ -> isFull);
   }
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.store;
 
-import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.CheckResult;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.storage.Reason;
@@ -19,7 +19,7 @@ final class LeasesCheck {
 
   private LeasesCheck() {}
 
-  static Finding of(String directory) {
+  static CheckResult of(String directory) {
     List<String> leases;
     List<String> unusable = new ArrayList<>();
     try (OpenDirectory files = OpenDirectory.onStorage(Path.of(directory))) {
@@ -30,15 +30,13 @@ final class LeasesCheck {
         }
       }
     } catch (IOException e) {
-      return Finding.warning(
-          Topic.LEASES,
+      return Topic.LEASES.warning(
           "the leases in " + directory + " cannot be inspected: " + Reason.of(e),
           "run this as the user of the daemon");
     }
     return unusable.isEmpty()
-        ? Finding.ok(Topic.LEASES, leases.size() + " leases, all of them sound")
-        : Finding.warning(
-            Topic.LEASES,
+        ? Topic.LEASES.ok(leases.size() + " leases, all of them sound")
+        : Topic.LEASES.warning(
             ("%s files are links or are not leases, and may block the start of their disks' guests:"
                     + " %s%s")
                 .formatted(

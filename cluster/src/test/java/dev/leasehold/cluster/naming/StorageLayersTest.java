@@ -3,7 +3,7 @@ package dev.leasehold.cluster.naming;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.linux.Target;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -112,7 +112,7 @@ class StorageLayersTest {
   }
 
   private List<String> refusals() {
-    return layers().ofStore(root + "/leases").stream().map(Finding::message).toList();
+    return layers().ofStore(root + "/leases").stream().map(Problem::cause).toList();
   }
 
   private static String lines(String settings) {
@@ -169,7 +169,7 @@ class StorageLayersTest {
     putOn("drbd1", "147:1");
     assertThat(layers().ofDisk("web", root + "/web.raw"))
         .singleElement()
-        .matches(it -> it.message().matches("disk .* of guest web .* cannot be read"));
+        .matches(it -> it.cause().matches("disk .* of guest web .* cannot be read"));
     mount("ext4");
     assertThat(layers().ofDisk("web", root + "/web.raw")).isEmpty();
   }

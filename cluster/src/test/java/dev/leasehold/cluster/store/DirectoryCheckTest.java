@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.fault.Finding.Level;
+import dev.leasehold.cluster.fault.CheckResult;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.naming.Sharing;
@@ -32,7 +32,7 @@ class DirectoryCheckTest {
     Path lockspace = leases.resolve("__LIBVIRT__DISKS__");
     assertThat(store.withoutSharingBit("nfs4")).as("none there yet").isEmpty();
     Files.createFile(lockspace);
-    assertThat(store.withoutSharingBit("nfs4").orElseThrow().message())
+    assertThat(store.withoutSharingBit("nfs4").orElseThrow().cause())
         .startsWith(lockspace + " has no set-group-ID bit");
     assertThat(store.withoutSharingBit("gfs2")).isEmpty();
     Files.setAttribute(lockspace, "unix:mode", 02600);
@@ -82,7 +82,7 @@ class DirectoryCheckTest {
       try (OpenDirectory open = OpenDirectory.open(link)) {
         assertThat(DirectoryCheck.replaceableFromAbove(link, open.self()))
             .filteredOn(
-                found -> found.message().startsWith("every user may write to " + share + ","))
+                found -> found.cause().startsWith("every user may write to " + share + ","))
             .hasSize(mode == 0777 ? 1 : 0);
       }
     }
@@ -95,26 +95,26 @@ class DirectoryCheckTest {
     "fuse.ceph-fuse, SHARED, OK, which hosts share",
     "fuse.sshfs, UNKNOWN, WARNING, which does not tell whether other hosts see it",
     "fuseblk, UNKNOWN, WARNING, which does not tell whether other hosts see it",
-    "ext4, LOCAL, UNSAFE, which no other host sees"
+    "ext4, LOCAL, CRITICAL, which no other host sees"
   })
-  void theTypeOfTheFileSystemTells(String type, Sharing sharing, Level level, String message) {
+  void theTypeOfTheFileSystemTells(String type, Sharing sharing, String level, String message) {
     assertThat(Sharing.of(type)).isEqualTo(sharing);
     assertThat(sharing.description()).isEqualTo(message);
-    Finding finding = DirectoryCheck.sharing("/srv/leases", type, verified(Path.of("/nowhere")));
-    assertThat(finding.level()).isEqualTo(level);
-    assertThat(finding.message()).startsWith("/srv/leases is on " + type + ", " + message);
+    CheckResult finding = DirectoryCheck.sharing("/srv/leases", type, verified(Path.of("/nowhere")));
+    assertThat(level(finding)).isEqualTo(level);
+    assertThat(finding.cause()).startsWith("/srv/leases is on " + type + ", " + message);
   }
 
   @ParameterizedTest
   @CsvSource({"ceph, 10, WARNING", "fuse.ceph-fuse, 24, WARNING", "ceph, 25, OK"})
   void onCephFsTheIoTimeoutMustOutlastTheDeathOfAnotherHost(
-      String type, int ioTimeout, Level level) {
+      String type, int ioTimeout, String level) {
     DeadHostStall stall = DeadHostStall.ofType(type).orElseThrow();
-    assertThat(stall.evaluate(ioTimeout).level()).isEqualTo(level);
+    assertThat(level(stall.evaluate(ioTimeout))).isEqualTo(level);
     // The last renewal may be two of the lease's eight io timeouts old when the stall begins.
     assertThat(6 * stall.ioTimeout()).isGreaterThan(2 * stall.seconds());
-    assertThat(DeadHostStall.ofType("fuse.glusterfs").orElseThrow().evaluate(10).level())
-        .isEqualTo(Level.OK);
+    assertThat(level(DeadHostStall.ofType("fuse.glusterfs").orElseThrow().evaluate(10)))
+        .isEqualTo("OK");
     assertThat(DeadHostStall.ofType("nfs4")).isEmpty();
   }
 
@@ -134,12 +134,16 @@ class DirectoryCheckTest {
     String leases = Files.createDirectory(share.resolve("leases")).toString();
     VerifiedStorage verified = verified(share.resolve("state"));
     verified.remember(share.toString());
-    assertThat(DirectoryCheck.sharing(leases, "cifs", verified).level()).isEqualTo(Level.OK);
-    assertThat(DirectoryCheck.sharing(leases, "ext4", verified).level()).isEqualTo(Level.UNSAFE);
+    assertThat(level(DirectoryCheck.sharing(leases, "cifs", verified))).isEqualTo("OK");
+    assertThat(level(DirectoryCheck.sharing(leases, "ext4", verified))).isEqualTo("CRITICAL");
     assertThat(DirectoryCheck.sharing("/proc", "cifs", verified).remedy())
         .contains("verify-storage");
     verified.forget(share.toString());
     assertThat(DirectoryCheck.sharing(leases, "cifs", verified).remedy())
         .contains("verify-storage");
+  }
+
+  private static String level(CheckResult result) {
+    return result instanceof Problem problem ? problem.severity().name() : "OK";
   }
 }

@@ -5,11 +5,11 @@ import dev.leasehold.cluster.Cluster;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.daemon.events.ProblemRegistry;
 import dev.leasehold.daemon.files.EventName;
@@ -90,8 +90,8 @@ public final class LibvirtService implements Service {
   private volatile Optional<VirtlockdServer> server = Optional.empty();
   private volatile Optional<Path> made = Optional.empty();
   private volatile Optional<RebindingListener> socket = Optional.empty();
-  private volatile List<Finding> storage = List.of();
-  private volatile List<Finding> unsafeLayers = List.of();
+  private volatile List<Problem> storage = List.of();
+  private volatile List<Problem> unsafeLayers = List.of();
 
   /** A guest with a disk that other hosts reach, while they cannot see its lease. */
   private volatile Optional<String> exposedGuest = Optional.empty();
@@ -324,11 +324,9 @@ public final class LibvirtService implements Service {
         .lockspaces()
         .find(Name.of(LeaseholdConfig.LOCKSPACE))
         .ifPresent(joined -> reportNotApplied(joined, report));
-    unsafeLayers.forEach(
-        found -> report.addProblem(unsuitable(found).withSeverity(Severity.CRITICAL)));
-    for (Finding found : storage) {
-      if (found.level() != Finding.Level.OK
-          && (found.topic() != Finding.Topic.SHARED || !isLocalStoreIntended())) {
+    unsafeLayers.forEach(report::addProblem);
+    for (Problem found : storage) {
+      if (found.topic() != Topic.SHARED || !isLocalStoreIntended()) {
         report.addProblem(problemOf(found).with(Field.STORE, config.diskLeaseDir()));
       }
     }
@@ -430,21 +428,14 @@ public final class LibvirtService implements Service {
         host.facts().room());
   }
 
-  private static Problem unsuitable(Finding found) {
-    return ProblemKind.STORAGE_UNSUITABLE
-        .problem()
-        .because(found.message())
-        .with(Field.REMEDY, found.remedy());
-  }
-
-  private Problem problemOf(Finding found) {
-    if (found.level() != Finding.Level.UNSAFE) {
-      return unsuitable(found);
+  private Problem problemOf(Problem found) {
+    if (found.kind() != ProblemKind.STORE_NOT_SHARED) {
+      return found;
     }
     return exposedGuest
         .map(guest -> ProblemKind.LEASES_HIDDEN.problem().with(Field.GUEST, guest))
         .orElse(ProblemKind.STORE_NOT_SHARED.problem())
-        .because(found.message());
+        .because(found.cause());
   }
 
   private static Problem problemOf(DiskLeases.LeaseProblem leaseProblem) {

@@ -2,10 +2,7 @@
 package dev.leasehold.daemon.libvirt;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.fault.Finding;
 import dev.leasehold.cluster.fault.Problem;
-import dev.leasehold.cluster.fault.Problem.Field;
-import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.service.Service;
 import dev.leasehold.libvirt.check.LockSocket;
@@ -31,11 +28,11 @@ public final class UnprotectedLibvirt implements Service {
   private final DaemonContext context;
   private final LeaseholdConfig config;
   private final BooleanSupplier asksVirtlockd;
-  private final Supplier<Optional<Finding>> findDenial;
+  private final Supplier<Optional<Problem>> findDenial;
   private long polls;
   private boolean wasFound;
   private volatile boolean isVirtlockds;
-  private volatile Optional<Finding> denial = Optional.empty();
+  private volatile Optional<Problem> denial = Optional.empty();
   private volatile boolean isConfirmed;
   private volatile boolean usesSanlockPlugin;
   private volatile boolean closed;
@@ -49,7 +46,7 @@ public final class UnprotectedLibvirt implements Service {
       DaemonContext context,
       LeaseholdConfig config,
       BooleanSupplier asksVirtlockd,
-      Supplier<Optional<Finding>> findDenial) {
+      Supplier<Optional<Problem>> findDenial) {
     this.context = context;
     this.config = config;
     this.asksVirtlockd = asksVirtlockd;
@@ -79,16 +76,14 @@ public final class UnprotectedLibvirt implements Service {
   @Override
   public void report(Report.Builder report) {
     problem().ifPresent(report::addProblem);
-    denial.map(it -> problemOf(ProblemKind.LIBVIRT_DENIED, it)).ifPresent(report::addProblem);
+    denial.ifPresent(report::addProblem);
   }
 
   /** Reads libvirt's files anew, so that {@code status} is right at once after their repair. */
   private Optional<Problem> problem() {
-    Optional<Finding> found =
-        isVirtlockds
+    return isVirtlockds
             ? Optional.of(LockSocket.VIRTLOCKD_ANSWERS)
             : servesLibvirt() ? LockSocket.unasked(config) : Optional.empty();
-    return found.map(it -> problemOf(ProblemKind.LIBVIRT_UNPROTECTED, it));
   }
 
   /**
@@ -104,10 +99,6 @@ public final class UnprotectedLibvirt implements Service {
                 .find(Name.of(LeaseholdConfig.LOCKSPACE))
                 .filter(joined -> joined.spec().path().equals(config.lockspacePath()))
                 .isPresent());
-  }
-
-  private static Problem problemOf(ProblemKind kind, Finding found) {
-    return kind.problem().because(found.message()).with(Field.REMEDY, found.remedy());
   }
 
   /**

@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.daemon.config.Environment;
 import dev.leasehold.daemon.events.EventLog;
@@ -22,7 +24,7 @@ import org.junit.jupiter.api.Test;
 /** The report has what keeps libvirt from the daemon, so the page says what status says. */
 class LibvirtReachTest {
   private boolean isVirtlockds;
-  private Optional<Finding> denial = Optional.empty();
+  private Optional<Problem> denial = Optional.empty();
   private UnprotectedLibvirt watch;
 
   @BeforeEach
@@ -74,7 +76,7 @@ class LibvirtReachTest {
   @Test
   void aLaterDenialIsReportedWithinAMinuteButNotPublishedAsAStartWithoutLeases() {
     assertThat(afterPoll()).isEmpty();
-    denial = Optional.of(Finding.unsafe(Finding.Topic.LIBVIRT, "SELinux keeps guests", "mend it"));
+    denial = Optional.of(Topic.LIBVIRT.unsafe(ProblemKind.LIBVIRT_DENIED, "SELinux keeps guests", "mend it"));
     for (int i = 0; i < 12; i++) {
       watch.poll();
     }

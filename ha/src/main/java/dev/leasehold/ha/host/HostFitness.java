@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.host;
 
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.libvirt.client.GuestWatch;
 import java.time.Duration;
@@ -23,7 +23,7 @@ public final class HostFitness {
   /** {@code leasehold setup} starts the daemon first, and configures libvirt within this time. */
   private static final Duration SETUP = Duration.ofSeconds(15);
 
-  private final Supplier<Optional<Finding>> unasked;
+  private final Supplier<Optional<Problem>> unasked;
   private final GuestWatch watch;
   private final LongSupplier nanos;
 
@@ -45,7 +45,7 @@ public final class HostFitness {
    * @param unasked says why libvirt starts guests without leases, if it does
    * @param nanos a clock that never jumps
    */
-  public HostFitness(Supplier<Optional<Finding>> unasked, GuestWatch watch, LongSupplier nanos) {
+  public HostFitness(Supplier<Optional<Problem>> unasked, GuestWatch watch, LongSupplier nanos) {
     this.unasked = unasked;
     this.watch = watch;
     this.nanos = nanos;
@@ -67,7 +67,7 @@ public final class HostFitness {
     long now = nanos.getAsLong();
     if (configurationReadAt.filter(at -> now - at < CONFIGURATION_CHECK.toNanos()).isEmpty()) {
       configurationReadAt = Optional.of(now);
-      withoutLeases = unasked.get().map(it -> new FailoverObstacle(it.message(), it.remedy()));
+      withoutLeases = unasked.get().map(it -> new FailoverObstacle(it.cause(), it.remedy()));
     }
     Optional<FailoverObstacle> found = withoutLeases.or(() -> ofLibvirt(mayBeAutostarting));
     if (!found.equals(obstacle) && !isShuttingDown.getAsBoolean()) {

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.placement;
 
-import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.CheckResult;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.ha.placement.Placement.Choice;
 import dev.leasehold.ha.record.GuestRecord;
 import java.util.ArrayList;
@@ -28,8 +30,8 @@ public final class FailoverCheck {
   }
 
   /** Says whether the cluster can lose any one host, and names each guest that would stay down. */
-  public List<Finding> findings() {
-    List<Finding> findings = new ArrayList<>();
+  public List<CheckResult> findings() {
+    List<CheckResult> findings = new ArrayList<>();
     Map<String, List<Choice>> byHost =
         forecast.choices().stream()
             .collect(
@@ -53,7 +55,7 @@ public final class FailoverCheck {
     return findings;
   }
 
-  private Finding summary(int withoutHa) {
+  private CheckResult summary(int withoutHa) {
     int all = forecast.choices().size();
     long placed = forecast.choices().stream().filter(it -> it.target().isPresent()).count();
     if (all == 0) {
@@ -71,7 +73,8 @@ public final class FailoverCheck {
     long down =
         forecast.choices().stream().filter(it -> it.target().isEmpty() && !it.isPending()).count();
     String count = "%d of %d HA guests would fail over".formatted(placed, all);
-    return warning(
+    return Topic.FAILOVER.warning(
+        ProblemKind.HOST_LOSS_NOT_COVERED,
         down > 0
             ? "the cluster is not ready to lose a host: %s, and %d would stay down"
                 .formatted(count, down)
@@ -79,14 +82,15 @@ public final class FailoverCheck {
         "");
   }
 
-  private List<Finding> ofHost(String host, List<Choice> choices) {
-    List<Finding> findings = new ArrayList<>();
+  private List<CheckResult> ofHost(String host, List<Choice> choices) {
+    List<CheckResult> findings = new ArrayList<>();
     for (Choice choice : choices) {
       String guest = "guest %s on %s".formatted(choice.guest().guest().name(), host);
       String verdict = choice.isPending() ? " may not fail over: " : " would not fail over: ";
       choice
           .obstacle()
-          .ifPresent(it -> findings.add(warning(guest + verdict + it.cause(), it.remedy())));
+          .map(it -> Topic.FAILOVER.warning(ProblemKind.HOST_LOSS_NOT_COVERED, guest + verdict + it.cause(), it.remedy()))
+          .ifPresent(problem -> findings.add(problem.with(Field.HOST, host)));
       choice
           .target()
           .filter(target -> target.verdicts().ejects(choice.guest()))
@@ -112,7 +116,7 @@ public final class FailoverCheck {
   }
 
   /** Names the guests that should be kept apart, and share a host now. */
-  private List<Finding> groupsTogether() {
+  private List<CheckResult> groupsTogether() {
     Map<String, List<String>> guests = new TreeMap<>();
     for (GuestRecord guest : facts.running()) {
       String group = facts.policyOf(guest).apart();
@@ -134,11 +138,11 @@ public final class FailoverCheck {
         .toList();
   }
 
-  private static Finding ok(String message) {
-    return Finding.ok(Topic.FAILOVER, message);
+  private static CheckResult ok(String message) {
+    return Topic.FAILOVER.ok(message);
   }
 
-  private static Finding warning(String message, String remedy) {
-    return Finding.warning(Topic.FAILOVER, message, remedy);
+  private static CheckResult warning(String message, String remedy) {
+    return Topic.FAILOVER.warning(message, remedy);
   }
 }

@@ -4,7 +4,8 @@ package dev.leasehold.ha.placement;
 import static dev.leasehold.ha.record.SampleRecords.THEN;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.CheckResult;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.ha.placement.Placement.Choice;
@@ -78,7 +79,7 @@ class FailoverForecastTest {
 
   private List<String> check() {
     return new FailoverCheck(facts())
-        .findings().stream().map(it -> it.level() + " " + it.message()).toList();
+        .findings().stream().map(it -> level(it) + " " + it.cause()).toList();
   }
 
   private FailoverFacts copyAfter(long seconds) {
@@ -241,8 +242,8 @@ class FailoverForecastTest {
     offers(1, 9, Map.of());
     assertThat(new FailoverForecast(facts()).choices()).allMatch(Choice::isPending).hasSize(1);
     assertThat(new FailoverCheck(facts()).findings())
-        .extracting(Finding::level)
-        .containsOnly(Finding.Level.WARNING);
+        .extracting(FailoverForecastTest::level)
+        .containsOnly("WARNING");
   }
 
   @Test
@@ -277,5 +278,9 @@ class FailoverForecastTest {
     assertThat(read.obstacle(records.get(7)).orElseThrow().cause()).contains("guest7 ");
     assertThat(read.hasChecked(SampleRecords.of("other"))).isFalse();
     assertThat(Verdicts.in(new Fields())).isEqualTo(Verdicts.NONE);
+  }
+
+  private static String level(CheckResult result) {
+    return result instanceof Problem problem ? problem.severity().name() : "OK";
   }
 }

@@ -3,7 +3,8 @@ package dev.leasehold.libvirt.check;
 
 import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfFile;
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.libvirt.RunningGuest;
 import dev.leasehold.ondisk.SafeText;
 import java.io.IOException;
@@ -28,7 +29,7 @@ public final class ConfinementCheck {
    * Returns a warning if the host below {@code root} has libvirt, and any of its guests is not
    * confined.
    */
-  public static Optional<Finding> of(Path root) {
+  public static Optional<Problem> of(Path root) {
     Path conf = root.resolve("etc/libvirt/qemu.conf");
     if (!Files.exists(conf)) {
       return Optional.empty();
@@ -86,10 +87,9 @@ public final class ConfinementCheck {
     }
   }
 
-  private static Optional<Finding> warning(String message, String remedy) {
+  private static Optional<Problem> warning(String message, String remedy) {
     return Optional.of(
-        Finding.warning(
-            Finding.Topic.PERMISSIONS,
+        Topic.PERMISSIONS.warning(
             message
                 + ": a guest that escapes from QEMU can become root here, and with HA on all hosts",
             remedy));

@@ -5,9 +5,10 @@ import dev.leasehold.cluster.ClusterCheck;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.CheckResult;
 import dev.leasehold.cluster.fault.Findings;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Topic;
 import java.util.List;
 
 /** Runs all checks of {@code leasehold check}, in the order in which problems are best fixed. */
@@ -19,7 +20,7 @@ public final class Doctor {
    *
    * @param directory the lease directory, absolute
    */
-  public static List<Finding> examine(HostEnvironment host, ConfigFiles files, String directory) {
+  public static List<CheckResult> examine(HostEnvironment host, ConfigFiles files, String directory) {
     LeaseholdConfig config = files.config();
     Findings found = new Findings();
     found.ok(Topic.CONFIGURATION, "the configuration can be read");
@@ -46,10 +47,10 @@ public final class Doctor {
   /**
    * Checks for anything that would keep libvirt's lockd driver from asking for the leases of disks.
    */
-  public static List<Finding> lockdDriver(HostEnvironment host, LeaseholdConfig config) {
+  public static List<Problem> lockdDriver(HostEnvironment host, LeaseholdConfig config) {
     Findings found = new Findings();
     new LibvirtCheck(host, config, found).lockdDriver();
-    return found.all();
+    return found.problems();
   }
 
   /** Whether a configuration file of libvirt was changed after libvirt was started. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.check;
 
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.linux.LinuxClock;
@@ -38,7 +38,7 @@ public record HostEnvironment(
     List<Program> programs,
     String hostName,
     Optional<String> lockService,
-    Supplier<Optional<Finding>> denial,
+    Supplier<Optional<Problem>> denial,
     LongSupplier hostId) {
   /**
    * A running process.

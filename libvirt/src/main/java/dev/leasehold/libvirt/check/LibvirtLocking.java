@@ -4,8 +4,9 @@ package dev.leasehold.libvirt.check;
 import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
-import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.cluster.fault.Topic;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
@@ -26,23 +27,23 @@ import java.util.Optional;
  */
 record LibvirtLocking(Path etc, Path root) {
   /** The finding that the lockd driver asks only for lease elements. */
-  static final Finding LOCKD_SKIPS_DISKS =
-      Finding.unsafe(
-          Topic.LIBVIRT,
+  static final Problem LOCKD_SKIPS_DISKS =
+      Topic.LIBVIRT.unsafe(
+          ProblemKind.LIBVIRT_UNPROTECTED,
           "/etc/libvirt/qemu-lockd.conf has auto_disk_leases = 0: libvirt asks for no disk",
           "remove that line and restart libvirt");
 
   /** The finding that the sanlock plugin asks only for lease elements. */
-  static final Finding PLUGIN_SKIPS_DISKS =
-      Finding.unsafe(
-          Topic.LIBVIRT,
+  static final Problem PLUGIN_SKIPS_DISKS =
+      Topic.LIBVIRT.unsafe(
+          ProblemKind.LIBVIRT_UNPROTECTED,
           "the plugin takes no leases for disks: /etc/libvirt/qemu-sanlock.conf does not set"
               + " auto_disk_leases = 1",
           "set it there and restart libvirt, or use lock_manager = \"lockd\"");
 
-  private static final Finding DAEMON_SKIPS_DISKS =
-      Finding.unsafe(
-          Topic.CONFIGURATION,
+  private static final Problem DAEMON_SKIPS_DISKS =
+      Topic.CONFIGURATION.unsafe(
+          ProblemKind.LIBVIRT_UNPROTECTED,
           "auto_disk_leases = 0 and require_lease_for_disks = 0: a guest whose XML names no lease"
               + " is started without one",
           "set one of them to 1 in leasehold.conf, and restart the daemon");
@@ -103,7 +104,7 @@ record LibvirtLocking(Path etc, Path root) {
    *     lease elements in its guests, or other clients of sanlock
    * @param requiresLease Leasehold's {@code require_lease_for_disks}
    */
-  Optional<Finding> fault(boolean autoDiskLeases, boolean requiresLease) {
+  Optional<Problem> fault(boolean autoDiskLeases, boolean requiresLease) {
     if (!hasQemuDriver()) {
       return Optional.empty();
     }
@@ -120,10 +121,10 @@ record LibvirtLocking(Path etc, Path root) {
         .or(() -> withoutLockDriver("virtqemud"));
   }
 
-  private static Finding noLockManager(String manager) {
+  private static Problem noLockManager(String manager) {
     String file = "/etc/libvirt/" + QEMU_CONF;
-    return Finding.unsafe(
-        Topic.LIBVIRT,
+    return Topic.LIBVIRT.unsafe(
+        ProblemKind.LIBVIRT_UNPROTECTED,
         manager.isEmpty()
             ? "libvirt is not configured to ask for leases: " + file + " sets no lock_manager"
             : file + " has lock_manager = \"" + manager + "\", which protects nothing",
@@ -131,7 +132,7 @@ record LibvirtLocking(Path etc, Path root) {
             + " libvirt");
   }
 
-  private Optional<Finding> faultOfLockd(boolean autoDiskLeases, boolean requiresLease) {
+  private Optional<Problem> faultOfLockd(boolean autoDiskLeases, boolean requiresLease) {
     if (Files.notExists(root.resolve(DROP_IN))
         && ofProcess("virtlockd", "comm").equals(Optional.of("virtlockd\n"))) {
       return Optional.of(LockSocket.VIRTLOCKD_ANSWERS);
@@ -145,7 +146,7 @@ record LibvirtLocking(Path etc, Path root) {
   }
 
   /** By default the plugin asks for no disk, but then it refuses a guest that has no lease. */
-  private Optional<Finding> faultOfPlugin() {
+  private Optional<Problem> faultOfPlugin() {
     return read("qemu-sanlock.conf")
         .filter(plugin -> plugin.number(AUTO).orElse(0L) == 0)
         .filter(plugin -> plugin.number(REQUIRE).equals(Optional.of(0L)))
@@ -156,7 +157,7 @@ record LibvirtLocking(Path etc, Path root) {
    * Returns a finding if a daemon of libvirt runs its QEMU driver without a lock driver, because
    * qemu.conf was repaired after its start (docs/spec/libvirt-lockd.md 1).
    */
-  private Optional<Finding> withoutLockDriver(String daemon) {
+  private Optional<Problem> withoutLockDriver(String daemon) {
     // A daemon that has just been started with the right file has no lock driver yet either.
     if (!isQemuConfNewerThan(pidFile(daemon))) {
       return Optional.empty();
@@ -165,8 +166,8 @@ record LibvirtLocking(Path etc, Path root) {
         .filter(maps -> maps.contains(QEMU_DRIVER) && !maps.contains("/lock-driver/"))
         .map(
             _ ->
-                Finding.unsafe(
-                    Topic.LIBVIRT,
+                Topic.LIBVIRT.unsafe(
+                    ProblemKind.LIBVIRT_UNPROTECTED,
                     daemon + " was started without a lock_manager, and asks for no leases",
                     "restart it, while guests keep running: systemctl restart " + daemon));
   }

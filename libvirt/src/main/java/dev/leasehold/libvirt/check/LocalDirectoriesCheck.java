@@ -4,9 +4,9 @@ package dev.leasehold.libvirt.check;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.fault.Finding.Level;
-import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Severity;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.cluster.naming.DiskFacts;
 import dev.leasehold.cluster.naming.LocalDisks;
 import dev.leasehold.cluster.store.LeaseStore;
@@ -26,20 +26,19 @@ public final class LocalDirectoriesCheck {
 
   /**
    * Returns a warning for each named directory that is on shared storage, and a hint if guests have
-   * local disks that the setting does not cover. The hint has the level OK, since only an
+   * local disks that the setting does not cover. The hint is a notice, since only an
    * administrator knows whether they are local.
    */
-  public static List<Finding> of(
+  public static List<Problem> of(
       HostEnvironment host, LeaseholdConfig config, String leaseDirectory) {
-    List<Finding> findings = new ArrayList<>();
+    List<Problem> findings = new ArrayList<>();
     for (String directory : config.localDirectories()) {
       localDisks(host, config)
           .exposure(directory)
           .ifPresent(
               why ->
                   findings.add(
-                      Finding.warning(
-                          Topic.CONFIGURATION,
+                      Topic.CONFIGURATION.warning(
                           "local_directories names %s, which is %s: its disks are still leased for all hosts"
                               .formatted(directory, why),
                           "remove that directory from local_directories")));
@@ -47,9 +46,7 @@ public final class LocalDirectoriesCheck {
     List<String> missing = unnamed(host, config, leaseDirectory, images(host));
     if (!missing.isEmpty()) {
       findings.add(
-          new Finding(
-              Level.OK,
-              Topic.LEASES,
+          Topic.LEASES.warning(
               "the disks in %s look local, but their guests start and run only with the lease store"
                   .formatted(String.join(", ", missing)),
               "if no other host can reach those files: leasehold setup %s %s"
@@ -57,7 +54,7 @@ public final class LocalDirectoriesCheck {
                       missing.stream()
                           .map(it -> "--local " + ShellWord.of(it))
                           .collect(Collectors.joining(" ")),
-                      ShellWord.of(leaseDirectory))));
+                      ShellWord.of(leaseDirectory))).withSeverity(Severity.NOTICE));
     }
     return findings;
   }

@@ -5,7 +5,9 @@ import dev.leasehold.cluster.config.ConfException;
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.ProblemKind;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.linux.SeLinux;
 import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.linux.socket.UnixSockets;
@@ -25,9 +27,9 @@ public final class LockSocket {
   static final String VIRTLOCKD = "virtlockd.service";
 
   /** The finding that virtlockd answers libvirt's lockd driver. */
-  public static final Finding VIRTLOCKD_ANSWERS =
-      Finding.unsafe(
-          Finding.Topic.DAEMON,
+  public static final Problem VIRTLOCKD_ANSWERS =
+      Topic.DAEMON.unsafe(
+          ProblemKind.LIBVIRT_UNPROTECTED,
           "libvirt asks virtlockd, so its guests here have no leases",
           "shut down the guests that virtlockd guards, on all hosts that share disks, then run"
               + " /usr/lib/leasehold/take-over");
@@ -71,12 +73,12 @@ public final class LockSocket {
    * Returns a finding if libvirt on this host starts guests without leases, or will after its next
    * restart. This reads a few local files, and starts no process.
    */
-  public static Optional<Finding> unasked(LeaseholdConfig config) {
+  public static Optional<Problem> unasked(LeaseholdConfig config) {
     return LibvirtLocking.here().fault(config.autoDiskLeases(), config.requireLeaseForDisks());
   }
 
   /** Like {@link #unasked(LeaseholdConfig)}, with the configuration in this host's files. */
-  public static Optional<Finding> unasked() {
+  public static Optional<Problem> unasked() {
     try {
       return unasked(ConfigFiles.readUsual().config());
     } catch (ConfException e) {
@@ -89,7 +91,7 @@ public final class LockSocket {
    * the guest's label. The daemon never hears of such a start, and libvirt says only "Permission
    * denied".
    */
-  public static Optional<Finding> denied() {
+  public static Optional<Problem> denied() {
     if (!SeLinux.enforces()) {
       return Optional.empty();
     }
@@ -105,8 +107,8 @@ public final class LockSocket {
       for (String guest : GUESTS) {
         if (SeLinux.refusesConnection("system_u:system_r:" + guest + ":s0", label)) {
           return Optional.of(
-              Finding.unsafe(
-                  Finding.Topic.LIBVIRT,
+              Topic.LIBVIRT.unsafe(
+                  ProblemKind.LIBVIRT_DENIED,
                   "SELinux keeps guests (%s) from %s, whose label is %s: they cannot be started"
                       .formatted(guest, socket, label),
                   "run /usr/lib/leasehold/selinux (guests keep running)"));

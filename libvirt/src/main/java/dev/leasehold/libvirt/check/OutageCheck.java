@@ -2,8 +2,10 @@
 package dev.leasehold.libvirt.check;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.CheckResult;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.linux.Mounts;
 import dev.leasehold.linux.ProcFile;
@@ -32,19 +34,18 @@ public final class OutageCheck {
    *
    * @param store the path of the store, which has Leasehold's format
    */
-  public static List<Finding> of(HostEnvironment host, LeaseholdConfig config, String store) {
+  public static List<CheckResult> of(HostEnvironment host, LeaseholdConfig config, String store) {
     List<String> paths = Stream.concat(Stream.of(store), GuestDisks.ofThisHost().stream()).toList();
     return of(host.root(), config.outages().failsOverFast(), paths, SystemProgram.REAL);
   }
 
-  static List<Finding> of(
+  static List<CheckResult> of(
       Path root, boolean failsOverFast, List<String> paths, SystemProgram programs) {
-    List<Finding> found = new ArrayList<>(nfs(root, failsOverFast, paths).toList());
+    List<CheckResult> found = new ArrayList<>(nfs(root, failsOverFast, paths).toList());
     found.addAll(multipath(programs));
     if (failsOverFast) {
       found.add(
-          Finding.ok(
-              Topic.OUTAGE,
+          Topic.OUTAGE.ok(
               "fast failover is on. Its price: a host that loses the storage and the other hosts at"
                   + " once stops its guests after 16 s, not after 8 io timeouts"));
     }
@@ -63,11 +64,11 @@ public final class OutageCheck {
   }
 
   /** Whether a finding is the warning for {@link #losesLocks}. */
-  public static boolean isLostLocksWarning(Finding finding) {
-    return finding.remedy().equals(SET_UP_LOCK_RECOVERY);
+  public static boolean isLostLocksWarning(CheckResult finding) {
+    return finding instanceof Problem problem && problem.subject().equals(RECOVER_LOST_LOCKS);
   }
 
-  private static Stream<Finding> nfs(Path root, boolean failsOverFast, List<String> paths) {
+  private static Stream<CheckResult> nfs(Path root, boolean failsOverFast, List<String> paths) {
     Mounts mounts = Mounts.below(root);
     return paths.stream()
         .filter(path -> path.startsWith("/"))
@@ -77,31 +78,28 @@ public final class OutageCheck {
         .flatMap(mount -> nfs(mount, root, failsOverFast).stream());
   }
 
-  private static List<Finding> nfs(Mounts.Mount mount, Path root, boolean failsOverFast) {
+  private static List<CheckResult> nfs(Mounts.Mount mount, Path root, boolean failsOverFast) {
     List<String> options = List.of(mount.options().split(",", -1));
     boolean isVersion4 = mount.type().equals("nfs4");
-    List<Finding> found = new ArrayList<>();
+    List<CheckResult> found = new ArrayList<>();
     if (options.contains("soft") || options.contains("softerr")) {
       found.add(
-          Finding.warning(
-              Topic.OUTAGE,
+          Topic.OUTAGE.warning(
               mount.point() + " is a soft mount, so an outage gives the guests I/O errors",
               "mount it with the option hard"));
     }
     if (isVersion4 && !recoversLostLocks(root)) {
       found.add(
-          Finding.warning(
-              Topic.OUTAGE,
+          Topic.OUTAGE.warning(
               ("if the server of %s stays up and cannot be reached for longer than its lease time"
                    + " (usually 90 s), it may drop QEMU's file locks, and the guests then get I/O"
                    + " errors")
                   .formatted(mount.point()),
-              SET_UP_LOCK_RECOVERY));
+              SET_UP_LOCK_RECOVERY).with(Field.FILE, RECOVER_LOST_LOCKS));
     }
     if (failsOverFast && mount.locksAtServer()) {
       found.add(
-          Finding.warning(
-              Topic.OUTAGE,
+          Topic.OUTAGE.warning(
               "the server of %s keeps QEMU's file locks of a dead host %s, and no guest of that host starts before"
                   .formatted(
                       mount.point(),
@@ -124,14 +122,13 @@ public final class OutageCheck {
    * Warns of multipath devices that do not queue I/O while they have no path. A line of dmsetup(8)
    * is {@code NAME: START LENGTH multipath COUNT FEATURE… …}.
    */
-  private static List<Finding> multipath(SystemProgram programs) {
+  private static List<CheckResult> multipath(SystemProgram programs) {
     return programs.run("dmsetup", "table", "--target", "multipath").orElse(List.of()).stream()
         .filter(line -> line.contains(": ") && line.contains(" multipath "))
         .filter(line -> !line.contains(" queue_if_no_path "))
         .map(
             line ->
-                Finding.warning(
-                    Topic.OUTAGE,
+                Topic.OUTAGE.warning(
                     "the multipath device %s does not queue while it has no path, so an outage gives I/O errors"
                         .formatted(line.substring(0, line.indexOf(": "))),
                     "if guests have disks there, set no_path_retry to queue in multipath.conf"))

@@ -3,8 +3,8 @@ package dev.leasehold.libvirt.check;
 
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
-import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.CheckResult;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.client.Virsh;
 import dev.leasehold.libvirt.domain.RbdDisk;
@@ -32,7 +32,7 @@ record RbdCheck(Ceph.Connector ceph, Function<String, Optional<String>> keys) {
    * Checks the guests that this host defines. Status files do not count, because QEMU's user could
    * name a configuration of Ceph there, which this process would then obey as root.
    */
-  static List<Finding> of(HostEnvironment host, LeaseholdConfig config) {
+  static List<CheckResult> of(HostEnvironment host, LeaseholdConfig config) {
     return new RbdCheck(Ceph.Connector.REAL, secret -> key(config, secret))
         .of(RbdDisk.allIn(host.file(ConfigFiles.LIBVIRT.resolve("qemu").toString())));
   }
@@ -45,24 +45,23 @@ record RbdCheck(Ceph.Connector ceph, Function<String, Optional<String>> keys) {
     }
   }
 
-  List<Finding> of(List<RbdDisk> disks) {
+  List<CheckResult> of(List<RbdDisk> disks) {
     Map<RbdDisk.Client, List<RbdDisk>> byClient =
         disks.stream()
             .collect(
                 Collectors.groupingBy(RbdDisk::client, LinkedHashMap::new, Collectors.toList()));
-    List<Finding> found = new ArrayList<>();
+    List<CheckResult> found = new ArrayList<>();
     byClient.forEach((client, its) -> found.addAll(ofClient(client, its)));
     if (found.isEmpty() && !disks.isEmpty()) {
       found.add(
-          Finding.ok(
-              Topic.LEASES,
+          Topic.LEASES.ok(
               "the RBD images of this host's guests have exclusive-lock, and their clients may"
                   + " blocklist"));
     }
     return found;
   }
 
-  private List<Finding> ofClient(RbdDisk.Client client, List<RbdDisk> disks) {
+  private List<CheckResult> ofClient(RbdDisk.Client client, List<RbdDisk> disks) {
     Ceph.Login login =
         new Ceph.Login(
             client.user(),
@@ -70,19 +69,17 @@ record RbdCheck(Ceph.Connector ceph, Function<String, Optional<String>> keys) {
             client.configuration(),
             client.secret().flatMap(keys));
     String guest = disks.getFirst().guest();
-    List<Finding> found = new ArrayList<>();
+    List<CheckResult> found = new ArrayList<>();
     try (Ceph cluster = ceph.connect(login)) {
       if (!cluster.mayBlocklist()) {
         found.add(
-            Finding.warning(
-                Topic.LEASES,
+            Topic.LEASES.warning(
                 "Ceph's %s may not blocklist, so after a failover guest %s cannot break the lock of its dead QEMU, and cannot write"
                     .formatted(login, guest),
                 "give that client the capability mon 'profile rbd' (ceph auth caps)"));
       } else if (!cluster.blocklistsOnBreakingALock()) {
         found.add(
-            Finding.warning(
-                Topic.LEASES,
+            Topic.LEASES.warning(
                 "Ceph's %s has rbd_blocklist_on_break_lock = false, so Ceph would accept a late write of a dead QEMU of guest %s"
                     .formatted(login, guest),
                 "remove that setting from Ceph's configuration"));
@@ -90,8 +87,7 @@ record RbdCheck(Ceph.Connector ceph, Function<String, Optional<String>> keys) {
       disks.forEach(disk -> ofImage(cluster, disk).ifPresent(found::add));
     } catch (IOException e) {
       found.add(
-          Finding.warning(
-              Topic.LEASES,
+          Topic.LEASES.warning(
               "the RBD images of guest %s cannot be checked, because Ceph cannot be asked as %s: %s"
                   .formatted(guest, login, e.getMessage()),
               "check that this host reaches Ceph; if libvirt's secret is private, put the client's"
@@ -100,20 +96,18 @@ record RbdCheck(Ceph.Connector ceph, Function<String, Optional<String>> keys) {
     return found;
   }
 
-  private static Optional<Finding> ofImage(Ceph cluster, RbdDisk disk) {
+  private static Optional<CheckResult> ofImage(Ceph cluster, RbdDisk disk) {
     String image = "RBD image %s of guest %s".formatted(disk.image(), disk.guest());
     try {
       return cluster.hasExclusiveLock(disk.image())
           ? Optional.empty()
           : Optional.of(
-              Finding.warning(
-                  Topic.LEASES,
+              Topic.LEASES.warning(
                   image + " lacks exclusive-lock, so Ceph would accept a late write of a dead QEMU",
                   "rbd feature enable %s exclusive-lock".formatted(ShellWord.of(disk.image()))));
     } catch (IOException e) {
       return Optional.of(
-          Finding.warning(
-              Topic.LEASES,
+          Topic.LEASES.warning(
               image + " cannot be opened: " + e.getMessage(),
               "check the image's name, and the capabilities of its client"));
     }

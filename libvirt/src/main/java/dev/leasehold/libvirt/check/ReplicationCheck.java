@@ -2,7 +2,7 @@
 package dev.leasehold.libvirt.check;
 
 import dev.leasehold.cluster.config.ConfigFiles;
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.naming.StorageLayers;
 import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.libvirt.domain.DomainDisk;
@@ -21,21 +21,21 @@ public final class ReplicationCheck {
   private ReplicationCheck() {}
 
   /** Checks the guests that are defined or running. */
-  public static List<Finding> ofAllGuests() {
+  public static List<Problem> ofAllGuests() {
     return of(List.of(ConfigFiles.LIBVIRT.resolve("qemu"), ConfigFiles.RUNNING_GUESTS));
   }
 
   /** Checks the guests that are running. */
-  public static List<Finding> ofRunningGuests() {
+  public static List<Problem> ofRunningGuests() {
     return of(List.of(ConfigFiles.RUNNING_GUESTS));
   }
 
-  private static List<Finding> of(List<Path> directories) {
+  private static List<Problem> of(List<Path> directories) {
     StorageLayers layers = new StorageLayers();
     if (!layers.hasDrbd()) {
       return List.of();
     }
-    List<Finding> found = new ArrayList<>();
+    List<Problem> found = new ArrayList<>();
     for (Path directory : directories) {
       for (String guest : LibvirtFiles.names(directory)) {
         for (DomainDisk disk :

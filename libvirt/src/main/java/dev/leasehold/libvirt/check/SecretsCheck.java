@@ -3,7 +3,8 @@ package dev.leasehold.libvirt.check;
 
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.Key;
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Topic;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -27,7 +28,7 @@ public final class SecretsCheck {
   private SecretsCheck() {}
 
   /** Returns a warning for each such command, which does not quote it. */
-  public static List<Finding> of(ConfigFiles files) {
+  public static List<Problem> of(ConfigFiles files) {
     return Stream.concat(
             of(files, Key.FENCE_COMMAND, files.config().fenceCommand()),
             of(files, Key.NOTIFY_COMMAND, files.config().notifyCommand()))
@@ -37,7 +38,7 @@ public final class SecretsCheck {
   /**
    * Returns a warning if more users than its owner may read the private file of a configuration.
    */
-  public static Optional<Finding> ofPrivateFile(Path configuration) {
+  public static Optional<Problem> ofPrivateFile(Path configuration) {
     Path file = ConfigFiles.privateFileOf(configuration);
     try {
       Set<PosixFilePermission> mode = Files.getPosixFilePermissions(file);
@@ -49,18 +50,16 @@ public final class SecretsCheck {
       return Optional.empty(); // The file is missing, or hidden from this user.
     }
     return Optional.of(
-        Finding.warning(
-            Finding.Topic.PERMISSIONS,
+        Topic.PERMISSIONS.warning(
             file + " can be read by other users than its owner",
             "run: chmod 600 " + file));
   }
 
-  private static Stream<Finding> of(ConfigFiles files, Key key, Optional<String> command) {
+  private static Stream<Problem> of(ConfigFiles files, Key key, Optional<String> command) {
     return command.filter(SECRET.asPredicate()).stream()
         .map(
             _ ->
-                Finding.warning(
-                    Finding.Topic.PERMISSIONS,
+                Topic.PERMISSIONS.warning(
                     "%s (%s) seems to have a password or a secret URL, which local users can read"
                         .formatted(key.text(), files.place(key).orElse("")),
                     "put the secret into a file of mode 600, and give the program that file, as"

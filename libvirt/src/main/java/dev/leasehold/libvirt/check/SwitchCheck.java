@@ -3,8 +3,8 @@ package dev.leasehold.libvirt.check;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.OutageSettings;
-import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.linux.Mounts;
 import dev.leasehold.linux.SystemProgram;
@@ -55,12 +55,12 @@ public final class SwitchCheck {
    * @param root the parent of {@code /proc} and {@code /sys}
    * @param peers each {@code ADDRESS:PORT} of the other hosts; empty if they are not known
    */
-  public static Optional<Finding> of(
+  public static Optional<Problem> of(
       Path root, LeaseholdConfig config, String store, List<String> peers) {
     return of(root, config.outages(), config.timing(), store, peers, SystemProgram.REAL);
   }
 
-  static Optional<Finding> of(
+  static Optional<Problem> of(
       Path root,
       OutageSettings settings,
       Timing timing,
@@ -80,8 +80,7 @@ public final class SwitchCheck {
         .flatMap(mount -> onlyCard(root, mount, peers, programs))
         .map(
             card ->
-                Finding.warning(
-                    Topic.OUTAGE,
+                Topic.OUTAGE.warning(
                     "this host reaches both the storage and the other hosts only through %s, so a reboot of the switch would stop its guests"
                         .formatted(card),
                     "to keep them for %d minutes, run \"leasehold settings isolation_tolerance %d\"; a failover without fencing then takes %d s instead of %d s"

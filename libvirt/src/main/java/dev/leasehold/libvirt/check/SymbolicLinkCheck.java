@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.libvirt.check;
 
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.cluster.naming.Sharing;
 import dev.leasehold.libvirt.GuestDisks;
 import dev.leasehold.linux.Mounts;
@@ -24,7 +25,7 @@ public final class SymbolicLinkCheck {
    * image of this host's guests or the store. The store's share counts because a new host has no
    * guests yet.
    */
-  public static List<Finding> of(Path root, String store) {
+  public static List<Problem> of(Path root, String store) {
     // "status" runs this check, and parsing all guests takes long.
     if (Mounts.below(root).byId().values().stream().allMatch(it -> warning(it).isEmpty())) {
       return List.of();
@@ -32,7 +33,7 @@ public final class SymbolicLinkCheck {
     return of(root, Stream.concat(Stream.of(store), GuestDisks.ofThisHost().stream()).toList());
   }
 
-  static List<Finding> of(Path root, List<String> paths) {
+  static List<Problem> of(Path root, List<String> paths) {
     Mounts mounts = Mounts.below(root);
     return paths.stream()
         .filter(path -> path.startsWith("/"))
@@ -42,7 +43,7 @@ public final class SymbolicLinkCheck {
         .toList();
   }
 
-  private static Optional<Finding> warning(Mounts.Mount mount) {
+  private static Optional<Problem> warning(Mounts.Mount mount) {
     String missing =
         Stream.of("nosymfollow", "nodev")
             .filter(flag -> !mount.flags().contains(flag))
@@ -51,8 +52,7 @@ public final class SymbolicLinkCheck {
       return Optional.empty();
     }
     return Optional.of(
-        Finding.warning(
-            Finding.Topic.PERMISSIONS,
+        Topic.PERMISSIONS.warning(
             "%s is mounted without %s, so whoever controls that share can have libvirt give data of this host to a guest that is restarted"
                 .formatted(mount.point(), missing),
             "add " + missing + " to its options in /etc/fstab, and mount it again"));

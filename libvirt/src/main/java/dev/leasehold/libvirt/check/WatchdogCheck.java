@@ -3,8 +3,8 @@ package dev.leasehold.libvirt.check;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.WatchdogChoice;
-import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.CheckResult;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.linux.SystemProgram;
 import dev.leasehold.linux.watchdog.KernelWatchdogs;
 import dev.leasehold.linux.watchdog.WatchdogFacts;
@@ -30,11 +30,10 @@ final class WatchdogCheck {
 
   private WatchdogCheck() {}
 
-  static Finding of(HostEnvironment host, LeaseholdConfig config) {
+  static CheckResult of(HostEnvironment host, LeaseholdConfig config) {
     WatchdogChoice choice = config.watchdog();
     if (choice == WatchdogChoice.NONE) {
-      return Finding.unsafe(
-          Topic.WATCHDOG,
+      return Topic.WATCHDOG.unsafe(
           "watchdog = \"none\"" + WITHOUT,
           "run wdmd and set watchdog = \"auto\"; to accept the risk, add --accept watchdog");
     }
@@ -49,8 +48,7 @@ final class WatchdogCheck {
     if (choice != WatchdogChoice.WDMD && device) {
       return ofDevices(host, devices, candidates);
     }
-    return Finding.unsafe(
-        Topic.WATCHDOG,
+    return Topic.WATCHDOG.unsafe(
         (choice == WatchdogChoice.DEVICE
                 ? "there is no device " + path
                 : "wdmd does not run" + (device ? "" : ", and there is no watchdog device"))
@@ -61,10 +59,10 @@ final class WatchdogCheck {
   }
 
   /** Checks the devices without opening one, which would start its timer. */
-  private static Finding ofDevices(
+  private static CheckResult ofDevices(
       HostEnvironment host, KernelWatchdogs devices, List<String> candidates) {
     WatchdogUsers users = WatchdogUsers.of(host.root());
-    Optional<Finding> rivalry =
+    Optional<CheckResult> rivalry =
         Files.isDirectory(host.file("/run/systemd/system"))
             ? rivalryWithSystemd(users, SystemProgram.within(10))
             : Optional.empty();
@@ -79,33 +77,30 @@ final class WatchdogCheck {
               ? users.unusableReason(devices.realPath(path), facts)
               : Optional.of(path + " is not a device");
       if (fault.isEmpty()) {
-        return Finding.ok(
-            Topic.WATCHDOG,
+        return Topic.WATCHDOG.ok(
             "wdmd does not run, and there is a device %s%s, which the daemon's guard feeds"
                 .formatted(path, facts.identity().isEmpty() ? "" : " (" + facts.identity() + ")"));
       }
       faults.add(fault.get());
     }
-    return Finding.unsafe(Topic.WATCHDOG, String.join("; ", faults) + WITHOUT, LOAD_SOFTDOG);
+    return Topic.WATCHDOG.unsafe(String.join("; ", faults) + WITHOUT, LOAD_SOFTDOG);
   }
 
-  private static Finding ofWdmd(KernelWatchdogs devices, String path, LeaseholdConfig config) {
+  private static CheckResult ofWdmd(KernelWatchdogs devices, String path, LeaseholdConfig config) {
     WatchdogFacts facts = devices.facts(path);
     if (devices.needsHalvedTimeout(path, config.watchdogFireTimeout())) {
-      return Finding.warning(
-          Topic.WATCHDOG,
+      return Topic.WATCHDOG.warning(
           "wdmd runs, but the watchdog %s (%s) may reset this host only after twice its timeout"
                   .formatted(path, facts.identity())
               + WITHOUT,
           "give wdmd another device with its option -w, or do without wdmd: set watchdog ="
               + " \"auto\", run \"systemctl mask wdmd\", and reboot this host");
     }
-    return facts.stoppable() ? Finding.ok(Topic.WATCHDOG, "wdmd runs") : unstoppable(path, config);
+    return facts.stoppable() ? Topic.WATCHDOG.ok("wdmd runs") : unstoppable(path, config);
   }
 
-  private static Finding unstoppable(String path, LeaseholdConfig config) {
-    return Finding.warning(
-        Topic.WATCHDOG,
+  private static CheckResult unstoppable(String path, LeaseholdConfig config) {
+    return Topic.WATCHDOG.warning(
         "wdmd runs, but the watchdog %s cannot be stopped once it runs (nowayout): this host is reset %s s after wdmd ends, even after a clean exit, unless it is started again by then"
             .formatted(path, config.watchdogFireTimeout()),
         "load the watchdog's driver with nowayout=0, or end wdmd only to start it again or to"
@@ -116,13 +111,12 @@ final class WatchdogCheck {
    * Finds a systemd that waits for the guard's device. It would get the device when the guard
    * closes it for a reset.
    */
-  static Optional<Finding> rivalryWithSystemd(WatchdogUsers users, SystemProgram programs) {
+  static Optional<CheckResult> rivalryWithSystemd(WatchdogUsers users, SystemProgram programs) {
     return WatchdogUsers.deviceOfSystemd(programs)
         .filter(users.ofGuard()::contains)
         .map(
             path ->
-                Finding.unsafe(
-                    Topic.WATCHDOG,
+                Topic.WATCHDOG.unsafe(
                     "systemd waits for the watchdog device "
                         + path
                         + ", and would feed it when a reset is due"

@@ -3,7 +3,7 @@ package dev.leasehold.libvirt.check;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Problem;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -16,7 +16,7 @@ class ConfinementCheckTest {
   private String after(String file, String text) throws IOException {
     Files.createDirectories(root.resolve(file).resolveSibling(".").normalize());
     Files.writeString(root.resolve(file), text + "\n");
-    return ConfinementCheck.of(root).map(Finding::message).orElse("");
+    return ConfinementCheck.of(root).map(Problem::cause).orElse("");
   }
 
   @Test

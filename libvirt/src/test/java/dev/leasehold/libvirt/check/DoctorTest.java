@@ -7,9 +7,9 @@ import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.cluster.fault.Finding;
-import dev.leasehold.cluster.fault.Finding.Level;
-import dev.leasehold.cluster.fault.Finding.Topic;
+import dev.leasehold.cluster.fault.CheckResult;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.cluster.store.LeaseStore;
 import dev.leasehold.lease.DeviceStorage;
@@ -122,7 +122,7 @@ class DoctorTest {
     return lockspace(owner, timestamp, 3);
   }
 
-  private List<Finding> examine(String conf) throws Exception {
+  private List<CheckResult> examine(String conf) throws Exception {
     String text = "virtlockd_socket = \"/run/v\"\nio_timeout = " + IO_TIMEOUT + "\n" + conf;
     ConfFile file = ConfFile.parse("l", text.getBytes(StandardCharsets.UTF_8));
     ConfigFiles files = ConfigFiles.of(file, ConfFile.empty("q"));
@@ -142,31 +142,29 @@ class DoctorTest {
   }
 
   private static void assertFound(
-      List<Finding> findings, Level level, Topic topic, String message) {
+      List<CheckResult> findings, String level, Topic topic, String message) {
     assertThat(findings)
         .as("%s %s %s", level, topic, message)
         .anyMatch(
             finding ->
-                finding.level() == level
+                level(finding).equals(level)
                     && finding.topic() == topic
-                    && finding.message().contains(message)
-                    && finding.remedy().isEmpty() == (level == Level.OK));
+                    && finding.cause().contains(message)
+                    && finding.remedy().isEmpty() == level.equals("OK"));
   }
 
   @Test
   void aGoodHost() throws Exception {
-    List<Finding> findings = examine("");
+    List<CheckResult> findings = examine("");
     // The build's disk is no shared one.
     assertThat(findings)
         .filteredOn(finding -> finding.topic() != Topic.SHARED)
         .as("%s", findings)
-        .allMatch(finding -> finding.level() == Level.OK);
-    assertFound(findings, Level.OK, Topic.DIRECT_IO, "direct I/O works");
-    assertFound(findings, Level.OK, Topic.LOCKSPACE, "1 host ids are taken");
-    assertFound(findings, Level.OK, Topic.LEASES, "1 leases, all of them sound");
-    assertFound(findings, Level.UNSAFE, Topic.SHARED, "which no other host sees");
-    assertThat(findings.stream().map(Finding::accepted).filter(f -> f.level() == Level.UNSAFE))
-        .isEmpty();
+        .allMatch(finding -> level(finding).equals("OK"));
+    assertFound(findings, "OK", Topic.DIRECT_IO, "direct I/O works");
+    assertFound(findings, "OK", Topic.LOCKSPACE, "1 host ids are taken");
+    assertFound(findings, "OK", Topic.LEASES, "1 leases, all of them sound");
+    assertFound(findings, "CRITICAL", Topic.SHARED, "which no other host sees");
     try (var files = Files.list(leases)) {
       assertThat(files).as("no probe is left").hasSize(2);
     }
@@ -175,20 +173,20 @@ class DoctorTest {
   @Test
   void libvirtThatDoesNotAsk() throws Exception {
     write("etc/libvirt/qemu.conf", "# lock_manager = \"lockd\"\n");
-    assertFound(examine(""), Level.UNSAFE, Topic.LIBVIRT, "not configured to ask");
+    assertFound(examine(""), "CRITICAL", Topic.LIBVIRT, "not configured to ask");
     write("etc/libvirt/qemu.conf", "lock_manager = \"nop\"\n");
-    assertFound(examine(""), Level.UNSAFE, Topic.LIBVIRT, "protects nothing");
+    assertFound(examine(""), "CRITICAL", Topic.LIBVIRT, "protects nothing");
     write("etc/libvirt/qemu.conf", "lock_manager = \n");
-    assertFound(examine(""), Level.WARNING, Topic.LIBVIRT, "expecting a value");
+    assertFound(examine(""), "WARNING", Topic.LIBVIRT, "expecting a value");
     write("etc/libvirt/qemu.conf", "lock_manager = \"sanlock\"\n");
-    assertFound(examine(""), Level.UNSAFE, Topic.LIBVIRT, "takes no leases for disks");
+    assertFound(examine(""), "CRITICAL", Topic.LIBVIRT, "takes no leases for disks");
     write("etc/libvirt/qemu-sanlock.conf", "auto_disk_leases = 1\n");
-    assertFound(examine(""), Level.WARNING, Topic.LIBVIRT, "needs a host_id");
+    assertFound(examine(""), "WARNING", Topic.LIBVIRT, "needs a host_id");
     Files.delete(root.resolve("etc/libvirt/qemu.conf"));
-    assertFound(examine(""), Level.UNSAFE, Topic.LIBVIRT, "not configured to ask");
+    assertFound(examine(""), "CRITICAL", Topic.LIBVIRT, "not configured to ask");
     write("etc/libvirt/qemu.conf", "# left behind by a package that was removed\n");
     Files.delete(root.resolve(MODULES + QEMU_DRIVER));
-    assertFound(examine(""), Level.WARNING, Topic.LIBVIRT, "not installed");
+    assertFound(examine(""), "WARNING", Topic.LIBVIRT, "not installed");
     assertThat(fault(true, false)).isEmpty();
   }
 
@@ -196,7 +194,7 @@ class DoctorTest {
   private String fault(boolean autoDiskLeases, boolean requiresLease) {
     return LibvirtLocking.below(root)
         .fault(autoDiskLeases, requiresLease)
-        .map(Finding::message)
+        .map(CheckResult::cause)
         .orElse("");
   }
 
@@ -211,7 +209,7 @@ class DoctorTest {
     Files.setLastModifiedTime(pidFile, FileTime.from(Instant.now().minusSeconds(60)));
     // An old copy of the file was put back.
     Files.setLastModifiedTime(root.resolve("etc/libvirt/qemu.conf"), FileTime.fromMillis(0));
-    assertFound(examine(""), Level.UNSAFE, Topic.LIBVIRT, "virtqemud was started without");
+    assertFound(examine(""), "CRITICAL", Topic.LIBVIRT, "virtqemud was started without");
 
     write("proc/42/maps", "/" + MODULES + QEMU_DRIVER + "\n/" + MODULES + "lock-driver/lockd.so\n");
     assertThat(fault(true, false)).as("another line of the file was changed").isEmpty();
@@ -247,9 +245,9 @@ class DoctorTest {
   @Test
   void libvirtThatHidesThePaths() throws Exception {
     write("etc/libvirt/qemu-lockd.conf", "file_lockspace_dir = \"/x\"\nauto_disk_leases = 0\n");
-    List<Finding> findings = examine("");
-    assertFound(findings, Level.UNSAFE, Topic.LIBVIRT, "sets file_lockspace_dir");
-    assertFound(findings, Level.UNSAFE, Topic.LIBVIRT, "asks for no disk");
+    List<CheckResult> findings = examine("");
+    assertFound(findings, "CRITICAL", Topic.LIBVIRT, "sets file_lockspace_dir");
+    assertFound(findings, "CRITICAL", Topic.LIBVIRT, "asks for no disk");
   }
 
   @Test
@@ -258,74 +256,74 @@ class DoctorTest {
         List.of(
             new HostEnvironment.Program("virtlockd", Optional.empty()),
             new HostEnvironment.Program("libvirtd", Optional.of(Instant.EPOCH)));
-    List<Finding> findings = examine("sanlock_socket = \"\"\n");
+    List<CheckResult> findings = examine("sanlock_socket = \"\"\n");
     String virtlockd = "libvirt asks virtlockd";
     assertThat(findings)
         .as("it runs, and nobody asks it")
-        .noneMatch(finding -> finding.message().contains(virtlockd));
-    assertFound(findings, Level.WARNING, Topic.LIBVIRT, "was changed after libvirt was started");
+        .noneMatch(finding -> finding.cause().contains(virtlockd));
+    assertFound(findings, "WARNING", Topic.LIBVIRT, "was changed after libvirt was started");
     for (var service : List.of(Optional.of("virtlockd.service"), Optional.<String>empty())) {
       lockService = service;
-      assertFound(examine(""), Level.UNSAFE, Topic.DAEMON, virtlockd);
+      assertFound(examine(""), "CRITICAL", Topic.DAEMON, virtlockd);
     }
     programs = List.of();
     open.getFirst().close();
-    assertFound(examine(""), Level.WARNING, Topic.DAEMON, "nobody serves");
+    assertFound(examine(""), "WARNING", Topic.DAEMON, "nobody serves");
   }
 
   /** Debian 13 has it in a package that is only recommended. */
   @Test
   void libvirtWithoutItsLockDriver() throws Exception {
     Files.delete(root.resolve(MODULES + "lock-driver/lockd.so"));
-    assertFound(examine(""), Level.UNSAFE, Topic.LIBVIRT, "libvirt has no lockd driver");
+    assertFound(examine(""), "CRITICAL", Topic.LIBVIRT, "libvirt has no lockd driver");
     write("etc/libvirt/qemu.conf", "# asks nobody yet\n");
     LeaseholdConfig config = ConfigFiles.of(ConfFile.empty("l"), ConfFile.empty("q")).config();
     assertFound(
-        Doctor.lockdDriver(host(), config), Level.UNSAFE, Topic.LIBVIRT, "has no lockd driver");
+        Doctor.lockdDriver(host(), config), "CRITICAL", Topic.LIBVIRT, "has no lockd driver");
     write("etc/libvirt/qemu.conf", "lock_manager = \"lockd\"\n");
     write(MODULES + "lock-driver/lockd.so", "");
-    assertThat(examine("")).noneMatch(finding -> finding.message().contains("has no lockd driver"));
+    assertThat(examine("")).noneMatch(finding -> finding.cause().contains("has no lockd driver"));
   }
 
   @Test
   void watchdogs() throws Exception {
     assertFound(
-        examine("watchdog = \"none\"\n"), Level.UNSAFE, Topic.WATCHDOG, "watchdog = \"none\"");
+        examine("watchdog = \"none\"\n"), "CRITICAL", Topic.WATCHDOG, "watchdog = \"none\"");
     String device = "watchdog_device = \"/dev/w\"\n";
     assertFound(
         examine("watchdog = \"device\"\n" + device),
-        Level.UNSAFE,
+        "CRITICAL",
         Topic.WATCHDOG,
         "there is no device /dev/w");
     open.getLast().close();
-    assertFound(examine(device), Level.UNSAFE, Topic.WATCHDOG, "wdmd does not run");
+    assertFound(examine(device), "CRITICAL", Topic.WATCHDOG, "wdmd does not run");
     write("dev/w", "");
-    assertFound(examine(device), Level.UNSAFE, Topic.WATCHDOG, "/dev/w is not a device");
+    assertFound(examine(device), "CRITICAL", Topic.WATCHDOG, "/dev/w is not a device");
     Files.delete(root.resolve("dev/w"));
     Files.createSymbolicLink(root.resolve("dev/w"), Path.of("/dev/null"));
     write("sys/class/watchdog/w/identity", "Software Watchdog\n");
     String used = "there is a device /dev/w (Software Watchdog), which the daemon's guard feeds";
-    assertFound(examine(device), Level.OK, Topic.WATCHDOG, used);
-    assertFound(examine("watchdog = \"device\"\n" + device), Level.OK, Topic.WATCHDOG, used);
+    assertFound(examine(device), "OK", Topic.WATCHDOG, used);
+    assertFound(examine("watchdog = \"device\"\n" + device), "OK", Topic.WATCHDOG, used);
     write("proc/7/comm", "watchdog\n");
     Path descriptors = Files.createDirectories(root.resolve("proc/7/fd"));
     Files.createSymbolicLink(descriptors.resolve("3"), Path.of("/dev/w"));
     String rival = "watchdog (pid 7) has the watchdog device /dev/w open";
-    assertFound(examine(device), Level.UNSAFE, Topic.WATCHDOG, rival);
+    assertFound(examine(device), "CRITICAL", Topic.WATCHDOG, rival);
     write("proc/7/comm", "java\n");
     write("proc/7/cmdline", "java\0leasehold-daemon-guard\0/run/sanlock\0");
-    assertFound(examine(device), Level.OK, Topic.WATCHDOG, used);
+    assertFound(examine(device), "OK", Topic.WATCHDOG, used);
     Files.delete(descriptors.resolve("3"));
     Files.createSymbolicLink(descriptors.resolve("4"), Path.of("/dev/null"));
-    assertFound(examine(device), Level.UNSAFE, Topic.WATCHDOG, "the daemon does not use /dev/w");
+    assertFound(examine(device), "CRITICAL", Topic.WATCHDOG, "the daemon does not use /dev/w");
     write("sys/class/watchdog/w/nowayout", "1\n");
     write("sys/class/watchdog/w/max_timeout", "16\n");
-    assertFound(examine(device), Level.UNSAFE, Topic.WATCHDOG, "/dev/w can neither be set to 60 s");
+    assertFound(examine(device), "CRITICAL", Topic.WATCHDOG, "/dev/w can neither be set to 60 s");
     write("sys/class/watchdog/w/options", "0x8580\n");
-    assertFound(examine(device), Level.UNSAFE, Topic.WATCHDOG, "/dev/w only raises an alarm");
+    assertFound(examine(device), "CRITICAL", Topic.WATCHDOG, "/dev/w only raises an alarm");
     assertFound(
         examine("watchdog = \"wdmd\"\n" + device),
-        Level.UNSAFE,
+        "CRITICAL",
         Topic.WATCHDOG,
         "wdmd does not run");
   }
@@ -336,11 +334,11 @@ class DoctorTest {
     write("sys/class/watchdog/watchdog0/timeout", "60\n");
     assertFound(
         examine(""),
-        Level.WARNING,
+        "WARNING",
         Topic.WATCHDOG,
         "wdmd runs, but the watchdog /dev/watchdog (iTCO_wdt)");
     write("sys/class/watchdog/watchdog0/timeout", "30\n");
-    assertFound(examine(""), Level.OK, Topic.WATCHDOG, "wdmd runs");
+    assertFound(examine(""), "OK", Topic.WATCHDOG, "wdmd runs");
   }
 
   @Test
@@ -350,11 +348,11 @@ class DoctorTest {
     Path descriptors = Files.createDirectories(root.resolve("proc/7/fd"));
     Files.createSymbolicLink(descriptors.resolve("0"), Path.of("/dev/null"));
     Files.createSymbolicLink(descriptors.resolve("3"), Path.of("/dev/watchdog1"));
-    assertFound(examine(""), Level.OK, Topic.WATCHDOG, "wdmd runs");
+    assertFound(examine(""), "OK", Topic.WATCHDOG, "wdmd runs");
     write("sys/class/watchdog/watchdog1/identity", "iTCO_wdt\n");
     assertFound(
         examine(""),
-        Level.WARNING,
+        "WARNING",
         Topic.WATCHDOG,
         "wdmd runs, but the watchdog /dev/watchdog1 (iTCO_wdt)");
   }
@@ -363,19 +361,19 @@ class DoctorTest {
   void theLeaseDirectory() throws Exception {
     Files.setPosixFilePermissions(leases, PosixFilePermissions.fromString("rwxrwxrwx"));
     Files.write(leases.resolve(LeaseName.ofPath("/b")), new byte[0]);
-    List<Finding> findings = examine("auto_disk_leases = 0\n");
-    assertFound(findings, Level.UNSAFE, Topic.PERMISSIONS, "every user of this host");
-    assertFound(findings, Level.WARNING, Topic.LEASES, LeaseName.ofPath("/b"));
-    assertFound(findings, Level.UNSAFE, Topic.CONFIGURATION, "auto_disk_leases = 0");
+    List<CheckResult> findings = examine("auto_disk_leases = 0\n");
+    assertFound(findings, "CRITICAL", Topic.PERMISSIONS, "every user of this host");
+    assertFound(findings, "WARNING", Topic.LEASES, LeaseName.ofPath("/b"));
+    assertFound(findings, "CRITICAL", Topic.CONFIGURATION, "auto_disk_leases = 0");
     Files.delete(leases.resolve(LeaseholdConfig.LOCKSPACE));
-    assertFound(examine(""), Level.UNSAFE, Topic.LOCKSPACE, "2 leases but no lockspace");
+    assertFound(examine(""), "CRITICAL", Topic.LOCKSPACE, "2 leases but no lockspace");
     Files.delete(leases.resolve(LeaseName.ofPath("/a")));
     Files.delete(leases.resolve(LeaseName.ofPath("/b")));
-    assertFound(examine(""), Level.WARNING, Topic.LOCKSPACE, "no lockspace yet");
+    assertFound(examine(""), "WARNING", Topic.LOCKSPACE, "no lockspace yet");
     Files.writeString(leases.resolve(LeaseholdConfig.LOCKSPACE), "short");
-    assertFound(examine(""), Level.UNSAFE, Topic.LOCKSPACE, "cannot be used");
+    assertFound(examine(""), "CRITICAL", Topic.LOCKSPACE, "cannot be used");
     leases = root.resolve("none");
-    assertFound(examine(""), Level.WARNING, Topic.DIRECTORY, "does not exist");
+    assertFound(examine(""), "WARNING", Topic.DIRECTORY, "does not exist");
   }
 
   /** Only what is damaged may be removed: other hosts may use what this one cannot read. */
@@ -392,7 +390,7 @@ class DoctorTest {
           .singleElement()
           .satisfies(
               finding -> {
-                assertThat(finding.level()).isEqualTo(Level.UNSAFE);
+                assertThat(level(finding)).isEqualTo("CRITICAL");
                 assertThat(finding.remedy()).containsIgnoringCase("do not remove");
               });
     }
@@ -411,14 +409,14 @@ class DoctorTest {
             _ -> {});
     byte[] device = Files.readAllBytes(leases);
     Files.write(leases, Arrays.copyOf(device, 4 << 20));
-    assertFound(examine(""), Level.WARNING, Topic.DIRECTORY, "it was formatted for 8 MiB");
+    assertFound(examine(""), "WARNING", Topic.DIRECTORY, "it was formatted for 8 MiB");
     System.arraycopy(lockspace("kvm1", 1), 1024, device, 1024, 512);
     Arrays.fill(device, 0, 512, (byte) 0); // somebody has made a partition table
     Files.write(leases, device);
     assertThat(examine(""))
         .filteredOn(finding -> finding.topic() == Topic.LOCKSPACE)
         .singleElement()
-        .extracting(Finding::remedy)
+        .extracting(CheckResult::remedy)
         .asString()
         .contains("only if no guest on any host", "make a new lease device")
         .doesNotContain("file");
@@ -426,37 +424,41 @@ class DoctorTest {
 
   @Test
   void aGroupThatMayNotMakeLeases() throws Exception {
-    assertFound(examine("group = \"+4\"\n"), Level.WARNING, Topic.PERMISSIONS, "group is set to 4");
+    assertFound(examine("group = \"+4\"\n"), "WARNING", Topic.PERMISSIONS, "group is set to 4");
     assertThat(examine("user = \"root\"\ngroup = \"root\"\n"))
-        .noneMatch(finding -> finding.message().contains("group is set"));
+        .noneMatch(finding -> finding.cause().contains("group is set"));
   }
 
   @Test
   void theHostId() throws Exception {
     Path lockspace = leases.resolve(LeaseholdConfig.LOCKSPACE);
-    assertFound(examine("host_id = 4\n"), Level.OK, Topic.HOST_ID, "free or this host's own");
+    assertFound(examine("host_id = 4\n"), "OK", Topic.HOST_ID, "free or this host's own");
     Files.write(lockspace, lockspace("3f1c.kvm9", 1, 1));
-    assertFound(examine("host_id = 3\n"), Level.OK, Topic.HOST_ID, "free or this host's own");
+    assertFound(examine("host_id = 3\n"), "OK", Topic.HOST_ID, "free or this host's own");
     Files.write(lockspace, lockspace("rack7", 1, 1));
     assertFound(
         examine("host_id = 3\nhost_name = \"rack7\"\n"),
-        Level.OK,
+        "OK",
         Topic.HOST_ID,
         "free or this host's own");
     Files.write(lockspace, lockspace("3f1c2b00-9a8d-4c5e-8f00-0123456789ab.kvm1", 1));
-    assertFound(examine("host_id = 3\n"), Level.WARNING, Topic.HOST_ID, "was taken by kvm1");
+    assertFound(examine("host_id = 3\n"), "WARNING", Topic.HOST_ID, "was taken by kvm1");
     hostId = 3;
-    assertFound(examine("host_id = 3\n"), Level.OK, Topic.HOST_ID, "this host's own");
-    assertFound(examine(""), Level.OK, Topic.HOST_ID, "a free host id");
+    assertFound(examine("host_id = 3\n"), "OK", Topic.HOST_ID, "this host's own");
+    assertFound(examine(""), "OK", Topic.HOST_ID, "a free host id");
   }
 
   @Test
   void hostsThatFenceCommandMayNotSwitchOff() throws Exception {
     assertThat(examine("fence_command = \"off\"\n"))
-        .noneMatch(finding -> finding.message().contains("fence_command"));
+        .noneMatch(finding -> finding.cause().contains("fence_command"));
     Files.write(leases.resolve(LeaseholdConfig.LOCKSPACE), lockspace("rack", 1, IO_TIMEOUT));
-    assertThat(examine("")).noneMatch(finding -> finding.message().contains("fence_command"));
+    assertThat(examine("")).noneMatch(finding -> finding.cause().contains("fence_command"));
     assertThat(examine("fence_command = \"off\"\n"))
         .anyMatch(finding -> finding.remedy().contains("set fence_hosts = 'kvm* rack' in"));
+  }
+
+  private static String level(CheckResult result) {
+    return result instanceof Problem problem ? problem.severity().name() : "OK";
   }
 }

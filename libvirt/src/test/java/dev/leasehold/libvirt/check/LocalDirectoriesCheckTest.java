@@ -5,7 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.config.ConfFile;
 import dev.leasehold.cluster.config.ConfigFiles;
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.linux.io.LinuxStorage;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -45,7 +46,7 @@ class LocalDirectoriesCheckTest {
     Files.writeString(root.resolve(path), text);
   }
 
-  private List<Finding> findings(String localDirectories, String leaseDirectory) throws Exception {
+  private List<Problem> findings(String localDirectories, String leaseDirectory) throws Exception {
     String text = "local_directories = '" + localDirectories + "'";
     ConfFile file = ConfFile.parse("l.conf", text.getBytes(StandardCharsets.UTF_8));
     HostEnvironment host =
@@ -64,8 +65,8 @@ class LocalDirectoriesCheckTest {
 
   @Test
   void anUnnamedLocalDirectoryGetsAHintThatIsNoWarning() throws Exception {
-    List<Finding> findings = findings("/other", "/share/leases");
-    assertThat(findings).extracting(Finding::level).containsExactly(Finding.Level.OK);
+    List<Problem> findings = findings("/other", "/share/leases");
+    assertThat(findings).extracting(Problem::severity).containsExactly(Severity.NOTICE);
     assertThat(findings.getFirst().remedy())
         .contains("leasehold setup --local " + root + "/images /share/leases");
   }
@@ -78,8 +79,8 @@ class LocalDirectoriesCheckTest {
 
   @Test
   void aNamedDirectoryOnSharedStorageGetsAWarning() throws Exception {
-    List<Finding> findings = findings(root + "/images /share", "/share/leases");
-    assertThat(findings).extracting(Finding::level).containsExactly(Finding.Level.WARNING);
-    assertThat(findings.getFirst().message()).contains("names /share, which is on shared storage");
+    List<Problem> findings = findings(root + "/images /share", "/share/leases");
+    assertThat(findings).extracting(Problem::severity).containsExactly(Severity.WARNING);
+    assertThat(findings.getFirst().cause()).contains("names /share, which is on shared storage");
   }
 }

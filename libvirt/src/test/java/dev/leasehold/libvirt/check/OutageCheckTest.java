@@ -4,7 +4,9 @@ package dev.leasehold.libvirt.check;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.config.OutageSettings;
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.CheckResult;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.linux.SystemProgram;
 import java.io.IOException;
@@ -41,8 +43,8 @@ class OutageCheckTest {
 
   private List<String> warnings(boolean failsOverFast, SystemProgram programs, String... paths) {
     return OutageCheck.of(root, failsOverFast, List.of(paths), programs).stream()
-        .filter(finding -> finding.level() == Finding.Level.WARNING)
-        .map(Finding::message)
+        .filter(it -> it instanceof Problem problem && problem.severity() == Severity.WARNING)
+        .map(CheckResult::cause)
         .toList();
   }
 
@@ -52,7 +54,7 @@ class OutageCheckTest {
         .singleElement()
         .satisfies(
             it ->
-                assertThat(it.message())
+                assertThat(it.cause())
                     .startsWith("/four is mounted without nosymfollow and nodev,"));
   }
 
@@ -146,6 +148,6 @@ class OutageCheckTest {
           String card = argv[3].startsWith("10.1.") ? "eth0" : "eth1";
           return Optional.of(List.of(argv[3] + " dev " + card + " uid 0", "    cache"));
         };
-    return SwitchCheck.of(root, settings, timing, store, List.of(peers), ip).map(Finding::remedy);
+    return SwitchCheck.of(root, settings, timing, store, List.of(peers), ip).map(CheckResult::remedy);
   }
 }

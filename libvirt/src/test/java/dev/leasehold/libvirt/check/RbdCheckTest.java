@@ -3,7 +3,7 @@ package dev.leasehold.libvirt.check;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.CheckResult;
 import dev.leasehold.libvirt.domain.RbdDisk;
 import dev.leasehold.linux.Ceph;
 import java.io.IOException;
@@ -60,7 +60,7 @@ class RbdCheckTest {
             .formatted(image, user, more));
   }
 
-  private List<Finding> check() {
+  private List<CheckResult> check() {
     return new RbdCheck(this::connect, secret -> Optional.of("key of " + secret))
         .of(RbdDisk.allIn(guests));
   }
@@ -70,7 +70,7 @@ class RbdCheckTest {
     define("a", "vms/a", "libvirt", "");
     define("b", "vms/b", "libvirt", "");
     define("cluster", "vms/plain", "libvirt", "<shareable/>");
-    assertThat(check()).extracting(Finding::level).containsExactly(Finding.Level.OK);
+    assertThat(check()).singleElement().isInstanceOf(CheckResult.Passed.class);
     assertThat(logins)
         .containsExactly(
             new Ceph.Login(
@@ -87,7 +87,7 @@ class RbdCheckTest {
     define("c", "vms/c", "gentle", "");
     define("d", "vms/d", "unknown", "");
     assertThat(check())
-        .extracting(Finding::message)
+        .extracting(CheckResult::cause)
         .satisfiesExactlyInAnyOrder(
             it -> assertThat(it).startsWith("RBD image vms/plain of guest a lacks exclusive-lock"),
             it -> assertThat(it).contains("client.weak may not blocklist", "guest b"),

@@ -3,7 +3,7 @@ package dev.leasehold.libvirt.check;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Problem;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,7 +20,7 @@ class SecretsCheckTest {
     Path file = Files.createFile(etc.resolve("leasehold.conf.private"));
     for (String mode : List.of("rw-r-----", "rw----r--")) {
       Files.setPosixFilePermissions(file, PosixFilePermissions.fromString(mode));
-      assertThat(SecretsCheck.ofPrivateFile(configuration).map(Finding::remedy))
+      assertThat(SecretsCheck.ofPrivateFile(configuration).map(Problem::remedy))
           .contains("run: chmod 600 " + file);
     }
     Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));

@@ -3,7 +3,7 @@ package dev.leasehold.libvirt.check;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.CheckResult;
 import dev.leasehold.linux.watchdog.WatchdogUsers;
 import java.util.List;
 import java.util.Map;
@@ -12,7 +12,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class WatchdogRivalryTest {
-  private static Optional<Finding> check(String ofGuard, String timeout, String ofSystemd) {
+  private static Optional<CheckResult> check(String ofGuard, String timeout, String ofSystemd) {
     return WatchdogCheck.rivalryWithSystemd(
         new WatchdogUsers(Map.of(), Set.of(ofGuard), true),
         argv ->

@@ -3,7 +3,8 @@ package dev.leasehold.simulator.libvirt;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.cluster.fault.Finding;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Topic;
 import dev.leasehold.ha.host.HostFitness;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -11,8 +12,8 @@ import org.junit.jupiter.api.Test;
 /** When a libvirt that asks for no leases makes its host unfit, and when that is an event. */
 class HostFitnessTest {
   private final WatchedHost host = new WatchedHost();
-  private Optional<Finding> unasked =
-      Optional.of(Finding.unsafe(Finding.Topic.LIBVIRT, "no lock_manager", "run setup"));
+  private Optional<Problem> unasked =
+      Optional.of(Topic.LIBVIRT.unsafe("no lock_manager", "run setup"));
   private final HostFitness fitness = new HostFitness(() -> unasked, host.watch(), host::nanos);
 
   private int eventsWithin(int seconds) {
