@@ -113,7 +113,7 @@ public final class DrainCommand extends Subcommand {
     DrainedGuests moved = new DrainedGuests(StateDirectory.path());
     if (host.store().isPresent()) {
       if (!host.store().get().policy(host.machine().id()).drained()) {
-        moved.clear();
+        moved.clear(terminal::printError);
       }
       mark(host, true);
       host.printLine(

@@ -91,6 +91,12 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
    * text if it is about this host as a whole. Kind and subject together identify a problem.
    */
   public String subject() {
+    // The other fields of these kinds are lists or examples, which change while the problem lasts.
+    if (kind == ProblemKind.LEASES_HIDDEN
+        || kind == ProblemKind.OUTAGE_NOT_SURVIVED
+        || kind == ProblemKind.SETTINGS_PENDING) {
+      return get(Field.STORE);
+    }
     return Stream.of(
             Field.GUEST, Field.HOST, Field.FILE, Field.STORE, Field.SERVICE, Field.SETTINGS)
         .map(this::get)
@@ -148,6 +154,11 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
   /** Returns this problem with another severity than the usual one of its kind. */
   public Problem withSeverity(Severity other) {
     return new Problem(kind, other, fields);
+  }
+
+  /** Returns this problem as a mere notice if it is expected, as during planned maintenance. */
+  public Problem noticeIf(boolean isExpected) {
+    return isExpected ? withSeverity(Severity.NOTICE) : this;
   }
 
   /** Returns the time in a field; empty if the problem has no valid time there. */

@@ -91,8 +91,8 @@ public enum ProblemKind {
   /** Writes of a stopped holder may still reach the storage, and no watchdog resets this host. */
   LATE_WRITES(Severity.CRITICAL),
 
-  /** A guest with high availability has crashed or was lost, and was not restarted. */
-  GUEST_DOWN(Severity.WARNING),
+  /** A guest with high availability has crashed, was lost or is halted, and does not run yet. */
+  GUEST_DOWN(Severity.CRITICAL),
 
   /** An I/O error, its own watchdog or a panic has stopped the CPUs of a guest of this host. */
   GUEST_HALTED(Severity.WARNING),
@@ -123,7 +123,7 @@ public enum ProblemKind {
   HOST_OFFLINE(Severity.WARNING),
 
   /** A host was drained for its maintenance, and takes no guests. */
-  HOST_DRAINED(Severity.WARNING),
+  HOST_DRAINED(Severity.NOTICE),
 
   /**
    * The definition of a guest cannot be written to the store, so failover could not restart the

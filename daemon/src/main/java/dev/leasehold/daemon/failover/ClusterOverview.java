@@ -198,8 +198,10 @@ final class ClusterOverview {
       if (guest.decision().state() == GuestState.DELETED) {
         report.addDeletedGuest(guest.record().guest().name());
       }
-      if (guest.decision().isDown()) {
-        report.addProblem(down(guest.record(), guest.decision().message(ports.daemon()::shown)));
+      if (guest.isDown(context.clock().bootNanos(), ports.settings().rebootWait())) {
+        Problem down = down(guest.record(), guest.decision().message(ports.daemon()::shown));
+        boolean isHalted = guest.decision().reason() == GuestReason.HALTED;
+        report.addProblem(isHalted ? down.with(Field.END, "halted") : down);
       }
     }
     guests.forEach(report::addGuest);
@@ -219,11 +221,13 @@ final class ClusterOverview {
   /**
    * Returns the problems of the failover check, which is repeated less often than the policies are
    * read. If a drain or a pause has changed since that check, its warning about a host is kept only
-   * if a guest of that host is still blocked.
+   * if a guest of that host is still blocked. Missing cover is expected while another host is
+   * drained or rebooted; that host gets a warning of its own if it stays away.
    */
-  private static List<Problem> forecasts(
+  private List<Problem> forecasts(
       FailoverOutlook outlook, Optional<ClusterSnapshot> cluster, List<Guest> guests) {
     boolean isCurrent = cluster.map(it -> outlook.isBasedOn(it.facts().policies())).orElse(true);
+    List<String> away = cluster.map(this::inMaintenance).orElse(List.of());
     return outlook.problems().stream()
         .filter(
             problem ->
@@ -234,7 +238,40 @@ final class ClusterOverview {
                             it ->
                                 it.ha() == Guest.Ha.BLOCKED
                                     && it.host().equals(problem.get(Field.HOST))))
+        .map(
+            problem ->
+                problem.noticeIf(
+                    problem.kind() == ProblemKind.HOST_LOSS_NOT_COVERED
+                        && away.stream().anyMatch(host -> !host.equals(problem.get(Field.HOST)))))
         .toList();
+  }
+
+  /** Names the hosts that are drained, or are being rebooted. */
+  private List<String> inMaintenance(ClusterSnapshot cluster) {
+    return cluster.facts().offers().stream()
+        .filter(it -> cluster.facts().policyOf(it.machine()).drained() || isRebooting(it, cluster))
+        .map(Offer::host)
+        .toList();
+  }
+
+  private boolean isRebooting(Offer host, ClusterSnapshot cluster) {
+    return isRebooting(
+        cluster.hosts().liveness(host.member()),
+        Duration.between(lastSeen(host), cluster.facts().now()),
+        Duration.ofNanos(cluster.readAt() - cluster.joinedAt()),
+        ports.settings().rebootWait());
+  }
+
+  /**
+   * Whether a host was shut down in order or is joining again, and still has time to come back.
+   * When a whole site boots, that time begins with this host's own join.
+   *
+   * @param liveness that of the generation which has made the host's last offer
+   */
+  static boolean isRebooting(
+      Liveness liveness, Duration sinceSeen, Duration sinceOwnJoin, Duration rebootWait) {
+    return (liveness == Liveness.LEFT || liveness == Liveness.REPLACED)
+        && (sinceSeen.compareTo(rebootWait) < 0 || sinceOwnJoin.compareTo(rebootWait) < 0);
   }
 
   /**
@@ -307,10 +344,15 @@ final class ClusterOverview {
 
   private void reportHosts(ClusterSnapshot cluster, Report.Builder report) {
     FailoverFacts facts = cluster.facts();
+    List<String> away = inMaintenance(cluster);
     for (Offer host : facts.liveOffers()) {
       for (String link : host.verdicts().deadLinks()) {
         report.addProblem(
-            ProblemKind.NO_CARRIER.problem().with(Field.HOST, host.host()).because(link));
+            ProblemKind.NO_CARRIER
+                .problem()
+                .with(Field.HOST, host.host())
+                .because(link)
+                .noticeIf(away.contains(host.host())));
       }
     }
     for (Offer host : facts.offers()) {
@@ -318,12 +360,14 @@ final class ClusterOverview {
         report.addProblem(ProblemKind.HOST_DRAINED.problem().with(Field.HOST, host.host()));
       }
     }
-    unfitHosts(facts.liveOffers(), ports.settings().machine(), ports.daemon().obstacle())
-        .forEach(report::addProblem);
+    Optional<FailoverObstacle> own =
+        ports.daemon().obstacle().or(() -> outlook.flatMap(FailoverOutlook::diskFault));
+    unfitHosts(facts.liveOffers(), ports.settings().machine(), own)
+        .forEach(it -> report.addProblem(it.noticeIf(away.contains(it.get(Field.HOST)))));
     for (Offer host : offline(cluster)) {
       report.addOfflineHost(new Report.OfflineHost(host.host(), lastSeen(host)));
       if (!facts.policyOf(host.machine()).drained()) {
-        report.addProblem(problemOf(host));
+        report.addProblem(problemOf(host).noticeIf(isRebooting(host, cluster)));
       }
     }
   }
@@ -365,7 +409,8 @@ final class ClusterOverview {
         .with(Field.HOLDER, names.describe())
         .with(Field.UNTIL, first.failoverAt().orElseThrow())
         .because(
-            first.state() == Guest.State.WAITING_FOR_HOST ? "was shut down" : "is unresponsive");
+            first.state() == Guest.State.WAITING_FOR_HOST ? "was shut down" : "is unresponsive")
+        .noticeIf(ofOneHost.stream().allMatch(it -> it.state() == Guest.State.WAITING_FOR_HOST));
   }
 
   private Instant lastSeen(Offer host) {

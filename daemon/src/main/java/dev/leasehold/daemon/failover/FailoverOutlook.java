@@ -14,9 +14,10 @@ import dev.leasehold.ha.host.DrainArrivals;
 import dev.leasehold.ha.host.GuestChecker;
 import dev.leasehold.ha.host.LocalCheck;
 import dev.leasehold.ha.host.OldDefinitions;
+import dev.leasehold.ha.host.SystemDisk;
 import dev.leasehold.ha.placement.FailoverFacts;
-import dev.leasehold.ha.placement.FailoverForecast;
 import dev.leasehold.ha.placement.FailoverWarnings;
+import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.Policy;
@@ -43,6 +44,8 @@ final class FailoverOutlook {
   /** How often the forecast is made in a small cluster. */
   private static final Duration FORECAST = Duration.ofSeconds(2);
 
+  private static final Duration DISK_CHECK = Duration.ofSeconds(20);
+
   private final DaemonContext context;
   private final LeaseholdConfig config;
   private final GuestStore store;
@@ -54,6 +57,8 @@ final class FailoverOutlook {
   private long roundDue;
   private long forecastDue;
   private long expiryDue;
+  private long diskCheckDue;
+  private volatile Optional<FailoverObstacle> diskFault = Optional.empty();
   private volatile Verdicts verdicts = Verdicts.NONE;
   private volatile List<Problem> problems = List.of();
 
@@ -85,6 +90,7 @@ final class FailoverOutlook {
     this.roundDue = context.clock().bootNanos();
     this.forecastDue = roundDue;
     this.expiryDue = roundDue;
+    this.diskCheckDue = roundDue;
   }
 
   /**
@@ -93,6 +99,11 @@ final class FailoverOutlook {
    */
   Verdicts verdicts() {
     return verdicts;
+  }
+
+  /** Says why this host cannot write its system disk. */
+  Optional<FailoverObstacle> diskFault() {
+    return diskFault;
   }
 
   /** Returns the hosts without HA, and the hosts whose guests would not all fail over. */
@@ -114,6 +125,10 @@ final class FailoverOutlook {
       return;
     }
     roundDue = now + ROUND.toNanos();
+    if (now - diskCheckDue >= 0) {
+      diskCheckDue = now + DISK_CHECK.toNanos();
+      diskFault = SystemDisk.obstacle(context.environment().stateDirectory());
+    }
     if (now - expiryDue >= 0 && context.environment().ownsState()) {
       expiryDue = now + Duration.ofHours(1).toNanos();
       OldDefinitions.expireMemory(context.clock().wallTime());
@@ -157,15 +172,7 @@ final class FailoverOutlook {
           .ifPresent(found::add);
     }
     found.sort(Comparator.comparing(problem -> problem.get(Field.HOST)));
-    warnings
-        .stranded(facts, new FailoverForecast(facts), now)
-        .forEach(
-            (host, guests) ->
-                found.add(
-                    ProblemKind.HOST_LOSS_NOT_COVERED
-                        .problem()
-                        .with(Field.HOST, host)
-                        .with(Field.HOLDER, guests)));
+    found.addAll(warnings.lostCover(facts, now));
     problems = List.copyOf(found);
     policies = facts.policies();
   }

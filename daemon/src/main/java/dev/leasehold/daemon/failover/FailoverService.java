@@ -233,7 +233,8 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
           "offers",
           () -> {
             if (!retired) {
-              offers.orElseThrow().update(outlook.orElseThrow().verdicts());
+              FailoverOutlook checked = outlook.orElseThrow();
+              offers.orElseThrow().update(checked.verdicts(), checked.diskFault());
               shown.take(offers.orElseThrow().survey(), store.orElseThrow());
             }
           },

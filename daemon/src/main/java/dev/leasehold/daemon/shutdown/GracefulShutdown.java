@@ -166,21 +166,22 @@ public final class GracefulShutdown {
         context.log().info("exiting: the daemon " + why + ", and nobody has leases");
         break;
       }
-      if (!users.get().equals(told)) {
-        told = users.get();
-        Problem problem = ending.with(Field.HOLDER, waitsFor(told));
-        context.log().warn(ProblemText.sentence(problem));
-        problems.note("end", List.of(problem));
-        service.status("keeps running for " + waitsFor(told));
-      }
       ServiceJob.Listing listing = jobs.get();
       ServiceJob job = listing.job();
+      boolean isShutdown = job == ServiceJob.SHUTDOWN || job == ServiceJob.LAST_OF_SHUTDOWN;
+      Problem problem = ending.with(Field.HOLDER, waitsFor(users.get())).noticeIf(isShutdown);
+      problems.note("end", List.of(problem));
+      if (!users.get().equals(told)) {
+        told = users.get();
+        context.log().warn(ProblemText.sentence(problem));
+        service.status("keeps running for " + waitsFor(told));
+      }
       if (job == ServiceJob.DELAYED_RESTART) {
         listing
             .delay()
             .ifPresent(cause -> service.status("postpones its restart, because " + cause));
       }
-      if (job == ServiceJob.SHUTDOWN || job == ServiceJob.LAST_OF_SHUTDOWN) {
+      if (isShutdown) {
         context.manager().outages().depart();
       }
       // The snapshot was taken before leaveUnused, so leaveUnused has run after the last release.

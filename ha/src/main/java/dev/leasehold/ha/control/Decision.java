@@ -40,7 +40,7 @@ public record Decision(
     return new Decision(state, reason, details, failoverAt, action, Optional.of(time));
   }
 
-  /** Whether the guest should run and does not, so that an administrator must be told. */
+  /** Whether a lasting obstacle keeps this host from starting a guest that should run. */
   public boolean isDown() {
     return downtime.filter(Downtime::isDown).isPresent();
   }

@@ -94,7 +94,32 @@ public final class GuestScheduler {
       MembershipView hosts, Map<String, Policy> policies, RestartPolicy ha, List<String> keys) {}
 
   /** A guest that has a record, with the last decision about it. */
-  public record Status(GuestRecord record, Decision decision, boolean hasHa) {}
+  public record Status(GuestRecord record, Decision decision, boolean hasHa) {
+    /** The time that another host gets to start a guest that was stopped for maintenance. */
+    private static final Duration PLANNED_START = Duration.ofMinutes(5);
+
+    /**
+     * Whether the guest should run and does not, whichever host is to start it. A guest on an
+     * unresponsive host may still run, and a reboot or a cold move may take its usual time.
+     *
+     * @param nanos the time of the boot-time clock
+     */
+    public boolean isDown(long nanos, Duration rebootWait) {
+      long planned =
+          record.run().end().isMaintenance() ? rebootWait.plus(PLANNED_START).toNanos() : 0;
+      return decision.isDown()
+          || switch (decision.state()) {
+            case FAILED -> hasHa;
+            case PAUSED -> hasHa && decision.reason() == GuestReason.HALTED;
+            case FAILING_OVER, WAITING_FOR_FENCING ->
+                decision
+                    .downtime()
+                    .filter(it -> it.lost().isPresent() && nanos - it.since() >= planned)
+                    .isPresent();
+            case RUNNING, STOPPED, WAITING_FOR_HOST, UNKNOWN, ACTIVE, DELETED -> false;
+          };
+    }
+  }
 
   /** Takes over the notes of the previous daemon, and lists the autostarts after a boot. */
   public GuestScheduler(Ports ports) throws IOException {

@@ -54,15 +54,17 @@ public final class HostOffers {
   /**
    * Publishes a new offer if anything in it has changed, and once a minute in any case.
    *
+   * @param diskFault see {@link SystemDisk}. It keeps the cluster from counting on this host, but
+   *     does not keep this host from trying to start a guest that no other host takes
    * @throws ClusterKeyException for as long as this host has no usable key
    */
-  public void update(Verdicts verdicts) throws IOException {
+  public void update(Verdicts verdicts, Optional<FailoverObstacle> diskFault) throws IOException {
     Optional<Member> me = ports.cluster().member();
     if (me.isEmpty()) {
       return;
     }
     requireKey();
-    Optional<FailoverObstacle> obstacle = ports.daemon().obstacle();
+    Optional<FailoverObstacle> obstacle = ports.daemon().obstacle().or(() -> diskFault);
     boolean isDue =
         isOver(surveyedAt, RENEWAL)
             || last.filter(it -> it.keys().equals(keys) && it.member().equals(me.get())).isEmpty();

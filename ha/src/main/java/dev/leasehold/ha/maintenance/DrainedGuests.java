@@ -47,10 +47,16 @@ public final class DrainedGuests {
     }
   }
 
-  /** Empties the list, for a new drain. */
-  public void clear() throws IOException {
-    for (String name : records.names("")) {
-      records.remove(name);
+  /** Empties the list, for a new drain. A host with a failed disk must still be drained. */
+  public void clear(Consumer<String> warn) {
+    try {
+      for (String name : records.names("")) {
+        records.remove(name);
+      }
+    } catch (IOException e) {
+      warn.accept(
+          "the list of the last drain cannot be emptied: %s\n\"leasehold drain --end\" will offer to bring its guests back, too."
+              .formatted(Reason.of(e)));
     }
   }
 

@@ -47,6 +47,16 @@ public record FailoverFacts(
             .allMatch(it -> it.pauseAt(now).equals(it.pauseAt(earlier.now)));
   }
 
+  /** Returns these facts as if no failover were paused; empty if none is. */
+  Optional<FailoverFacts> withoutPauses() {
+    if (policies.values().stream().allMatch(it -> it.pauseAt(now).isEmpty())) {
+      return Optional.empty();
+    }
+    Map<String, Policy> unpaused = new HashMap<>(policies);
+    unpaused.replaceAll((_, policy) -> policy.withPause(Instant.EPOCH));
+    return Optional.of(new FailoverFacts(records, offers, unpaused, isAlive, rank, now));
+  }
+
   /** Returns the policy of a machine. */
   public Policy policyOf(String machine) {
     return policies.getOrDefault(machine, Policy.DEFAULT);

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.ha.placement;
 
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.ha.placement.Placement.Choice;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.Verdicts;
@@ -30,16 +33,39 @@ public final class FailoverWarnings {
   private final Map<Member, Long> offerlessSince = new HashMap<>();
 
   /**
-   * Names the HA guests that would stay down, by the name of their host. A host that has always
-   * been alone has none, because nobody expects a failover from it.
+   * Returns a problem for each host with HA guests that would stay down if it died. The problem is
+   * a notice if its only cause is that an administrator has paused failover.
    */
-  public Map<String, String> stranded(FailoverFacts facts, FailoverForecast forecast, long nanos) {
+  public List<Problem> lostCover(FailoverFacts facts, long nanos) {
+    FailoverForecast forecast = new FailoverForecast(facts);
     List<Long> unchecked =
         forecast.choices().stream()
             .filter(Choice::isPending)
             .map(choice -> Verdicts.fingerprintOf(choice.guest()))
             .toList();
     Set<Long> overdue = lasting(uncheckedSince, unchecked, nanos);
+    Map<String, String> stranded = stranded(facts, forecast, overdue);
+    Map<String, String> despitePauses =
+        facts.withoutPauses().map(it -> stranded(it, new FailoverForecast(it), overdue)).orElse(stranded);
+    return stranded.entrySet().stream()
+        .map(
+            host ->
+                ProblemKind.HOST_LOSS_NOT_COVERED
+                    .problem()
+                    .with(Field.HOST, host.getKey())
+                    .with(Field.HOLDER, host.getValue())
+                    .noticeIf(!despitePauses.containsKey(host.getKey())))
+        .toList();
+  }
+
+  /**
+   * Names the HA guests that would stay down, by the name of their host. A host that has always
+   * been alone has none, because nobody expects a failover from it.
+   *
+   * @param overdue the fingerprints of the guests that have been unchecked for too long
+   */
+  private static Map<String, String> stranded(
+      FailoverFacts facts, FailoverForecast forecast, Set<Long> overdue) {
     return forecast.choices().stream()
         .filter(choice -> facts.offers().size() > 1 && choice.target().isEmpty())
         .filter(it -> !it.isPending() || overdue.contains(Verdicts.fingerprintOf(it.guest())))
