@@ -23,6 +23,7 @@ export LAB MACHINES keep=${keep-} site=${site-} run=${run-} snapshots=${snapshot
 . "$here/stock/machines.sh"
 . "$here/stock/site.sh"
 . "$here/stock/outcome.sh"
+. "$here/stock/alarms.sh"
 . "$here/stock/scenes.sh"
 . "$here/stock/play.sh"
 

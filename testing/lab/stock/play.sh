@@ -90,6 +90,7 @@ play_site() { # STAGE-OF-SNAPSHOT WANTED-STAGE CHAIN-NUMBER SCENE-NUMBER SCENE..
   [ "$1" = "$2" ] || stage_plain
   [ "$1" = "$2" ] || [ "$2" = plain ] || stage_protected
   none_has_booted_twice
+  [ "$scene" = setup ] || skip_notifications # That scene answers for the set-up, the shutdown and the boot of the site.
   for scene in "${@:5}"; do
     [ $scene_number = "$4" ] || restore_site
     say "the scene $scene begins"
@@ -97,6 +98,7 @@ play_site() { # STAGE-OF-SNAPSHOT WANTED-STAGE CHAIN-NUMBER SCENE-NUMBER SCENE..
     begin_counting
     "scene_${scene//-/_}"
     judge
+    judge_notifications
     end_scene holds
     : >notes
     scene_number=$((scene_number + 1))

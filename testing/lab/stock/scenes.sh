@@ -21,11 +21,40 @@ comparable=(storage-cable short-cable switch-off switch-reboot late-write nas-ca
 last_of_chain=(nas-last local-guest rollback uefi fast-failover switch-reboot isolated-host)
 # These cannot be chained, and begin with a site of this stage.
 declare -A own_site=([upgrade]=plain [other-storage]=plain [hardware-watchdog]=protected [lvmlockd]=installed [compare-and-write]=installed)
+# The alarms that each fault must send, as HOST:KIND[|OTHER-KIND]. All other scenes are healthy, and must send no warning (alarms.sh).
+declare -A alarms=(
+  [power-cut]=kvm1:host_silent
+  [storage-cable]='kvm1:host_silent kvm2:lease_lost'
+  [short-cable]=kvm2:lease_lost
+  [switch-off]='kvm1:lease_lost kvm2:lease_lost'
+  [late-write]='kvm1:lease_lost kvm2:host_silent'
+  [other-storage]='kvm1:lease_lost kvm2:host_silent'
+  [forced-reboot]=kvm2:host_silent
+  [switch-reboot]='kvm1:storage_outage|lease_at_risk kvm2:storage_outage|lease_at_risk'
+  [isolated-host]=kvm2:host_silent
+  [nas-cable]='kvm1:storage_outage kvm2:storage_outage'
+  [nas-reboot]='kvm1:storage_outage kvm2:storage_outage'
+  [nas-last]='kvm1:join_failed kvm2:join_failed'
+  [local-guest]=kvm1:host_silent
+  [rollback]='kvm1:host_id_conflict|lease_lost kvm2:host_id_conflict|lease_lost'
+  [restarts]=kvm2:host_silent
+  [frozen-daemon]=kvm1:host_silent
+  [hardware-watchdog]='kvm2:host_silent kvm2:failover_coming'
+  [upgrade]=kvm1:host_silent
+  [image-owner]=kvm2:image_denied
+  [removed-files]=kvm2:image_removed
+  [uefi]=kvm1:host_silent
+  [fast-failover]='kvm2:host_silent|host_dead'
+)
 
-# Between two scenes of a chain, hosts that are off boot, and guests migrate to where a scene expects them.
+power_hosts_on() {
+  local host
+  for host in kvm1 kvm2; do ! is_off $host || { power_on $host; await_protection; }; done
+}
+
+# Between two scenes of a chain, guests migrate to where a scene expects them.
 restore_site() {
   local host guest
-  for host in kvm1 kvm2; do ! is_off $host || { power_on $host; await_protection; }; done
   begin_counting
   for guest in "${guests[@]}"; do
     ! runs "${home[$guest]}" $guest || continue
@@ -270,6 +299,7 @@ has_any_booted() { has_booted web1 || has_booted vault || has_booted db2; }
 scene_nas_last() { # All machines lose their power, and the NAS boots ten minutes late. A local guest runs before it.
   local machine from
   create_router kvm2
+  no_warning_so_far
   for machine in "${machines[@]}"; do cut_power "$machine"; done
   from=$SECONDS
   power_on kvm1
@@ -292,6 +322,7 @@ scene_nas_last() { # All machines lose their power, and the NAS boots ten minute
 scene_local_guest() { # kvm2 has only a local guest, and loses its storage cable for 200 s. That guest is restarted meanwhile.
   on kvm2 virsh destroy db2
   create_router kvm2
+  no_warning_so_far
   cable kvm2 san off
   on kvm2 'sleep 30; timeout 90 virsh "destroy router; start router"; sleep 170'
   router_writes kvm2
@@ -388,6 +419,7 @@ scene_restarts() { # The daemon of each host is killed, restarted or reinstalled
   wait $!
   watchdog_runs kvm1
   undisturbed kvm1 kvm2 "${guests[@]}"
+  no_warning_so_far
   cut_power kvm1
   harass kvm2 7
   all_write
@@ -422,6 +454,7 @@ scene_hardware_watchdog() { # The same on kvm1, which runs in QEMU for this scen
   note "kernel $(on kvm1 uname -r)"
   freeze_daemon kvm1
   cut_power kvm1 # An emulated boot would take minutes.
+  lasting_alarms='host_silent|host_dead|host_offline|host_loss_not_covered'
   await_restart web1 $from
   undisturbed kvm2 db2
 }
@@ -446,6 +479,8 @@ scene_upgrade() { # Both hosts have the previous version, and are upgraded under
   stage_protected "$run/earlier"
   note "from $(dpkg-deb -f "$run"/earlier/leasehold_*.deb Version)"
   refuses_upgrade_with_two_stores
+  all_write
+  skip_notifications # The previous version warns of its set-up, and of the removed store.
   for host in kvm1 kvm2; do
     former=$(daemon_pid $host)
     install_packages $host
@@ -459,6 +494,7 @@ scene_upgrade() { # Both hosts have the previous version, and are upgraded under
   on_both 'test -S /run/sanlock/guard.sock && pgrep -cf "leasehold-daemon-[g]uard" | grep -x 1'
   nothing_is_delegated
   undisturbed kvm1 kvm2 "${guests[@]}"
+  no_warning_so_far
   cut_power kvm2
   await_restart db2
   undisturbed kvm1 web1 vault

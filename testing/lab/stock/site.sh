@@ -51,10 +51,19 @@ stage_protected() { # [FOLDER-OF-PACKAGES]
   install_packages kvm1 "$@" &
   install_packages kvm2 "$@"
   wait $!
+  record_notifications kvm1
+  record_notifications kvm2
   say 'Leasehold is set up'
   on kvm1 leasehold setup --yes $store
   on kvm2 leasehold setup --yes $store --join kvm1
   await_protection
+}
+
+# Each notification is flushed to the host's own disk, so that it survives a power cut. alarms.sh judges them.
+record_notifications() { # HOST
+  on "$1" 'umask 77 && cat >>/etc/leasehold/leasehold.conf.private' <<'END'
+notify_command = 'echo "$(date -Iseconds)|$LEASEHOLD_LEVEL|$LEASEHOLD_EVENT|$LEASEHOLD_ABOUT|$LEASEHOLD_TEXT" >>/var/log/notifications && sync /var/log/notifications'
+END
 }
 
 # The line is taken from the README, so that the lab tests what users copy.

@@ -5,6 +5,7 @@ import dev.leasehold.cli.cluster.Configuration;
 import dev.leasehold.cli.cluster.WritableGuests;
 import dev.leasehold.cli.local.VisibleEffect;
 import dev.leasehold.cluster.config.ConfigFiles;
+import dev.leasehold.cluster.config.LastStart;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.console.ExitCode;
@@ -29,6 +30,7 @@ import dev.leasehold.libvirt.client.LibvirtException;
 import dev.leasehold.libvirt.client.Virsh;
 import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
+import dev.leasehold.linux.OpenDirectory;
 import dev.leasehold.linux.Signals;
 import dev.leasehold.report.hostdaemon.DaemonInquiry;
 import dev.leasehold.report.hostdaemon.DaemonReport;
@@ -102,7 +104,9 @@ final class DrainSite implements Drain.DrainPort {
 
   /** Runs work unless another command is moving guests off this host. */
   int exclusively(Work work) throws IOException, Failure {
-    Path lock = StateDirectory.path().resolve("failover").resolve("drain.lock");
+    // The lock is not on the system disk, whose failure may be the reason for the drain.
+    OpenDirectory.createWithParents(LastStart.directory()).close();
+    Path lock = LastStart.directory().resolveSibling("drain.lock");
     try (FileChannel file =
         FileChannel.open(
             lock,

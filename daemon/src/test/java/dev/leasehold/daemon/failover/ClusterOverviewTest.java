@@ -3,11 +3,13 @@ package dev.leasehold.daemon.failover;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ha.record.MemoryCapacity;
 import dev.leasehold.ha.record.Verdicts;
 import dev.leasehold.lease.Member;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -24,6 +26,20 @@ class ClusterOverviewTest {
     assertThat(ClusterOverview.unfitHosts(offers, "machine1", Optional.of(OUTDATED))).hasSize(2);
     assertThat(ClusterOverview.unfitHosts(offers, "machine1", Optional.empty()))
         .containsExactly(ClusterOverview.unfit("kvm2", OUTDATED));
+  }
+
+  @Test
+  void onlyAHostThatWasShutDownInOrderGetsTheTimeOfAReboot() {
+    Duration wait = Duration.ofMinutes(5);
+    Duration minute = Duration.ofMinutes(1);
+    Duration day = Duration.ofDays(1);
+
+    assertThat(ClusterOverview.isRebooting(Liveness.LEFT, minute, day, wait)).isTrue();
+    assertThat(ClusterOverview.isRebooting(Liveness.LEFT, day, minute, wait))
+        .as("this host is the first of its site to boot")
+        .isTrue();
+    assertThat(ClusterOverview.isRebooting(Liveness.LEFT, wait, day, wait)).isFalse();
+    assertThat(ClusterOverview.isRebooting(Liveness.DEAD, minute, minute, wait)).isFalse();
   }
 
   private static Offer unfitOffer(int id) {

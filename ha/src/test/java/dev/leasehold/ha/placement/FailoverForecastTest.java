@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.fault.CheckResult;
 import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.ha.placement.Placement.Choice;
@@ -253,13 +254,28 @@ class FailoverForecastTest {
     runs("new", 1, 1);
     offers(1, 9, Map.of());
     FailoverWarnings warnings = new FailoverWarnings();
-    FailoverForecast forecast = new FailoverForecast(facts());
     List<Member> live = List.of(new Member(2, 1), new Member(3, 1));
-    assertThat(warnings.stranded(facts(), forecast, 0)).isEqualTo(Map.of("kvm1", "net"));
+    assertThat(lostCover(warnings, 0)).containsExactly("WARNING kvm1: net");
     assertThat(warnings.withoutOffer(facts(), live, 0)).isEmpty();
     long minute = 60_000_000_000L;
-    assertThat(warnings.stranded(facts(), forecast, minute)).isEqualTo(Map.of("kvm1", "net, new"));
+    assertThat(lostCover(warnings, minute)).containsExactly("WARNING kvm1: net, new");
     assertThat(warnings.withoutOffer(facts(), live, minute)).containsExactly(new Member(3, 1));
+  }
+
+  @Test
+  void aPauseIsOnlyANoticeButHidesNoOtherObstacle() {
+    runs("small", 1, 1);
+    runs("big", 2, 100);
+    offer(9, 9);
+    policies.put("m1", Policy.DEFAULT.withPause(THEN.plusSeconds(60)));
+    assertThat(lostCover(new FailoverWarnings(), 0))
+        .containsExactly("NOTICE kvm1: small", "WARNING kvm2: big");
+  }
+
+  private List<String> lostCover(FailoverWarnings warnings, long nanos) {
+    return warnings.lostCover(facts(), nanos).stream()
+        .map(it -> it.severity() + " " + it.subject() + ": " + it.get(Field.HOLDER))
+        .toList();
   }
 
   @Test
