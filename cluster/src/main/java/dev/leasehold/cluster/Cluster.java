@@ -5,7 +5,7 @@ import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
-import dev.leasehold.cluster.fault.Obstacle;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.key.SealedSettings;
 import dev.leasehold.cluster.store.LeaseStore;
@@ -136,7 +136,7 @@ public final class Cluster implements AutoCloseable {
   }
 
   /** The obstacle that keeps this host from joining the store; empty if there is none. */
-  public Optional<Obstacle> obstacle() {
+  public Optional<Problem> obstacle() {
     return membership.obstacle();
   }
 
@@ -197,7 +197,7 @@ public final class Cluster implements AutoCloseable {
 
   private boolean answers() {
     if (!membership.isJoined()) {
-      return membership.obstacle().filter(Obstacle::hangs).isEmpty();
+      return membership.obstacle().filter(Problem::isUnreachable).isEmpty();
     }
     try {
       membership.requireMounted();

@@ -3,7 +3,8 @@ package dev.leasehold.cluster;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
-import dev.leasehold.cluster.fault.Obstacle;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.host.BoundedCalls;
 import dev.leasehold.cluster.store.Claim;
 import dev.leasehold.cluster.store.LeaseStore;
@@ -99,7 +100,7 @@ final class StoreMembership implements AutoCloseable {
    * @param obstacle why the last attempt has failed
    * @param failures how many attempts have failed since the daemon started
    */
-  private record State(Phase phase, Instant since, Optional<Obstacle> obstacle, long failures) {}
+  private record State(Phase phase, Instant since, Optional<Problem> obstacle, long failures) {}
 
   /** The conditions of a join. */
   @FunctionalInterface
@@ -237,7 +238,7 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /** Moves to a phase, unless the daemon is ending. Returns the previous state. */
-  private State enter(Phase phase, Optional<Obstacle> obstacle) {
+  private State enter(Phase phase, Optional<Problem> obstacle) {
     State before =
         state.getAndUpdate(
             it ->
@@ -265,7 +266,7 @@ final class StoreMembership implements AutoCloseable {
   }
 
   private void fail(Phase phase, LeaseFailure why) {
-    Obstacle obstacle = new Obstacle(why.message(), why.kind() == LeaseFailure.Kind.HANGS);
+    Problem obstacle = Problem.joinFailed(why.message(), why.kind() == LeaseFailure.Kind.HANGS);
     State before = enter(phase, Optional.of(obstacle));
     if (before.obstacle().equals(Optional.of(obstacle)) || phase() != phase) {
       return;
@@ -513,7 +514,7 @@ final class StoreMembership implements AutoCloseable {
       } else if (now.phase() == Phase.ENDED) {
         throw LeaseFailure.unavailable("the lock daemon is ending; try again when it runs");
       } else if (now.failures() > failures && now.obstacle().isPresent()) {
-        throw LeaseFailure.unavailable(now.obstacle().get().message());
+        throw LeaseFailure.unavailable(now.obstacle().get().get(Field.CAUSE));
       } else if (!left.isPositive()) {
         throw LeaseFailure.unavailable(
             ("the lockspace %s is still being joined after %s s (it waits for a host id that was"
@@ -628,7 +629,7 @@ final class StoreMembership implements AutoCloseable {
   }
 
   /** The obstacle that keeps this host from joining, if an attempt has failed. */
-  Optional<Obstacle> obstacle() {
+  Optional<Problem> obstacle() {
     return isJoined() ? Optional.empty() : state().obstacle();
   }
 

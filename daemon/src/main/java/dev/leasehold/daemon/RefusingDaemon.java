@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon;
 
-import dev.leasehold.cluster.fault.Obstacle;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.console.FailureMessages;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.config.OwnName;
@@ -106,7 +106,7 @@ record RefusingDaemon(String why, DaemonLog log, LinuxPorts ports) {
 
   private Report report() {
     Report.Builder report = new Report.Builder(HostName.current());
-    report.obstacle(new Obstacle("the daemon cannot start: " + why, false));
+    report.obstacle(Problem.joinFailed("the daemon cannot start: " + why, false));
     return report.build();
   }
 

@@ -138,6 +138,9 @@ public final class ProblemText {
     String file = problem.get(Field.FILE);
     String store = problem.get(Field.STORE);
     String cause = problem.get(Field.CAUSE);
+    if (problem.kind() == ProblemKind.STORAGE_OUTAGE && problem.get(Field.UNTIL).isEmpty()) {
+      return new Words(cause, CHECK_STORAGE);
+    }
     return switch (problem.kind()) {
       case STORAGE_SPLIT ->
           new Words(
@@ -156,7 +159,11 @@ public final class ProblemText {
           new Words(
               "AT RISK: " + cause + where(problem),
               CHECK_STORAGE);
-      case JOIN_FAILED -> new Words("no guest can be started: " + StoreText.reworded(cause));
+      case JOIN_FAILED -> 
+          new Words(
+              (problem.isAlarming() ? "no guest" : "no other guest")
+                  + " can be started: "
+                  + StoreText.reworded(cause));
       case NOT_READY -> new Words("NOT READY: " + cause + where(problem));
       case STORE_MISSING ->
           new Words(

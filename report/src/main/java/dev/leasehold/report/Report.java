@@ -2,7 +2,6 @@
 package dev.leasehold.report;
 
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
@@ -48,7 +47,7 @@ public record Report(
    */
   public record ThisHost(
       String name,
-      Optional<Obstacle> obstacle,
+      Optional<Problem> obstacle,
       Optional<Instant> joinedBy,
       Optional<String> watchdogOff) {}
 
@@ -211,7 +210,7 @@ public record Report(
     private final List<Guest> guests = new ArrayList<>();
     private final List<String> deletedGuests = new ArrayList<>();
     private final List<Problem> problems = new ArrayList<>();
-    private Optional<Obstacle> obstacle = Optional.empty();
+    private Optional<Problem> obstacle = Optional.empty();
     private Optional<Instant> joinedBy = Optional.empty();
     private Optional<String> watchdogOff = Optional.empty();
 
@@ -229,7 +228,7 @@ public record Report(
     }
 
     /** Sets {@link ThisHost#obstacle}. */
-    public void obstacle(Obstacle found) {
+    public void obstacle(Problem found) {
       obstacle = Optional.of(found);
     }
 

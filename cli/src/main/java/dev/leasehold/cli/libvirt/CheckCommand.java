@@ -9,7 +9,6 @@ import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.CheckResult;
-import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
@@ -214,7 +213,7 @@ public final class CheckCommand extends Subcommand {
     List<Problem> found = new ArrayList<>();
     facts
         .flatMap(DaemonReport::obstacle)
-        .map(Obstacle::message)
+        .map(it -> it.get(Field.CAUSE))
         .map(message -> Topic.DAEMON.warning(message, "no guest can be started here"))
         .ifPresent(found::add);
     facts.map(DaemonReport::watchdog).flatMap(CheckCommand::upcomingReset).ifPresent(found::add);

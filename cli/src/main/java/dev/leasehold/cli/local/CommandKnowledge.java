@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.local;
 
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.area.LeaseLine;
@@ -14,8 +15,8 @@ import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.status.HostKnowledge;
 import dev.leasehold.report.status.StoreReport;
 import dev.leasehold.report.verdict.SeenHost;
-import dev.leasehold.report.verdict.StatusVerdict;
 import dev.leasehold.report.verdict.StopOutcomes;
+import dev.leasehold.report.verdict.Usage;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -27,7 +28,7 @@ import java.util.Optional;
 final class CommandKnowledge implements HostKnowledge {
 
   private final LocalHost host;
-  private final StatusVerdict verdict;
+  private final HostVerdict verdict;
   private final OwnRuns runs;
   private final List<LeaseLine> localDisks;
   private final boolean storageAnswers;
@@ -38,7 +39,7 @@ final class CommandKnowledge implements HostKnowledge {
    * @param isMonitor whether only the verdict is wanted, so that neither slow storage nor any
    *     storage during an alarm is waited for
    */
-  CommandKnowledge(LocalHost host, StatusVerdict verdict, boolean isMonitor) throws Failure {
+  CommandKnowledge(LocalHost host, HostVerdict verdict, boolean isMonitor) throws Failure {
     LeaseDirectory directory = host.directory();
     this.host = host;
     this.verdict = verdict;
@@ -46,7 +47,7 @@ final class CommandKnowledge implements HostKnowledge {
     this.localDisks = directory.isDefault() ? LocalLeaseLines.ofRuns() : List.of();
     this.storageAnswers =
         isMonitor
-            ? !verdict.isAlarming() && host.storage() == Responsiveness.SOON
+            ? verdict.danger().isEmpty() && host.storage() == Responsiveness.SOON
             : host.storageAnswers();
   }
 
@@ -112,14 +113,19 @@ final class CommandKnowledge implements HostKnowledge {
   }
 
   @Override
-  public StatusVerdict verdict(StoreReport store, Instant now) {
-    return verdict;
+  public List<Problem> problems(StoreReport store, Instant now) {
+    return withRuns(store).problems();
   }
 
   @Override
-  public StatusVerdict withRuns(StatusVerdict own, StoreReport store) {
-    if (!own.equals(HostVerdict.WITHOUT_DAEMON) || store.fault().isPresent()) {
-      return own;
+  public Usage usage(StoreReport store) {
+    return withRuns(store).usage();
+  }
+
+  /** Returns the verdict on {@code leasehold run} if no daemon uses the store. */
+  private HostVerdict withRuns(StoreReport store) {
+    if (!verdict.equals(HostVerdict.WITHOUT_DAEMON) || store.fault().isPresent()) {
+      return verdict;
     }
     return host.directory().isDefault()
         ? HostVerdict.ofLocalRuns(localDisks)

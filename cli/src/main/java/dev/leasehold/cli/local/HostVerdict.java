@@ -3,6 +3,8 @@ package dev.leasehold.cli.local;
 
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.HostPorts;
@@ -15,34 +17,55 @@ import dev.leasehold.report.hostdaemon.DaemonAnswer;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.verdict.DaemonStanding;
 import dev.leasehold.report.verdict.HostAge;
+import dev.leasehold.report.verdict.ProblemList;
 import dev.leasehold.report.verdict.SeenHost;
-import dev.leasehold.report.verdict.StatusVerdict;
+import dev.leasehold.report.verdict.Usage;
 import dev.leasehold.run.local.RunRecord;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
- * The verdict on this host as a command finds it, for whom the daemon may be absent, mute or
- * sanlock's.
+ * The problems of this host as a command finds them, for which the daemon may be absent,
+ * unresponsive or sanlock's.
+ *
+ * @param problems the most urgent problem comes first
  */
-final class HostVerdict {
-  static final StatusVerdict WITHOUT_DAEMON =
-      StatusVerdict.ok("no daemon of this host uses this directory", "");
+record HostVerdict(Usage usage, List<Problem> problems) {
+  static final HostVerdict WITHOUT_DAEMON = new HostVerdict(Usage.WITHOUT_DAEMON, List.of());
 
-  private static final StatusVerdict NO_DAEMON =
-      StatusVerdict.critical(
-          "NOT PROTECTED: the daemon does not run, so no guest can be started here",
-          "start it: systemctl start leasehold");
+  private static final HostVerdict NO_DAEMON =
+      failing(
+          ProblemKind.DAEMON_DOWN
+              .problem()
+              .because("the daemon does not run, so no guest can be started here"));
 
-  private HostVerdict() {}
+  private static HostVerdict failing(Problem problem) {
+    return new HostVerdict(Usage.NOT_RENEWING, List.of(problem));
+  }
+
+  private static HostVerdict failing(ProblemKind kind, String cause, String remedy) {
+    return failing(kind.problem().because(cause).with(Field.REMEDY, remedy));
+  }
+
+  private static HostVerdict healthy(boolean isProtected, String words) {
+    return new HostVerdict(new Usage(isProtected, words), List.of());
+  }
+
+  /** Returns the line of the most urgent {@linkplain Problem#isDanger danger} that is not muted. */
+  Optional<ProblemText.Line> danger() {
+    return ProblemText.lines(problems).stream()
+        .filter(line -> line.problem().isDanger() && line.problem().needsAttention())
+        .findFirst();
+  }
 
   /**
    * The verdict from what is known without reading the storage. Users who may not query the daemon
    * get a verdict on their own {@code leasehold run} processes only.
    */
-  static StatusVerdict of(LocalHost host) {
+  static HostVerdict of(LocalHost host) {
     boolean ofRuns =
         host.directory().isDefault()
             && host.daemon() instanceof DaemonAnswer.NoAnswer mute
@@ -51,23 +74,24 @@ final class HostVerdict {
   }
 
   /** Computes the verdict from the sanlock socket, the daemon's files and libvirt's files. */
-  static StatusVerdict ofGuests(LocalHost host) {
+  static HostVerdict ofGuests(LocalHost host) {
     if (LockSocket.isVirtlockds()) {
-      return notProtected(LockSocket.VIRTLOCKD_ANSWERS);
+      return failing(LockSocket.VIRTLOCKD_ANSWERS);
     }
     Instant now = HostPorts.clock().wallTime();
     Optional<LocalHost.Abandoned> abandoned = host.abandoned();
     if (abandoned.isPresent()) {
-      return StatusVerdict.critical(
-          ProblemText.NOT_PROTECTED + abandoned.get().message(now), abandoned.get().remedy(now));
+      return failing(
+          ProblemKind.DAEMON_DOWN, abandoned.get().message(now), abandoned.get().remedy(now));
     }
     boolean belongsToDaemon = host.directory().origin() == LeaseDirectory.Origin.DAEMON;
     return switch (host.daemon()) {
       case DaemonAnswer.Absent _ ->
           notSetUp(host).orElse(belongsToDaemon ? NO_DAEMON : WITHOUT_DAEMON);
       case DaemonAnswer.NoAnswer mute ->
-          StatusVerdict.unknown(
-              "NOT KNOWN: the daemon of this host cannot be queried: " + mute.why(),
+          failing(
+              ProblemKind.DAEMON_UNREACHABLE,
+              mute.why(),
               mute.isForbidden()
                   ? "run this as root"
                   : "check its log (journalctl -u leasehold); if it hangs: systemctl restart"
@@ -77,7 +101,8 @@ final class HostVerdict {
         boolean elsewhere = standing.disks().isElsewhere() && !belongsToDaemon;
         yield elsewhere && (standing.others().isEmpty() || standing.areOthersHealthy(now))
             ? WITHOUT_DAEMON
-            : withDenial(withUnasked(standing.verdict(now), told.facts()), told.facts());
+            : new HostVerdict(
+                standing.usage(), ProblemList.merge(standing.problems(now), ofLibvirt(told.facts())));
       }
     };
   }
@@ -86,7 +111,7 @@ final class HostVerdict {
    * Returns the verdict on guests that run although libvirt asks nobody for leases. It is empty if
    * the command was asked about another lease directory than this host's own.
    */
-  private static Optional<StatusVerdict> notSetUp(LocalHost host) {
+  private static Optional<HostVerdict> notSetUp(LocalHost host) {
     if (host.directory().origin() == LeaseDirectory.Origin.NAMED
         || LockSocket.unasked().isEmpty()) {
       return Optional.empty();
@@ -98,55 +123,33 @@ final class HostVerdict {
       return Optional.empty();
     }
     return Optional.of(
-        StatusVerdict.critical(
-            ProblemText.NOT_PROTECTED
-                + guests.describe("runs", "run")
+        failing(
+            ProblemKind.DAEMON_DOWN,
+            guests.describe("runs", "run")
                 + " without leases, because this host is not set up",
             "run \"leasehold setup DIRECTORY\" with a directory that all hosts share"));
   }
 
   /**
-   * Returns the daemon's verdict, and adds that libvirt starts guests without leases. sanlock's
-   * daemon does not report that fault. A daemon is assumed to serve libvirt only if it has joined
-   * the lease directory.
+   * Returns that libvirt starts guests without leases, or is denied by SELinux. sanlock's daemon
+   * reports neither. A daemon is assumed to serve libvirt only if it has joined the lease directory.
    */
-  private static StatusVerdict withUnasked(StatusVerdict verdict, DaemonReport facts) {
-    if (facts.here().isEmpty()
-        || facts.problems().stream()
-            .anyMatch(problem -> problem.kind() == ProblemKind.LIBVIRT_UNPROTECTED)) {
-      return verdict;
-    }
-    return LockSocket.unasked()
-        .map(HostVerdict::notProtected)
-        .map(unasked -> verdict.combinedWith(List.of(unasked)))
-        .orElse(verdict);
-  }
-
-  private static StatusVerdict notProtected(Problem found) {
-    return StatusVerdict.critical(ProblemText.NOT_PROTECTED + found.cause(), found.remedy());
-  }
-
-  /** Adds a denial by SELinux, which sanlock's daemon does not report. */
-  private static StatusVerdict withDenial(StatusVerdict verdict, DaemonReport facts) {
-    return LockSocket.denied()
-        .filter(
-            _ -> facts.problems().stream().noneMatch(it -> it.kind() == ProblemKind.LIBVIRT_DENIED))
-        .map(denial -> StatusVerdict.critical(denial.cause(), denial.remedy()))
-        .map(denial -> verdict.combinedWith(List.of(denial)))
-        .orElse(verdict);
+  private static List<Problem> ofLibvirt(DaemonReport facts) {
+    return Stream.of(facts.here().flatMap(_ -> LockSocket.unasked()), LockSocket.denied())
+        .flatMap(Optional::stream)
+        .filter(found -> facts.problems().stream().noneMatch(it -> it.kind() == found.kind()))
+        .toList();
   }
 
   /** The verdict on the {@code leasehold run} processes that use no lease directory. */
-  static StatusVerdict ofLocalRuns(List<LeaseLine> disks) {
+  static HostVerdict ofLocalRuns(List<LeaseLine> disks) {
     return disks.isEmpty()
-        ? StatusVerdict.ok("no \"leasehold run\" uses a disk of this machine now", "")
-        : StatusVerdict.ok(
-                "protected from other starts on this host: what \"leasehold run\" uses", "")
-            .claiming(StatusVerdict.Claim.PROTECTED);
+        ? healthy(false, "no \"leasehold run\" uses a disk of this machine now")
+        : healthy(true, "protected from other starts on this host: what \"leasehold run\" uses");
   }
 
   /** The verdict on the {@code leasehold run} processes among the hosts of a lease directory. */
-  static StatusVerdict ofRuns(OwnRuns own, List<SeenHost> hosts) {
+  static HostVerdict ofRuns(OwnRuns own, List<SeenHost> hosts) {
     List<SeenHost> runs =
         hosts.stream()
             .filter(host -> own.named(host.signed()).filter(HostVerdict::isAlive).isPresent())
@@ -157,21 +160,19 @@ final class HostVerdict {
             .max(Comparator.comparing(SeenHost::liveness));
     if (unresponsive.isPresent()) {
       HostAge age = unresponsive.get().age();
-      String run =
-          "\"leasehold run\" (pid %d) on this host"
-              .formatted(own.named(unresponsive.get().signed()).orElseThrow().supervisor().pid());
-      String remedy = "check the storage, and whether that process is stopped";
-      return age.isLost()
-          ? StatusVerdict.critical(
-              "LOST: the leases of %s, not renewed for %d s".formatted(run, age.age()), remedy)
-          : StatusVerdict.warning(
-              "AT RISK: %s has not renewed its leases for %d s".formatted(run, age.age()), remedy);
+      int pid = own.named(unresponsive.get().signed()).orElseThrow().supervisor().pid();
+      String run = "\"leasehold run\" (pid %d) on this host".formatted(pid);
+      Problem risk = ProblemKind.RUN_AT_RISK.problem().with(Field.PID, pid);
+      return failing(
+          age.isLost()
+              ? risk.because("the leases of %s, not renewed for %d s".formatted(run, age.age()))
+                  .withSeverity(Severity.CRITICAL)
+              : risk.because("%s has not renewed its leases for %d s".formatted(run, age.age())));
     }
     String those = runs.size() == 1 ? "a run" : runs.size() + " runs";
     return runs.isEmpty()
-        ? StatusVerdict.ok("nothing of this host uses this directory now", "")
-        : StatusVerdict.ok("protected: " + those + " of \"leasehold run\" on this host", "")
-            .claiming(StatusVerdict.Claim.PROTECTED);
+        ? healthy(false, "nothing of this host uses this directory now")
+        : healthy(true, "protected: " + those + " of \"leasehold run\" on this host");
   }
 
   /** Whether the supervisor or the command of a {@code leasehold run} is alive. */

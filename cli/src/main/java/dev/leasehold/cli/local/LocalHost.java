@@ -2,6 +2,7 @@
 package dev.leasehold.cli.local;
 
 import dev.leasehold.cluster.config.LastStart;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.HostPorts;
@@ -187,6 +188,11 @@ public record LocalHost(
     return new StopOutcomes(
         LocalHost::isAlive,
         id -> noted().isEmpty() || liveHolders().anyMatch(one -> one.process().equals(id)));
+  }
+
+  /** Returns the problems that are known without the storage, the most urgent first. */
+  public List<Problem> problems() {
+    return HostVerdict.ofGuests(this).problems();
   }
 
   /** The state of this host, from the daemon's report and from its files. */

@@ -19,7 +19,6 @@ import dev.leasehold.report.status.ScanMode;
 import dev.leasehold.report.status.StatusSocket;
 import dev.leasehold.report.status.StatusSocket.Question;
 import dev.leasehold.report.status.StoreReport;
-import dev.leasehold.report.verdict.StatusVerdict;
 import dev.leasehold.storage.Reason;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -89,7 +88,7 @@ public final class Reports {
     }
     LocalHost host = LocalHost.ask(directory);
     boolean isMonitor = detail == Detail.VERDICT;
-    StatusVerdict verdict = isMonitor ? HostVerdict.ofGuests(host) : HostVerdict.of(host);
+    HostVerdict verdict = isMonitor ? HostVerdict.ofGuests(host) : HostVerdict.of(host);
     CompletableFuture<Void> alarm =
         CompletableFuture.runAsync(
             () -> announce(verdict, detail),
@@ -109,9 +108,11 @@ public final class Reports {
         : ask(Detail.HOSTS, LeaseQuery.NOTHING);
   }
 
-  private void announce(StatusVerdict verdict, Detail detail) {
-    if (verdict.isAlarming() && (detail == Detail.STATUS || detail == Detail.ALL_LEASES)) {
-      terminal.printError(verdict.line() + "\nThe storage is still being read.");
+  private void announce(HostVerdict verdict, Detail detail) {
+    if (detail == Detail.STATUS || detail == Detail.ALL_LEASES) {
+      verdict
+          .danger()
+          .ifPresent(it -> terminal.printError(it.labelled() + "\nThe storage is still being read."));
     }
   }
 

@@ -5,7 +5,6 @@ import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.report.Report.Guest;
-import dev.leasehold.report.verdict.StatusVerdict;
 import java.util.List;
 import java.util.Optional;
 
@@ -18,10 +17,10 @@ import java.util.Optional;
  * @param doubt why the subject must not be called free even if it has no holder
  */
 record Explanation(
-    StatusVerdict verdict, List<ViewJson.Lease> leases, boolean isInUse, Optional<Failure> doubt) {
+    WhyAnswer verdict, List<ViewJson.Lease> leases, boolean isInUse, Optional<Failure> doubt) {
 
   /** Adds to a verdict what the subject's leases say of its use. */
-  static Explanation of(StatusVerdict verdict, Subject subject, View view) {
+  static Explanation of(WhyAnswer verdict, Subject subject, View view) {
     List<LeaseLine> leases = subject.leases(view);
     return new Explanation(
         verdict,
@@ -33,7 +32,7 @@ record Explanation(
   }
 
   /** Explains a local guest or disk, which has no leases. */
-  static Explanation ofLocal(StatusVerdict verdict, boolean isInUse) {
+  static Explanation ofLocal(WhyAnswer verdict, boolean isInUse) {
     return new Explanation(verdict, List.of(), isInUse, doubtOfVerdict(verdict));
   }
 
@@ -68,7 +67,7 @@ record Explanation(
   }
 
   /** A guest may write without a lease, which only the daemon knows. */
-  private static Optional<Failure> doubtOfHost(StatusVerdict verdict, Subject subject, View view) {
+  private static Optional<Failure> doubtOfHost(WhyAnswer verdict, Subject subject, View view) {
     if (view.report().daemon().whyMute().isPresent()) {
       return because(
           ExitCode.LEASE_BUSY,
@@ -83,7 +82,7 @@ record Explanation(
     return doubtOfVerdict(verdict);
   }
 
-  private static Optional<Failure> doubtOfVerdict(StatusVerdict verdict) {
+  private static Optional<Failure> doubtOfVerdict(WhyAnswer verdict) {
     return verdict.isOk() ? Optional.empty() : because(ExitCode.LEASE_BUSY, verdict.line());
   }
 

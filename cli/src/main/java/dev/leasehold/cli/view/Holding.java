@@ -12,7 +12,6 @@ import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.report.verdict.HostAge.Known;
 import dev.leasehold.report.verdict.SeenHost;
-import dev.leasehold.report.verdict.StatusVerdict;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.util.Optional;
@@ -145,7 +144,7 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
     return switch (seen.liveness()) {
       case ALIVE, LATE -> "the host is alive (last renewal " + seen.renewed("") + ")";
       case UNRESPONSIVE, DEAD, FENCED ->
-          StatusVerdict.warning(describeUnresponsive(seen, view), remedy(seen, view)).line();
+          WhyAnswer.warning(describeUnresponsive(seen, view), remedy(seen, view)).line();
       case UNKNOWN ->
           seen.fault()
               .map(Printable::line)
@@ -174,19 +173,19 @@ record Holding(HolderLine holder, Optional<SeenHost> host, boolean hasEnded, Ins
    *
    * @param start the advice on how to start the guest that wants the disk
    */
-  StatusVerdict blockingVerdict(String disk, String start, View view) {
+  WhyAnswer blockingVerdict(String disk, String start, View view) {
     if (!isUnresponsive()) {
       boolean isGuest = label().filter(HolderLabel::guest).isPresent();
-      return StatusVerdict.critical(
+      return WhyAnswer.critical(
           use(disk, view), isGuest ? "shut that guest down first" : "stop that process first");
     }
     String message = use(disk) + "; " + describeUnresponsive(host.get(), view);
     if (host.get().liveness() != Liveness.DEAD) {
-      return StatusVerdict.critical(message, remedy(host.get(), view));
+      return WhyAnswer.critical(message, remedy(host.get(), view));
     }
     String then = host.get().afterDeath(start, view.hosts());
     return then.equals(start)
-        ? StatusVerdict.ok(message, then)
-        : StatusVerdict.warning(message, then);
+        ? WhyAnswer.ok(message, then)
+        : WhyAnswer.warning(message, then);
   }
 }

@@ -11,7 +11,6 @@ import dev.leasehold.libvirt.domain.DomainDisk;
 import dev.leasehold.ondisk.HolderNote;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.ShellWord;
-import dev.leasehold.report.verdict.StatusVerdict;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
@@ -29,7 +28,7 @@ final class NewerImage {
    *
    * @param leases all leases that the guest ever had
    */
-  static Optional<StatusVerdict> of(String guest, List<LeaseLine> leases, Instant now) {
+  static Optional<WhyAnswer> of(String guest, List<LeaseLine> leases, Instant now) {
     List<DomainDisk> defined = GuestDisks.ofGuest(guest).orElse(List.of());
     for (DomainDisk disk : defined) {
       Optional<HolderNote> newer =
@@ -60,12 +59,12 @@ final class NewerImage {
         .min(Comparator.comparingLong(note -> Math.abs(note.acquiredAt() - below.acquiredAt())));
   }
 
-  private static StatusVerdict verdict(String older, HolderNote newer, Instant now) {
+  private static WhyAnswer verdict(String older, HolderNote newer, Instant now) {
     String image = Printable.line(newer.diskPath());
     String host = Printable.line(HostNames.displayName(newer.hostName()));
     String guest = Printable.line(newer.holderName());
     String since = ClockTime.of(Instant.ofEpochSecond(newer.acquiredAt()), now);
-    return StatusVerdict.critical(
+    return WhyAnswer.critical(
         ("the definition of guest %s on this host is OLDER than its data: it has disk %s, and the"
                 + " guest has switched to %s, which is based on that, on host %s since %s")
             .formatted(guest, Printable.line(older), image, host, since),

@@ -35,7 +35,6 @@ import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonInquiry;
 import dev.leasehold.report.status.Detail;
 import dev.leasehold.report.status.LeaseQuery;
-import dev.leasehold.report.verdict.StatusVerdict;
 import dev.leasehold.run.local.LocalRuns;
 import dev.leasehold.run.local.RunRecord;
 import java.io.IOException;
@@ -173,20 +172,19 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
           .filter(_ -> !disks.isEmpty())
           .map(
               _ ->
-                  StatusVerdict.ok(
+                  WhyAnswer.ok(
                       guest() + " can start: its disks are local, and need no lease",
                       WhyCommand.start(operand, true, false)))
           .map(verdict -> Explanation.ofLocal(verdict, /* isInUse= */ false));
     }
     if (user.get().name().equals(operand)) {
-      StatusVerdict runs =
-          StatusVerdict.ok(guest() + " runs on this host, and has only local disks", "")
-              .claiming(StatusVerdict.Claim.GUEST_RUNS);
+      WhyAnswer runs =
+          WhyAnswer.ok(guest() + " runs on this host, and has only local disks", "");
       return Optional.of(Explanation.ofLocal(runs, /* isInUse= */ true));
     }
     String what = guest.isPresent() ? "a disk of " + guest() : description();
-    StatusVerdict taken =
-        StatusVerdict.critical(
+    WhyAnswer taken =
+        WhyAnswer.critical(
             "%s is in use by guest %s on this host"
                 .formatted(what, Printable.line(user.get().name())),
             "end that guest first");
@@ -297,7 +295,7 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
   }
 
   /** A verdict if the guest's definition on this host is older than its last run or its data. */
-  Optional<StatusVerdict> outdated(
+  Optional<WhyAnswer> outdated(
       Optional<GuestRecord> lastRun, List<LeaseLine> leases, Instant now) {
     return lastRun
         .flatMap(
@@ -308,17 +306,17 @@ record Subject(LeaseDirectory directory, String operand, String lease, Optional<
                         () ->
                             DefinitionFiles.read(last.uuid(), operand)
                                 .flatMap(last::olderHardware)))
-        .map(description -> StatusVerdict.critical(Printable.line(description), ""))
+        .map(description -> WhyAnswer.critical(Printable.line(description), ""))
         .or(() -> NewerImage.of(operand, leases, now));
   }
 
   /** A verdict if the guest depends on another host, for example by a local disk. */
-  Optional<StatusVerdict> boundElsewhere(Optional<GuestRecord> lastRun, String thisHost) {
+  Optional<WhyAnswer> boundElsewhere(Optional<GuestRecord> lastRun, String thisHost) {
     return lastRun
         .filter(last -> !last.guest().bound().isEmpty() && !last.run().host().equals(thisHost))
         .map(
             last ->
-                StatusVerdict.critical(
+                WhyAnswer.critical(
                     Printable.line(
                         "%s has %s, which stays with host %s"
                             .formatted(guest(), last.guest().bound(), last.run().host())),

@@ -98,7 +98,7 @@ final class ViewJson {
       boolean sinceExact) {}
 
   record Why(
-      @JsonUnwrapped StatusVerdict.AsJson verdict, Optional<Boolean> inUse, List<Lease> leases) {}
+      @JsonUnwrapped WhyAnswer verdict, Optional<Boolean> inUse, List<Lease> leases) {}
 
   static Status status(View view, boolean all) throws Failure {
     return new Status(
@@ -121,7 +121,7 @@ final class ViewJson {
   }
 
   static Why why(Explanation answer) {
-    return new Why(answer.verdict().json(), answer.certainUse(), answer.leases());
+    return new Why(answer.verdict(), answer.certainUse(), answer.leases());
   }
 
   private static Optional<Instant> readAt(View view) {

@@ -2,6 +2,8 @@
 package dev.leasehold.cli.view;
 
 import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -17,10 +19,10 @@ import dev.leasehold.ha.host.GuestFiles;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.linux.ImageProbe;
 import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.FullReport;
 import dev.leasehold.report.verdict.HostStanding;
-import dev.leasehold.report.verdict.StatusVerdict;
 import dev.leasehold.report.verdict.StopOutcome;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -140,10 +142,57 @@ public final class WhyCommand extends Subcommand {
       return local.get();
     }
     View view = subject.search(terminal);
-    return Explanation.of(verdictOn(subject, view), subject, view);
+    return Explanation.of(verdictOn(subject, view).and(problemsOf(subject, view)), subject, view);
   }
 
-  private StatusVerdict verdictOn(Subject subject, View view) throws Failure {
+  /** Returns the problems of the subject that neither {@link #here} nor {@link #down} tells. */
+  private static List<WhyAnswer> problemsOf(Subject subject, View view) {
+    Optional<Problem> told = hostProblem(subject, view).map(ProblemText.Line::problem);
+    List<Problem> problems =
+        view.report().problems().stream()
+            .filter(it -> isAbout(it, subject) && it.kind() != ProblemKind.GUEST_DOWN)
+            .filter(it -> told.filter(it::isSameAs).isEmpty())
+            .toList();
+    return ProblemText.lines(problems).stream().map(WhyAnswer::of).toList();
+  }
+
+  private static boolean isAbout(Problem problem, Subject subject) {
+    return problem.get(Field.GUEST).equals(subject.operand())
+        || problem.get(Field.FILE).equals(subject.operand());
+  }
+
+  /**
+   * Returns the most urgent problem of this host. A danger counts even if it is muted, because a
+   * mute makes no disk safe to use.
+   */
+  private static Optional<ProblemText.Line> hostProblem(Subject subject, View view) {
+    Predicate<Problem> counts =
+        it ->
+            switch (it.kind()) {
+              case NOT_READY -> true;
+              // The subject's own leases tell whether these kinds concern it.
+              case STORE_UNREADABLE, LEASES_UNREAD, RUN_AT_RISK, HOST_SILENT, HOST_DEAD -> false;
+              default ->
+                  it.isDanger()
+                      || (it.needsAttention() && !it.kind().isDowntime() && !isAbout(it, subject));
+            };
+    return ProblemText.lines(view.report().problems().stream().filter(counts).toList()).stream()
+        .findFirst();
+  }
+
+  private static WhyAnswer here(Subject subject, View view) {
+    return hostProblem(subject, view)
+        .map(WhyAnswer::of)
+        .orElseGet(() -> WhyAnswer.ok(view.report().usage().words(), ""));
+  }
+
+  private static Optional<WhyAnswer> down(Subject subject, View view, Instant now) {
+    return view.recordedGuests()
+        .report()
+        .flatMap(report -> DownGuest.explain(report, subject.operand(), now));
+  }
+
+  private WhyAnswer verdictOn(Subject subject, View view) throws Failure {
     if (view.store().hangs()) {
       return inOutage(subject, view);
     }
@@ -158,7 +207,7 @@ public final class WhyCommand extends Subcommand {
         return of(subject, leases, isGuest, view);
       }
     } catch (Failure e) {
-      StatusVerdict known = ofHost(subject, view);
+      WhyAnswer known = ofHost(subject, view);
       if (known.isOk()) {
         throw e;
       }
@@ -171,35 +220,34 @@ public final class WhyCommand extends Subcommand {
    * Answers without the storage. The daemon still knows its own leases, and on which host each
    * guest was last.
    */
-  private static StatusVerdict inOutage(Subject subject, View view) {
+  private static WhyAnswer inOutage(Subject subject, View view) {
     String then =
         view.recordedGuests()
             .lastHost(subject.operand())
             .map(
                 name -> "; %s was on host %s then".formatted(subject.guest(), Printable.line(name)))
             .orElse("");
-    List<StatusVerdict> known = new ArrayList<>();
-    known.add(StatusVerdict.warning(view.staleness().orElseThrow() + then, ""));
+    List<WhyAnswer> known = new ArrayList<>();
+    known.add(WhyAnswer.warning(view.staleness().orElseThrow() + then, ""));
     known.addAll(uses(subject, view, _ -> true));
-    return ofHost(subject, view).combinedWith(known);
+    WhyAnswer ofHost = ofHost(subject, view);
+    return ofHost.isOk() ? WhyAnswer.worstFirst(known) : ofHost.and(known);
   }
 
   /** A line for each of the chosen {@linkplain Subject#users users} of the subject's disks. */
-  private static List<StatusVerdict> uses(Subject subject, View view, Predicate<Holding> which) {
-    List<StatusVerdict> lines = new ArrayList<>();
+  private static List<WhyAnswer> uses(Subject subject, View view, Predicate<Holding> which) {
+    List<WhyAnswer> lines = new ArrayList<>();
     for (LeaseLine lease : subject.leases(view)) {
       String disk = "disk " + Printable.line(lease.title());
       subject.users(lease, view).stream()
           .filter(which)
-          .forEach(holding -> lines.add(StatusVerdict.ok(holding.use(disk, view), "")));
+          .forEach(holding -> lines.add(WhyAnswer.ok(holding.use(disk, view), "")));
     }
     return lines;
   }
 
-  private static StatusVerdict besideFailure(StatusVerdict known, Failure failure) {
-    List<StatusVerdict> all = new ArrayList<>(known.also());
-    all.add(StatusVerdict.warning(failure.firstLine(), ""));
-    return known.with(all);
+  private static WhyAnswer besideFailure(WhyAnswer known, Failure failure) {
+    return known.and(List.of(WhyAnswer.warning(failure.firstLine(), "")));
   }
 
   /**
@@ -207,10 +255,10 @@ public final class WhyCommand extends Subcommand {
    *
    * @throws Failure unless this host knows something of that guest, or is in trouble itself
    */
-  private static StatusVerdict unknown(Subject subject, View view) throws Failure {
-    StatusVerdict known = ofHost(subject, view);
+  private static WhyAnswer unknown(Subject subject, View view) throws Failure {
+    WhyAnswer known = ofHost(subject, view);
     Instant now = HostPorts.clock().wallTime();
-    if (view.recordedGuests().why(subject.operand(), now).isPresent()) {
+    if (down(subject, view, now).isPresent()) {
       return known;
     }
     String where =
@@ -229,10 +277,10 @@ public final class WhyCommand extends Subcommand {
   }
 
   /** The verdict: the most important reason, followed by the others. */
-  private static StatusVerdict of(
+  private static WhyAnswer of(
       Subject subject, List<LeaseLine> leases, boolean isGuest, View view) throws Failure {
     Instant now = HostPorts.clock().wallTime();
-    Optional<StatusVerdict> down = view.recordedGuests().why(subject.operand(), now);
+    Optional<WhyAnswer> down = down(subject, view, now);
     Optional<Holding> running =
         leases.stream()
             .flatMap(lease -> view.holders(lease).stream())
@@ -241,17 +289,17 @@ public final class WhyCommand extends Subcommand {
             .findFirst();
     boolean isIdleGuest = isGuest && running.isEmpty();
     Optional<GuestRecord> lastRun = isIdleGuest ? subject.lastRun(view) : Optional.empty();
-    Optional<StatusVerdict> newer =
+    Optional<WhyAnswer> newer =
         isIdleGuest ? subject.outdated(lastRun, leases, now) : Optional.empty();
     // If the guest runs, or its recorded state explains why it is down, then its leftover leases on
     // a host that is gone are no reason to advise a start.
     boolean isExplained = running.isPresent() || down.isPresent();
-    Optional<StatusVerdict> bound =
+    Optional<WhyAnswer> bound =
         view.clusterReport().flatMap(it -> subject.boundElsewhere(lastRun, it.host().name()));
     boolean mayStart = isGuest && !isExplained && newer.isEmpty() && bound.isEmpty();
     String start = mayStart ? start(subject, view) : "";
-    StatusVerdict here = view.report().own();
-    List<StatusVerdict> reasons = new ArrayList<>();
+    WhyAnswer here = here(subject, view);
+    List<WhyAnswer> reasons = new ArrayList<>();
     if (here.isAlarming()) {
       reasons.add(here);
     }
@@ -262,7 +310,7 @@ public final class WhyCommand extends Subcommand {
       }
       if (!isGuest && view.state(lease) == LeaseState.KEPT) {
         reasons.add(
-            StatusVerdict.warning(
+            WhyAnswer.warning(
                 disk + " is used by nobody, but its lease was not released",
                 "\"leasehold status --all\" says when other hosts can take it"));
       }
@@ -281,18 +329,17 @@ public final class WhyCommand extends Subcommand {
           uses(subject, view, it -> it.holder().hostId() != hostId && !it.isUnresponsive()));
       String where = running.get().forDisplay().place(now, ZoneId.systemDefault());
       String state = isPaused(subject.operand(), view) ? " is paused, and has its disks" : " runs";
-      return StatusVerdict.ok(subject.guest() + state + where, "")
-          .claiming(StatusVerdict.Claim.GUEST_RUNS)
-          .with(reasons);
+      return WhyAnswer.ok(subject.guest() + state + where, "")
+          .and(reasons);
     }
     if (!view.directory().isDefault() && subject.needsNewLease(leases)) {
       List<Problem> full = new CopyOnWriteArrayList<>();
       view.read(() -> view.directory().store().full().ifPresent(full::add));
-      full.forEach(it -> reasons.add(StatusVerdict.critical(it.cause(), it.remedy())));
+      full.forEach(it -> reasons.add(WhyAnswer.critical(it.cause(), it.remedy())));
       for (Holding guard : view.stuckGuard()) {
         String index = guard.use("the index of " + view.directory().displayPath(), view);
         reasons.add(
-            StatusVerdict.critical(
+            WhyAnswer.critical(
                 "a start would time out, because no lease can be created: " + index,
                 "see whether a \"leasehold cleanup\" is stopped there"));
       }
@@ -304,31 +351,31 @@ public final class WhyCommand extends Subcommand {
         .filter(_ -> down.isEmpty() || !view.recordedGuests().hasHa(subject.operand()))
         .ifPresent(reasons::addFirst);
     newer.ifPresent(reasons::addFirst);
-    Optional<StatusVerdict> stopped = stopped(subject, view, leases, now);
+    Optional<WhyAnswer> stopped = stopped(subject, view, leases, now);
     String home = Subject.home(lastRun, now);
     if (!reasons.isEmpty()) {
       if (!home.isEmpty() && down.isEmpty() && uses(subject, view, _ -> true).isEmpty()) {
-        reasons.add(StatusVerdict.ok(subject.guest() + " holds no lease" + home, ""));
+        reasons.add(WhyAnswer.ok(subject.guest() + " holds no lease" + home, ""));
       }
-      stopped.map(past -> StatusVerdict.ok(past.message(), "")).ifPresent(reasons::add);
-      return StatusVerdict.worstFirst(reasons);
+      stopped.map(past -> WhyAnswer.ok(past.words(), "")).ifPresent(reasons::add);
+      return WhyAnswer.worstFirst(reasons);
     }
     if (stopped.isPresent()) {
-      return StatusVerdict.ok(stopped.get().message(), stopped.get().remedy());
+      return WhyAnswer.ok(stopped.get().words(), stopped.get().remedy().orElse(""));
     }
     if (isGuest) {
-      return StatusVerdict.ok(subject.guest() + " can start: its disks are free" + home, start)
-          .with(here.isOk() ? List.of() : List.of(here));
+      return WhyAnswer.ok(subject.guest() + " can start: its disks are free" + home, start)
+          .and(here.isOk() ? List.of() : List.of(here));
     }
     if (!leases.isEmpty()) {
-      return StatusVerdict.ok(subject.description() + " is free", "");
+      return WhyAnswer.ok(subject.description() + " is free", "");
     }
     String state = subject.isMissing() ? " does not exist here, and " : " is free: ";
-    return StatusVerdict.ok(subject.description() + state + subject.nobody(), "");
+    return WhyAnswer.ok(subject.description() + state + subject.nobody(), "");
   }
 
   /** A verdict for each disk that has or may have a file lock although nobody holds its lease. */
-  private static List<StatusVerdict> foreignLocks(
+  private static List<WhyAnswer> foreignLocks(
       Subject subject, List<LeaseLine> leases, View view) {
     List<String> held =
         leases.stream()
@@ -341,12 +388,12 @@ public final class WhyCommand extends Subcommand {
         .toList();
   }
 
-  private static Optional<StatusVerdict> foreignLock(String disk) {
+  private static Optional<WhyAnswer> foreignLock(String disk) {
     Optional<Boolean> isLocked =
         TimedFileAccess.call(() -> Optional.of(ImageProbe.isLocked(disk)), Optional.empty());
     if (isLocked.isEmpty()) {
       return Optional.of(
-          StatusVerdict.unknown(
+          WhyAnswer.unknown(
               "NOT KNOWN: whether disk %s has a file lock: its storage does not answer"
                   .formatted(Printable.line(disk)),
               "check that storage"));
@@ -355,7 +402,7 @@ public final class WhyCommand extends Subcommand {
       return Optional.empty();
     }
     return Optional.of(
-        StatusVerdict.critical(
+        WhyAnswer.critical(
             "disk %s has a file lock of a program without a lease, so QEMU cannot write to it"
                 .formatted(Printable.line(disk)),
             "end that program, which \"lslocks\" names on its host. If no host has one, the"
@@ -374,26 +421,26 @@ public final class WhyCommand extends Subcommand {
   }
 
   /** The verdict for a lease whose file cannot be read, so that its holder is unknown. */
-  private static StatusVerdict unreadable(LeaseLine lease, String disk, View view) {
+  private static WhyAnswer unreadable(LeaseLine lease, String disk, View view) {
     String fault = Printable.line(lease.fault().orElseThrow());
-    return StatusVerdict.unknown(
+    return WhyAnswer.unknown(
         "NOT KNOWN: who has %s: its lease file cannot be used: %s".formatted(disk, fault),
         "look at " + Printable.line(view.directory().leasePath(lease.name())) + " and its storage");
   }
 
   /** The verdict from what is known without reading the lease directory. */
-  private static StatusVerdict ofHost(Subject subject, View view) {
+  private static WhyAnswer ofHost(Subject subject, View view) {
     Instant now = HostPorts.clock().wallTime();
-    StatusVerdict here = view.report().own();
-    Optional<StatusVerdict> stopped = stopped(subject, view, List.of(), now);
-    Optional<StatusVerdict> down = view.recordedGuests().why(subject.operand(), now);
+    WhyAnswer here = here(subject, view);
+    Optional<WhyAnswer> stopped = stopped(subject, view, List.of(), now);
+    Optional<WhyAnswer> down = down(subject, view, now);
     if (down.isPresent()) {
-      return down.get().with(here.isAlarming() ? List.of(here.with(List.of())) : List.of());
+      return down.get().and(here.isAlarming() ? List.of(here) : List.of());
     }
     return here.isOk() && stopped.isPresent()
         ? stopped.get()
-        : here.with(
-            stopped.stream().map(past -> StatusVerdict.warning(past.message(), "")).toList());
+        : here.and(
+            stopped.stream().map(past -> WhyAnswer.warning(past.words(), "")).toList());
   }
 
   /**
@@ -401,7 +448,7 @@ public final class WhyCommand extends Subcommand {
    *
    * @param leases all leases that the guest ever had, as far as they can be read
    */
-  private static Optional<StatusVerdict> stopped(
+  private static Optional<WhyAnswer> stopped(
       Subject subject, View view, List<LeaseLine> leases, Instant now) {
     if (view.report().guestsHere().contains(subject.operand())) {
       return Optional.empty();
@@ -424,18 +471,18 @@ public final class WhyCommand extends Subcommand {
     return Optional.empty();
   }
 
-  private static StatusVerdict stopped(Subject subject, View view, StopOutcome fate, String since) {
+  private static WhyAnswer stopped(Subject subject, View view, StopOutcome fate, String since) {
     String guest = subject.guest();
     return switch (fate) {
       case RUNS ->
-          StatusVerdict.critical(
+          WhyAnswer.critical(
               guest + " STILL RUNS, and its leases are lost since " + since,
               "do not start it on another host before it has ended");
       case PAUSED ->
-          StatusVerdict.warning(
+          WhyAnswer.warning(
               guest + " is paused since " + since,
               HostStanding.resume(true, Printable.line(subject.operand())));
-      case ENDED -> StatusVerdict.warning(guest + " was stopped at " + since, start(subject, view));
+      case ENDED -> WhyAnswer.warning(guest + " was stopped at " + since, start(subject, view));
     };
   }
 

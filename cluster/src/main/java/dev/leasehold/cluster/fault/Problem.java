@@ -78,6 +78,16 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
     fields = Map.copyOf(fields);
   }
 
+  /**
+   * Returns the problem of a host that cannot join its lease store.
+   *
+   * @param cause says why, and what to do
+   * @param hangs whether the cause is storage that does not answer
+   */
+  public static Problem joinFailed(String cause, boolean hangs) {
+    return ProblemKind.JOIN_FAILED.problem().because(cause).with(Field.REACHABLE, !hangs);
+  }
+
   /** Returns this problem with a field set to the text of a value. */
   public Problem with(Field field, Object value) {
     Map<Field, String> all = new EnumMap<>(Field.class);
@@ -113,6 +123,11 @@ public record Problem(ProblemKind kind, Severity severity, Map<Field, String> fi
   /** Whether this problem is critical or of unknown severity, be it muted or not. */
   public boolean isAlarming() {
     return severity == Severity.CRITICAL || severity == Severity.UNKNOWN;
+  }
+
+  /** Whether disks are not protected, or no guest can be started, or that is not known. */
+  public boolean isDanger() {
+    return isAlarming() && !kind.isDowntime();
   }
 
   /** Whether the host or the storage that this problem is about is known not to answer. */

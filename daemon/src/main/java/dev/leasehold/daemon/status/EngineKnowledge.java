@@ -2,6 +2,7 @@
 package dev.leasehold.daemon.status;
 
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.area.HolderLine;
@@ -23,8 +24,8 @@ import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.status.HostKnowledge;
 import dev.leasehold.report.status.StoreReport;
 import dev.leasehold.report.verdict.SeenHost;
-import dev.leasehold.report.verdict.StatusVerdict;
 import dev.leasehold.report.verdict.StopOutcomes;
+import dev.leasehold.report.verdict.Usage;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -144,8 +145,13 @@ final class EngineKnowledge implements HostKnowledge {
   }
 
   @Override
-  public StatusVerdict verdict(StoreReport store, Instant now) {
-    return daemon.standing(state, facts, store.hangs()).verdict(now);
+  public List<Problem> problems(StoreReport store, Instant now) {
+    return daemon.standing(state, facts, store.hangs()).problems(now);
+  }
+
+  @Override
+  public Usage usage(StoreReport store) {
+    return daemon.standing(state, facts, store.hangs()).usage();
   }
 
   private DaemonReport about() {

@@ -7,7 +7,7 @@ import dev.leasehold.cluster.HostFacts;
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.WatchdogChoice;
-import dev.leasehold.cluster.fault.Obstacle;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.config.Environment;
@@ -75,7 +75,7 @@ final class TestHost implements AutoCloseable {
   private final LeaseManager manager;
   private final DaemonContext context;
   private final List<Report.Guest> recorded = new CopyOnWriteArrayList<>();
-  private volatile Optional<Obstacle> obstacle = Optional.empty();
+  private volatile Optional<Problem> obstacle = Optional.empty();
 
   /**
    * @param leases the lease directory
@@ -165,7 +165,7 @@ final class TestHost implements AutoCloseable {
 
   /** Makes this host report that it cannot join. */
   void cannotJoin(String why) {
-    obstacle = Optional.of(new Obstacle(why, /* hangs= */ false));
+    obstacle = Optional.of(Problem.joinFailed(why, /* hangs= */ false));
   }
 
   /** The names of the leases whose files this host has opened. A test may clear this list. */

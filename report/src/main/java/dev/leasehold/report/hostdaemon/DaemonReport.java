@@ -2,7 +2,6 @@
 package dev.leasehold.report.hostdaemon;
 
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
@@ -91,7 +90,7 @@ public record DaemonReport(
   public boolean storageHangs() {
     return here.filter(space -> space.hangs() && space.health() != DaemonSpace.Health.WELL)
             .isPresent()
-        || obstacle().filter(Obstacle::hangs).isPresent()
+        || obstacle().filter(Problem::isUnreachable).isPresent()
         || outage().filter(it -> it.kind() == ProblemKind.STORAGE_OUTAGE).isPresent();
   }
 
@@ -109,7 +108,7 @@ public record DaemonReport(
   }
 
   /** Returns what keeps the daemon from joining the store that it was asked about. */
-  public Optional<Obstacle> obstacle() {
+  public Optional<Problem> obstacle() {
     return inAskedStore().flatMap(Report.ThisHost::obstacle);
   }
 

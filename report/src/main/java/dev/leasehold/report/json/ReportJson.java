@@ -7,7 +7,6 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.Problem.Severity;
@@ -18,6 +17,7 @@ import dev.leasehold.report.Report;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -60,11 +60,7 @@ public final class ReportJson {
         TimingForm.class,
         it -> new TimingForm(it.ioTimeout(), it.watchdogFire()),
         it -> new Timing(it.ioTimeout(), it.fireTimeout()));
-    forms.mapAs(
-        Obstacle.class,
-        ObstacleForm.class,
-        it -> new ObstacleForm(it.message(), it.hangs()),
-        it -> new Obstacle(it.cause(), it.storageHangs()));
+    forms.mapAs(Report.ThisHost.class, ThisHostForm.class, ThisHostForm::of, ThisHostForm::host);
     forms.setMixInAnnotation(Report.Outage.class, OutageNames.class);
     forms.setMixInAnnotation(Report.Guest.class, GuestNames.class);
     forms.setMixInAnnotation(Report.Guest.State.class, StateDefault.class);
@@ -114,6 +110,28 @@ public final class ReportJson {
    * @param primary is false only for an additional store in the report of version 0.4.0
    */
   record StoreForm(String path, String lockspace, boolean primary) {}
+
+  record ThisHostForm(
+      String name,
+      Optional<ObstacleForm> obstacle,
+      Optional<Instant> joinedBy,
+      Optional<String> watchdogOff) {
+    static ThisHostForm of(Report.ThisHost host) {
+      return new ThisHostForm(
+          host.name(),
+          host.obstacle().map(it -> new ObstacleForm(it.get(Field.CAUSE), it.isUnreachable())),
+          host.joinedBy(),
+          host.watchdogOff());
+    }
+
+    Report.ThisHost host() {
+      return new Report.ThisHost(
+          name,
+          obstacle.map(it -> Problem.joinFailed(it.cause(), it.storageHangs())),
+          joinedBy,
+          watchdogOff);
+    }
+  }
 
   record ObstacleForm(String cause, boolean storageHangs) {}
 

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.status;
 
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;
-import dev.leasehold.report.verdict.StatusVerdict;
 import dev.leasehold.report.verdict.StopOutcome;
+import dev.leasehold.report.verdict.Usage;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -17,9 +18,8 @@ import java.util.Set;
  * daemon or the command has made it.
  *
  * @param report the guests and the problems; empty unless a daemon of Leasehold has answered
- * @param own the verdict on this host, without regard to the guests of other hosts
- * @param verdict the first line of {@code status} and of the status page. It adds to {@code own}
- *     the guests that are down, and a store that cannot be read
+ * @param problems all problems, the most urgent first: those that the daemon tracks, and those that
+ *     only the command or a read of the store can find
  * @param losses the losses of leases in this boot of the host, in any lockspace, oldest first
  * @param guestsHere the names of the guests that have leases on this host
  * @param guestsReadAt when the records of the guests were read; empty if they were not
@@ -31,8 +31,8 @@ import java.util.Set;
 public record FullReport(
     DaemonState daemon,
     Optional<Report> report,
-    StatusVerdict own,
-    StatusVerdict verdict,
+    Usage usage,
+    List<Problem> problems,
     StoreReport store,
     List<Loss> losses,
     Set<String> guestsHere,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.status;
 
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.engine.holder.HolderSnapshot;
@@ -9,8 +10,8 @@ import dev.leasehold.report.LossReport;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.verdict.SeenHost;
-import dev.leasehold.report.verdict.StatusVerdict;
 import dev.leasehold.report.verdict.StopOutcomes;
+import dev.leasehold.report.verdict.Usage;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
@@ -62,7 +63,7 @@ public interface HostKnowledge {
   /** Returns the losses of leases in this boot, in any lockspace, oldest first. */
   List<LossReport> losses();
 
-  /** Returns those losses whose stopped guests belong into the verdict. */
+  /** Returns those losses whose stopped guests count as problems. */
   default List<LossReport> judgedLosses() {
     return losses();
   }
@@ -73,13 +74,11 @@ public interface HostKnowledge {
   /** Returns the live processes that have leases of the daemon. */
   List<HolderSnapshot> holders();
 
-  /** Returns the verdict on the daemon and its guests, without regard to other hosts. */
-  StatusVerdict verdict(StoreReport store, Instant now);
+  /** Returns the problems that are known without the leases of other hosts, the most urgent first. */
+  List<Problem> problems(StoreReport store, Instant now);
 
-  /** Replaces that verdict by one on {@code leasehold run}, if no daemon uses the store. */
-  default StatusVerdict withRuns(StatusVerdict verdict, StoreReport store) {
-    return verdict;
-  }
+  /** Says what this host uses the store for. */
+  Usage usage(StoreReport store);
 
   /** Returns the daemon's guests and problems; empty unless a daemon of Leasehold answers. */
   default Optional<Report> report() {

@@ -3,6 +3,9 @@ package dev.leasehold.report.status;
 
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.Liveness;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.engine.holder.HolderLabel;
@@ -18,10 +21,11 @@ import dev.leasehold.report.status.StoreReport.Fault;
 import dev.leasehold.report.status.StoreScanner.Head;
 import dev.leasehold.report.status.StoreScanner.Scan;
 import dev.leasehold.report.verdict.HostStanding;
+import dev.leasehold.report.verdict.ProblemList;
 import dev.leasehold.report.verdict.RecordedGuests;
 import dev.leasehold.report.verdict.SeenHost;
-import dev.leasehold.report.verdict.StatusVerdict;
 import dev.leasehold.report.verdict.StoreLeases;
+import dev.leasehold.report.verdict.Usage;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -33,8 +37,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Combines what this host knows with what was read from its lease store, and gives the verdict that
- * follows. Creating this snapshot touches no storage.
+ * Combines what this host knows with what was read from its lease store, and lists the problems
+ * that follow. Creating this snapshot touches no storage.
  */
 public final class HostStatus {
   private final HostKnowledge host;
@@ -135,14 +139,14 @@ public final class HostStatus {
         facts.map(DaemonReport::resumed).orElse(""));
   }
 
-  // ---- the verdict ----
+  // ---- the problems ----
 
   /** Whether every lease was read lately. */
   boolean isComplete() {
     return scan.isComplete();
   }
 
-  /** Whether the verdict depends on the leases of other hosts. */
+  /** Whether the problems depend on the leases of other hosts. */
   boolean mayGuestsBeDown() {
     return StoreLeases.mayGuestsBeDown(store.hosts(), host.judgedLosses(), now);
   }
@@ -178,26 +182,37 @@ public final class HostStatus {
         loss.path(), loss.at(), loss.why(), loss.over().isPresent(), holders);
   }
 
-  /** Returns the first line of {@code status}, and the headline of the status page. */
-  public StatusVerdict verdict() {
-    StatusVerdict own = host.withRuns(host.verdict(store, now), store);
-    if (own.isAlarming()) {
-      return own;
+  /** Says what this host uses the store for. */
+  public Usage usage() {
+    return host.usage(store);
+  }
+
+  /** Returns this host's problems and those that the store shows, the most urgent first. */
+  public List<Problem> problems() {
+    List<Problem> own = host.problems(store, now);
+    // A host in danger may not have read the store, and other hosts may only seem unresponsive.
+    boolean isInDanger = own.stream().anyMatch(it -> it.isDanger() && it.needsAttention());
+    return ProblemList.merge(own, isInDanger ? List.of() : problemsInStore());
+  }
+
+  private List<Problem> problemsInStore() {
+    String path = store.address().path();
+    if (store.fault().isPresent() && !isFaultExplained()) {
+      String cause = store.fault().get().failure().firstLine();
+      return List.of(ProblemKind.STORE_UNREADABLE.problem().with(Field.STORE, path).because(cause));
     }
-    if (store.fault().isPresent()
-        && (own.claim() == StatusVerdict.Claim.PROTECTED ? !store.hangs() : own.isOk())) {
-      return StatusVerdict.unreadable(store.fault().get().failure());
-    }
-    List<StatusVerdict> matters =
-        new ArrayList<>(store.content().ofGoneHosts(this::isOwn, recorded, now));
-    matters.addAll(HostStanding.stopped(missing(recorded::hasHa), host.outcomes(), now));
+    List<Problem> found = new ArrayList<>(store.content().ofGoneHosts(this::isOwn, recorded, now));
+    found.addAll(HostStanding.stopped(missing(recorded::hasHa), host.outcomes(), now));
     if (store.fault().isEmpty() && !scan.isComplete() && mayGuestsBeDown()) {
-      matters.add(
-          StatusVerdict.warning(
-              "guests may be down: not all leases have been read yet",
-              "\"leasehold status\" reads them all"));
+      found.add(ProblemKind.LEASES_UNREAD.problem().with(Field.STORE, path));
     }
-    return own.combinedWith(matters);
+    return found;
+  }
+
+  /** Whether a problem of this host's lockspace already tells why the store was not read. */
+  private boolean isFaultExplained() {
+    Usage usage = usage();
+    return usage.isProtected() ? store.hangs() : usage.equals(Usage.NOT_RENEWING);
   }
 
   /**
@@ -250,8 +265,8 @@ public final class HostStatus {
         new FullReport(
             daemon(),
             listed,
-            host.verdict(shown, now),
-            verdict(),
+            usage(),
+            problems(),
             shown,
             host.losses().stream().map(this::withOutcomes).toList(),
             host.holders().stream()

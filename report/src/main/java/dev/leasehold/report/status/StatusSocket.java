@@ -27,7 +27,7 @@ public final class StatusSocket {
    * Changes whenever the records of the {@link FullReport} do. A daemon of another format answers
    * nothing, and the command then makes the report itself.
    */
-  private static final String FORMAT = "4";
+  private static final String FORMAT = "5";
 
   private StatusSocket() {}
 

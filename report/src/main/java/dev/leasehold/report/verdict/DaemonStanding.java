@@ -1,18 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.verdict;
 
+import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.report.LossReport;
-import dev.leasehold.report.ProblemText;
+import dev.leasehold.report.StoreText;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.hostdaemon.DaemonSpace.Health;
+import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -25,18 +29,23 @@ import java.util.function.Function;
  *
  * @param disks the state in the lease directory
  * @param others the state in the other lockspaces, such as those that VDSM joins
- * @param problems the other problems that the daemon reports
+ * @param reported the problems that the daemon reports
  */
 public record DaemonStanding(
-    HostStanding disks, List<HostStanding> others, List<Problem> problems) {
+    HostStanding disks, List<HostStanding> others, List<Problem> reported) {
 
-  /** The warnings about guests that are down and hosts that are gone. */
-  private static final Set<ProblemKind> INCIDENTS =
+  /** The kinds that follow from the state of a lockspace or of the watchdog. */
+  private static final Set<ProblemKind> DERIVED =
       Set.of(
-          ProblemKind.GUEST_DOWN,
-          ProblemKind.FAILOVER_COMING,
-          ProblemKind.GUEST_HALTED,
-          ProblemKind.HOST_OFFLINE);
+          ProblemKind.RESET_COMING,
+          ProblemKind.NO_WATCHDOG,
+          ProblemKind.LEASE_LOST,
+          ProblemKind.LEASE_AT_RISK,
+          ProblemKind.RENEWAL_FAILED,
+          ProblemKind.JOIN_FAILED,
+          ProblemKind.NOT_READY,
+          ProblemKind.STORE_MISSING,
+          ProblemKind.STORAGE_SLOW);
 
   /**
    * Collects the state of all lockspaces.
@@ -57,6 +66,7 @@ public record DaemonStanding(
       StopOutcomes outcomes) {
     HostStanding disks =
         new HostStanding(
+            StoreText.path(LeaseholdConfig.LOCKSPACE, path),
             facts.watchdog(),
             facts.here(),
             facts.obstacle(),
@@ -82,6 +92,7 @@ public record DaemonStanding(
     for (Map.Entry<String, Optional<DaemonSpace>> other : found.entrySet()) {
       others.add(
           new HostStanding(
+              StoreText.path(LeaseholdConfig.LOCKSPACE, other.getKey()),
               facts.watchdog(),
               other.getValue(),
               Optional.empty(),
@@ -94,61 +105,75 @@ public record DaemonStanding(
     return new DaemonStanding(disks, List.copyOf(others), facts.problems());
   }
 
-  /** Whether the daemon reports no problem, and all other lockspaces are healthy. */
+  /** Whether the daemon reports nothing but notices, and all other lockspaces are healthy. */
   public boolean areOthersHealthy(Instant now) {
-    return problems.isEmpty() && others.stream().allMatch(one -> one.verdict(now).isOk());
+    return reported.stream()
+            .allMatch(it -> DERIVED.contains(it.kind()) || it.severity() == Severity.NOTICE)
+        && others.stream().allMatch(one -> one.problem(now).isEmpty());
   }
 
-  /** Returns the worst verdict, followed by the others that are not OK. */
-  public StatusVerdict verdict(Instant now) {
-    if (disks.watchdog().resetIn().isPresent()) {
-      return disks.verdict(now);
-    }
-    List<StatusVerdict> all = new ArrayList<>();
+  /** Whether the lease directory counts: the daemon uses it, or uses no other lockspace. */
+  private boolean needsDisks() {
+    return others.isEmpty() || !disks.isElsewhere();
+  }
+
+  /** Says whether the holders in all lockspaces are protected, and names those of the first. */
+  public Usage usage() {
+    HostStanding first = needsDisks() ? disks : others.getFirst();
+    String holders = first.holders().isEmpty() ? "" : ": " + first.holders().describe();
+    return first.protects() && others.stream().allMatch(HostStanding::protects)
+        ? new Usage(true, "protected" + holders)
+        : Usage.NOT_RENEWING;
+  }
+
+  /**
+   * Returns the reported problems and those of the lockspaces and the watchdog, the most urgent
+   * first. The latter are always derived anew, because they change within seconds, and because
+   * sanlock's daemon reports none.
+   */
+  public List<Problem> problems(Instant now) {
+    List<Problem> found = new ArrayList<>(derived(now));
+    // The lockspace and the report are read one after the other, so only one may show the outage.
+    disks
+        .here()
+        .filter(space -> space.health() == Health.OUTAGE && !isOutageReported())
+        .map(space -> "no renewal has succeeded for " + space.unrenewed().toSeconds() + " s")
+        .map(ProblemKind.STORAGE_OUTAGE.problem().with(Field.STORE, disks.store())::because)
+        .ifPresent(found::add);
+    List<Problem> lasting =
+        reported.stream()
+            .filter(it -> !DERIVED.contains(it.kind()) || found.stream().anyMatch(it::isSameAs))
+            .toList();
+    return ProblemList.merge(lasting, found);
+  }
+
+  /** Returns at most one problem for each lockspace, and one for the watchdog. */
+  public List<Problem> derived(Instant now) {
+    List<Problem> found = new ArrayList<>();
     // A daemon that was restarted during an outage is not waiting to join: it has its leases.
     boolean resumesInOutage =
-        disks.here().isEmpty()
-            && disks.joinedBy().isPresent()
-            && problems.stream().anyMatch(it -> it.kind().stopsRenewals());
-    if (!resumesInOutage && !isReportedFull(disks) && (others.isEmpty() || !disks.isElsewhere())) {
-      all.add(disks.verdict(now));
+        disks.here().isEmpty() && disks.joinedBy().isPresent() && isOutageReported();
+    if (!resumesInOutage && !isReportedFull(disks) && needsDisks()) {
+      disks.problem(now).ifPresent(found::add);
     }
     others.stream()
         .filter(other -> !isReportedFull(other))
-        .forEach(other -> all.add(other.verdictByName(now)));
-    List<StatusVerdict> matters = new ArrayList<>();
-    List<StatusVerdict> alarms = new ArrayList<>();
-    // An incident that is under way comes before warnings about faults that have not happened.
-    List<Problem> byUrgency =
-        problems.stream()
-            .sorted(Comparator.comparing(it -> !INCIDENTS.contains(it.kind())))
-            .toList();
-    for (ProblemText.Line line : ProblemText.lines(byUrgency)) {
-      StatusVerdict verdict = StatusVerdict.of(line);
-      // Lost leases and a failed join are more urgent than a start that somebody may try.
-      ProblemKind kind = line.problem().kind();
-      boolean isOfFutureStarts =
-          kind == ProblemKind.LIBVIRT_UNPROTECTED || kind == ProblemKind.HOST_UNPROTECTED;
-      (verdict.isAlarming() && !isOfFutureStarts ? alarms : matters).add(verdict);
+        .forEach(other -> other.problemByName(now).ifPresent(found::add));
+    DaemonWatchdog watchdog = disks.watchdog();
+    if (watchdog.resetIn().isPresent()) {
+      Instant at = now.plus(watchdog.resetIn().get()).truncatedTo(ChronoUnit.SECONDS);
+      found.add(ProblemKind.RESET_COMING.problem().with(Field.UNTIL, at));
+    } else if (watchdog.configured() && !watchdog.isEffective()) {
+      found.add(ProblemKind.NO_WATCHDOG.problem());
     }
-    // The lockspace and the report are read one after the other, so only one may show the outage.
-    if (disks.here().filter(space -> space.health() == Health.OUTAGE).isPresent()
-        && problems.stream().noneMatch(it -> it.kind().stopsRenewals())) {
-      alarms.add(
-          StatusVerdict.critical(
-              "STORAGE OUTAGE: no renewal has succeeded for %d s"
-                  .formatted(disks.here().orElseThrow().unrenewed().toSeconds()),
-              "check the storage now"));
-    }
-    all.addAll(0, alarms);
-    HostStanding.unguarded(disks.watchdog()).ifPresent(matters::add);
-    StatusVerdict worst = StatusVerdict.worstFirst(all);
-    return worst
-        .with(worst.also().stream().filter(one -> !one.isOk()).toList())
-        .combinedWith(matters);
+    return found;
   }
 
-  /** Whether the alarm of a full storage already says all that a lockspace's verdict would say. */
+  private boolean isOutageReported() {
+    return reported.stream().anyMatch(it -> it.kind().stopsRenewals());
+  }
+
+  /** Whether the alarm of a full storage already says all that a lockspace's problem would say. */
   private boolean isReportedFull(HostStanding standing) {
     Optional<String> failing =
         standing
@@ -156,9 +181,9 @@ public record DaemonStanding(
             .filter(space -> space.health() == Health.FAILING || space.health() == Health.AT_RISK)
             .map(DaemonSpace::path);
     return failing.isPresent()
-        && problems.stream()
+        && reported.stream()
             .filter(it -> it.kind() == ProblemKind.STORAGE_FULL)
-            .map(it -> new StoreAddress(it.get(Problem.Field.STORE)).lockspacePath())
+            .map(it -> new StoreAddress(it.get(Field.STORE)).lockspacePath())
             .anyMatch(failing.get()::equals);
   }
 }

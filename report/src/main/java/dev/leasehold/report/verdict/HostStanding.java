@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.verdict;
 
-import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.cluster.fault.Obstacle;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.Problem.Severity;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
-import dev.leasehold.console.Printable;
 import dev.leasehold.ondisk.ShellWord;
 import dev.leasehold.report.LossReport;
-import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.StoreText;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -26,6 +27,7 @@ import java.util.function.BiPredicate;
 /**
  * The state of a host in one lockspace, as its running daemon knows it without reading the storage.
  *
+ * @param store the path by which problems name the lockspace
  * @param here the lockspace, once it is joined
  * @param obstacle what keeps the host from joining it
  * @param joinedBy when the host will have joined at the latest, if it is joining
@@ -35,9 +37,10 @@ import java.util.function.BiPredicate;
  * @param outcomes what became of the holders of lost leases
  */
 public record HostStanding(
+    String store,
     DaemonWatchdog watchdog,
     Optional<DaemonSpace> here,
-    Optional<Obstacle> obstacle,
+    Optional<Problem> obstacle,
     Optional<Instant> joinedBy,
     boolean slow,
     HolderNames holders,
@@ -61,77 +64,51 @@ public record HostStanding(
         && openLoss(losses).isEmpty();
   }
 
-  /** Returns the verdict on this lockspace, which names its most urgent problem. */
-  public StatusVerdict verdict(Instant now) {
-    if (watchdog.resetIn().isPresent()) {
-      return StatusVerdict.critical(watchdog.description(), "");
-    }
-    Optional<LossReport> loss = openLoss(losses);
-    if (loss.isPresent()) {
-      return lost(loss.get(), now);
-    }
-    if (here.isEmpty()) {
-      return notJoined(now);
-    }
-    return switch (here.get().health()) {
+  /** Whether the leases in this lockspace are valid, and are not about to be lost. */
+  boolean protects() {
+    return openLoss(losses).isEmpty()
+        && here.filter(it -> it.health() == Health.WELL || it.health() == Health.OUTAGE)
+            .isPresent();
+  }
+
+  /** Returns the most urgent problem of this lockspace. */
+  Optional<Problem> problem(Instant now) {
+    return openLoss(losses)
+        .map(loss -> lost(loss, now))
+        .or(() -> here.isEmpty() ? Optional.of(notJoined(now)) : ofJoined(here.get(), now))
+        .map(it -> it.with(Field.STORE, store));
+  }
+
+  private Optional<Problem> ofJoined(DaemonSpace space, Instant now) {
+    return switch (space.health()) {
       case JOINING, LEAVING ->
-          StatusVerdict.notReady("this host is leaving the lease directory", "");
-      case LOST ->
-          StatusVerdict.critical(
-              "LOST: the leases of this host"
-                  + (holders.isEmpty() ? "" : "; " + holders.describe() + " must end"),
-              "check the storage now");
-      case FAILING, AT_RISK -> atRisk(here.get(), now);
-      case MISSING -> missing(here.get());
-      case OUTAGE -> // DaemonStanding adds the alarm
-          StatusVerdict.ok(
-                  StatusVerdict.PROTECTED + (holders.isEmpty() ? "" : ": " + holders.describe()),
-                  "")
-              .claiming(StatusVerdict.Claim.PROTECTED);
-      case WELL -> healthyVerdict().claiming(StatusVerdict.Claim.PROTECTED);
+          Optional.of(
+              ProblemKind.NOT_READY.problem().because("this host is leaving the lease directory"));
+      case LOST -> {
+        String mustEnd = holders.isEmpty() ? "" : "; " + holders.describe() + " must end";
+        yield Optional.of(
+            ProblemKind.LEASE_LOST.problem().because("the leases of this host" + mustEnd));
+      }
+      case FAILING -> Optional.of(atRisk(ProblemKind.RENEWAL_FAILED, space, now));
+      case AT_RISK -> Optional.of(atRisk(ProblemKind.LEASE_AT_RISK, space, now));
+      case MISSING -> Optional.of(missing(space));
+      case OUTAGE -> Optional.empty(); // The daemon's outage service reports that.
+      case WELL ->
+          obstacle
+              .map(it -> it.withSeverity(Severity.WARNING))
+              .or(() -> Optional.of(ProblemKind.STORAGE_SLOW.problem()).filter(_ -> slow));
     };
   }
 
-  private StatusVerdict healthyVerdict() {
-    if (obstacle.isPresent()) {
-      return StatusVerdict.warning(
-          StatusVerdict.PROTECTED
-              + ", but no other guest can be started: "
-              + StoreText.reworded(obstacle.get().message()),
-          "");
-    }
-    if (slow) {
-      return StatusVerdict.warning(
-          StatusVerdict.PROTECTED
-              + ", but the storage is slow: a read takes more than a few seconds",
-          "check the storage");
-    }
-    return StatusVerdict.ok(
-        StatusVerdict.PROTECTED + (holders.isEmpty() ? "" : ": " + holders.describe()), "");
-  }
-
-  /** The verdict on a lockspace other than the lease directory's, with its name or path. */
-  StatusVerdict verdictByName(Instant now) {
-    StatusVerdict verdict = verdict(now);
-    if (verdict.isOk()) {
-      return verdict;
-    }
+  /** The problem of a lockspace other than the lease directory's, with the lockspace's name. */
+  Optional<Problem> problemByName(Instant now) {
     Optional<LossReport> loss = openLoss(losses);
     String name = here.map(DaemonSpace::name).or(() -> loss.map(LossReport::lockspace)).orElse("");
     boolean isOver = loss.filter(lost -> !outcomes.stillRuns(lost)).isPresent();
-    String path = here.map(DaemonSpace::path).or(() -> loss.map(LossReport::path)).orElse("");
-    String store = Printable.line(StoreText.path(name, path));
-    String where =
-        StoreAddress.isStore(name)
-            ? " (in " + store + ")"
-            : " (lockspace " + Printable.line(name) + ")";
     String again = "the program that joined this lockspace must join it again";
-    return new StatusVerdict(
-        verdict.level(),
-        verdict.message() + where,
-        isOver ? again : verdict.remedy(),
-        List.of(),
-        verdict.claim());
+    return problem(now)
+        .map(it -> it.with(Field.LOCKSPACE, name))
+        .map(it -> isOver ? it.with(Field.REMEDY, again) : it);
   }
 
   /** The last loss, if the host has not joined again since. */
@@ -139,12 +116,8 @@ public record HostStanding(
     return losses.stream().filter(loss -> loss.over().isEmpty()).reduce((_, last) -> last);
   }
 
-  private StatusVerdict lost(LossReport loss, Instant now) {
-    StringBuilder message = new StringBuilder("LOST since ");
-    message
-        .append(ClockTime.of(loss.at(), now))
-        .append(": ")
-        .append(StoreText.reworded(loss.why()));
+  private Problem lost(LossReport loss, Instant now) {
+    StringBuilder message = new StringBuilder(StoreText.reworded(loss.why()));
     Map<StopOutcome, HolderNames> all = outcomes.of(loss.holders());
     all.forEach((fate, those) -> message.append("; ").append(fate.describe(those)));
     HolderNames running = all.get(StopOutcome.RUNS);
@@ -154,7 +127,11 @@ public record HostStanding(
             : running.isSingular()
                 ? "do not start it on another host before it has ended"
                 : "do not start them on another host before they have ended";
-    return StatusVerdict.critical(message.toString(), then);
+    return ProblemKind.LEASE_LOST
+        .problem()
+        .with(Field.SINCE, loss.at().truncatedTo(ChronoUnit.SECONDS))
+        .because(message.toString())
+        .with(Field.REMEDY, then);
   }
 
   private String afterLoss(Instant now) {
@@ -166,35 +143,32 @@ public record HostStanding(
       return "the program that joined the lockspace must join it again: libvirt's sanlock plugin"
           + " does that when libvirt is restarted";
     }
-    return obstacle.get().hangs()
+    return obstacle.get().isUnreachable()
         ? "check the storage: this host joins again by itself when the storage answers"
-        : StoreText.reworded(obstacle.get().message());
+        : StoreText.reworded(obstacle.get().get(Field.CAUSE));
   }
 
-  private StatusVerdict notJoined(Instant now) {
+  private Problem notJoined(Instant now) {
     if (obstacle.isPresent()) {
-      return StatusVerdict.critical(
-          ProblemText.NOT_PROTECTED
-              + "no guest can be started: "
-              + StoreText.reworded(obstacle.get().message()),
-          "");
+      return obstacle.get();
     }
     if (joinedBy.isPresent()) {
       return joining(joinedBy.get(), now);
     }
-    return StatusVerdict.notReady(
+    return notReady(
         "the daemon has not joined the lease directory",
         "libvirt's sanlock plugin does that when libvirt starts; \"leasehold check\" says more");
   }
 
-  private static StatusVerdict joining(Instant latest, Instant now) {
+  private static Problem joining(Instant latest, Instant now) {
     String by = ClockTime.of(latest, now);
     if (latest.isBefore(now)) {
-      return StatusVerdict.notReady(
+      return notReady(
           "this host is still joining the lease directory, which should have ended at " + by,
-          "check the storage, and the daemon's log: journalctl -u leasehold");
+          "check the storage, and the daemon's log: journalctl -u leasehold")
+          .withSeverity(Severity.WARNING);
     }
-    return StatusVerdict.notReady(
+    return notReady(
         "this host is joining the lease directory, by " + by + " at the latest",
         latest.isAfter(now.plus(LONG_JOIN))
             ? "it waits for the former owner of its host id, which may keep its guests through a"
@@ -203,44 +177,34 @@ public record HostStanding(
             : "guests that are started wait for that");
   }
 
-  private StatusVerdict missing(DaemonSpace space) {
-    String others =
-        holders.isEmpty() ? "" : "; " + holders.describe("keeps running", "keep running");
-    return StatusVerdict.critical(
-        ProblemText.NOT_PROTECTED
-            + "no guest can be started: "
-            + StoreText.reworded(space.path())
-            + " is not there any more (removed, or its directory unmounted)"
-            + others,
-        "mount the directory again; if its files are lost, end all guests that have leases there,"
-            + " on all hosts");
+  private static Problem notReady(String cause, String remedy) {
+    return ProblemKind.NOT_READY.problem().because(cause).with(Field.REMEDY, remedy);
   }
 
-  private StatusVerdict atRisk(DaemonSpace space, Instant now) {
+  private Problem missing(DaemonSpace space) {
+    String others =
+        holders.isEmpty() ? "" : "; " + holders.describe("keeps running", "keep running");
+    return ProblemKind.STORE_MISSING
+        .problem()
+        .because(
+            StoreText.reworded(space.path())
+                + " is not there any more (removed, or its directory unmounted)"
+                + others);
+  }
+
+  private Problem atRisk(ProblemKind kind, DaemonSpace space, Instant now) {
     String then =
         holders.isEmpty()
             ? "the leases of this host are lost"
             : holders.describe("is stopped", "are stopped");
     String message =
         (space.hangs()
-                ? "AT RISK: the storage has not answered for %d s; %s at %s unless it does"
-                : "AT RISK: no renewal has succeeded for %d s; %s at %s unless one does")
+                ? "the storage has not answered for %d s; %s at %s unless it does"
+                : "no renewal has succeeded for %d s; %s at %s unless one does")
             .formatted(space.unrenewed().toSeconds(), then, space.lostAt(now));
-    String remedy = "check the storage now";
-    return space.health() == Health.AT_RISK
-        ? StatusVerdict.critical(message, remedy)
-        : StatusVerdict.warning(message, remedy);
-  }
-
-  /** A warning if a watchdog is configured but would not reset the host. */
-  static Optional<StatusVerdict> unguarded(DaemonWatchdog watchdog) {
-    return watchdog.configured() && !watchdog.isEffective()
-        ? Optional.of(
-            StatusVerdict.warning(
-                "NO WATCHDOG resets this host if its storage fails and a guest hangs, which may"
-                    + " then write over another host's data",
-                "load a driver: modprobe softdog"))
-        : Optional.empty();
+    return kind.problem()
+        .with(Field.UNTIL, now.plus(space.lostIn()).truncatedTo(ChronoUnit.SECONDS))
+        .because(message);
   }
 
   /**
@@ -283,21 +247,21 @@ public record HostStanding(
   }
 
   /**
-   * Returns a verdict for the stopped guests of each loss that is over.
+   * Returns a problem for the stopped guests of each loss that is over.
    *
    * @param missing the result of {@link #missing}
    */
-  public static List<StatusVerdict> stopped(
+  public static List<Problem> stopped(
       List<LossReport> missing, StopOutcomes outcomes, Instant now) {
-    List<StatusVerdict> matters = new ArrayList<>();
+    List<Problem> problems = new ArrayList<>();
     for (LossReport loss : missing) {
       if (loss.over().isPresent()) {
         outcomes
             .of(loss.holders())
-            .forEach((fate, guests) -> matters.add(stopped(fate, guests, loss.at(), now)));
+            .forEach((fate, guests) -> problems.add(stopped(fate, guests, loss.at(), now)));
       }
     }
-    return matters;
+    return problems;
   }
 
   /**
@@ -315,13 +279,14 @@ public record HostStanding(
             isOne ? "it" : "them", name, ShellWord.of("/run/libvirt/qemu/" + guest + ".pid"));
   }
 
-  private static StatusVerdict stopped(
+  private static Problem stopped(
       StopOutcome fate, HolderNames guests, Instant at, Instant now) {
     boolean hasEnded = fate == StopOutcome.ENDED;
-
-    return StatusVerdict.warning(
+    String cause =
         "%s %s %s, when the leases of this host were lost"
-            .formatted(fate.describe(guests), hasEnded ? "at" : "since", ClockTime.of(at, now)),
-        hasEnded ? "start " + guests.pronoun() + " again" : resume(guests.isSingular(), "GUEST"));
+            .formatted(fate.describe(guests), hasEnded ? "at" : "since", ClockTime.of(at, now));
+    String remedy =
+        hasEnded ? "start " + guests.pronoun() + " again" : resume(guests.isSingular(), "GUEST");
+    return ProblemKind.GUESTS_STOPPED.problem().because(cause).with(Field.REMEDY, remedy);
   }
 }

@@ -3,24 +3,24 @@ package dev.leasehold.report.verdict;
 
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.HolderNames;
-import dev.leasehold.console.Printable;
 import dev.leasehold.ondisk.HostNames;
-import dev.leasehold.report.GuestText;
-import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
 import dev.leasehold.report.Report.Guest.State;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Gives verdicts and advice by the states that a cluster with high availability keeps of its
+ * Derives problems and advice from the states that a cluster with high availability keeps of its
  * guests. A lease says only that a disk is free. It does not say that the guest has a local disk,
  * was lost in a block job, or is being restarted. So advice must come from the leases only for a
  * guest whose state is not {@linkplain #isKnown known}.
@@ -71,52 +71,72 @@ public record RecordedGuests(Optional<Report> report) {
   }
 
   /**
-   * Returns the verdicts on the recorded guests of a host that is unresponsive or dead. They are
-   * critical once that host has lost its leases, because its guests are then down.
+   * Returns the problems of the recorded guests of all unresponsive hosts, as far as they are known
+   * without a read of the leases.
+   *
+   * @param hosts gives all hosts of the lease store; it is not called while all guests are well
+   */
+  public List<Problem> ofGoneHosts(Supplier<List<SeenHost>> hosts) {
+    Set<State> well = Set.of(State.RUNNING, State.PAUSED, State.STOPPED);
+    if (guests().allMatch(guest -> well.contains(guest.state()))) {
+      return List.of();
+    }
+    List<SeenHost> all = hosts.get();
+    // Only the leases tell whether a guest was lost with the former host id of a live host.
+    return SeenHost.byHost(all).keySet().stream()
+        .filter(host -> host.isUnresponsive() && !HostNames.isRun(host.signed()))
+        .filter(host -> host.successor(all).isEmpty())
+        .flatMap(host -> ofHost(host, /* isBack= */ false, _ -> true).stream())
+        .toList();
+  }
+
+  /**
+   * Returns the problems of the recorded guests of a host that is unresponsive or dead. They are
+   * critical once that host has lost its leases, because its guests are then down. They do not
+   * repeat what a guest's own {@link ProblemKind#GUEST_DOWN} says.
    *
    * @param isBack whether the host is alive under another host id
-   * @param fence the advice that frees the host's disks sooner; may be empty
    * @param isHeld whether the host keeps a lease of the guest with this name
    */
-  List<StatusVerdict> ofHost(
-      SeenHost host, boolean isBack, Predicate<String> isHeld, String fence) {
+  List<Problem> ofHost(SeenHost host, boolean isBack, Predicate<String> isHeld) {
     List<Guest> all =
         guests()
             .filter(guest -> HostNames.mayBeOf(host.signed(), guest.host()))
             .filter(guest -> isHeld.test(guest.name()))
             .toList();
-    boolean isDown = host.age().isLost();
+    Set<String> down =
+        problems(ProblemKind.GUEST_DOWN).map(Problem::subject).collect(Collectors.toSet());
+    List<Guest> unreported = all.stream().filter(guest -> !down.contains(guest.name())).toList();
     String former = isBack ? "back, but its former host id " + host.hostId() + " is " : "";
-    String state =
-        "host %s is %s%s".formatted(Printable.line(host.name()), former, host.stateLabel());
-    List<StatusVerdict> matters = new ArrayList<>();
-    HolderNames failingOver = names(all, State.FAILING_OVER);
-    if (isDown && !failingOver.isEmpty()) { // until then the daemon's own warning says all
-      String message =
+    String state = "is " + former + host.stateLabel();
+    List<Problem> found = new ArrayList<>();
+    HolderNames failingOver = names(unreported, State.FAILING_OVER);
+    if (host.age().isLost() && !failingOver.isEmpty()) {
+      String cause = state + "; " + failingOver.describe("is", "are") + " failing over";
+      Problem coming =
           problems(ProblemKind.FAILOVER_COMING)
               .filter(problem -> HostNames.mayBeOf(host.signed(), problem.get(Field.HOST)))
-              .map(RecordedGuests::sentence)
+              .map(problem -> problem.withSeverity(Severity.CRITICAL))
               .findFirst()
-              .orElse(state + "; " + failingOver.describe("is", "are") + " failing over");
-      matters.add(verdict(true, message, fence));
+              .orElseGet(() -> host.problem(ProblemKind.FAILOVER_COMING, cause));
+      found.add(host.age().isDead() || isBack ? coming : coming.with(Field.HOST_ID, host.hostId()));
     }
     HolderNames unfenced = names(all, State.WAITING_FOR_FENCING);
     if (!unfenced.isEmpty()) {
-      String message = state + " and has no watchdog; " + unfenced.describe("waits", "wait");
-      matters.add(
-          verdict(
-              isDown,
-              message + " for fencing",
-              isBack
-                  ? "if no other machine of that name runs: leasehold fenced " + host.hostId()
-                  : host.fenced()));
+      String cause =
+          state + " and has no watchdog; " + unfenced.describe("waits", "wait") + " for fencing";
+      String remedy =
+          isBack
+              ? "if no other machine of that name runs: leasehold fenced " + host.hostId()
+              : host.fenced();
+      found.add(host.problem(ProblemKind.FENCING_NEEDED, cause).with(Field.REMEDY, remedy));
     }
-    HolderNames left = names(all, State.FAILED, State.UNKNOWN);
+    HolderNames left = names(unreported, State.FAILED, State.UNKNOWN);
     if (!left.isEmpty()) {
-      String message = state + "; " + left.describe("is", "are") + " not failing over";
-      matters.add(verdict(isDown, message, "\"leasehold why GUEST\" says what to do"));
+      String cause = state + "; " + left.describe("is", "are") + " not failing over";
+      found.add(host.problem(ProblemKind.NO_FAILOVER, cause));
     }
-    return matters;
+    return found;
   }
 
   private static HolderNames names(List<Guest> guests, State... states) {
@@ -125,64 +145,5 @@ public record RecordedGuests(Optional<Report> report) {
         .filter(guest -> List.of(states).contains(guest.state()))
         .forEach(guest -> names.addGuest(guest.name()));
     return names;
-  }
-
-  private static String sentence(Problem problem) {
-    return ProblemText.lines(List.of(problem)).getFirst().sentence();
-  }
-
-  /** Returns the verdict on the guests of an unresponsive host, which may be down already. */
-  static StatusVerdict verdict(boolean isDown, String message, String remedy) {
-    return isDown
-        ? StatusVerdict.critical("GUESTS DOWN: " + message, remedy)
-        : StatusVerdict.warning(message, remedy);
-  }
-
-  /**
-   * Says why a guest is down, or may be, and what becomes of it. The result is empty if the guest
-   * runs, was stopped on purpose, has no state, or has no high availability and has ended on this
-   * host, where it can simply be started again.
-   */
-  public Optional<StatusVerdict> why(String name, Instant now) {
-    return problems(ProblemKind.GUEST_DOWN)
-        .filter(problem -> problem.get(Field.GUEST).equals(name))
-        .map(problem -> StatusVerdict.critical(sentence(problem), ""))
-        .findFirst()
-        .or(() -> named(name).flatMap(guest -> why(guest, now).stream()).findFirst());
-  }
-
-  private Optional<StatusVerdict> why(Guest guest, Instant now) {
-    String message =
-        Printable.line(
-            "guest %s of host %s %s%s"
-                .formatted(
-                    guest.name(),
-                    guest.host(),
-                    switch (guest.state()) {
-                      case FAILED -> "is DOWN";
-                      case UNKNOWN -> "may be down";
-                      default -> "is " + GuestText.state(guest, now);
-                    },
-                    guest.cause().isEmpty() ? "" : ": " + guest.cause()));
-    boolean isHere = guest.host().equals(report.orElseThrow().host().name());
-    return switch (guest.state()) {
-      case RUNNING, PAUSED, STOPPED, ACTIVE -> Optional.empty();
-      case FAILING_OVER, WAITING_FOR_HOST ->
-          Optional.of(
-              StatusVerdict.critical(message, "HA restarts it, so do not start it by hand"));
-      case WAITING_FOR_FENCING -> Optional.of(StatusVerdict.critical(message, ""));
-      case FAILED, UNKNOWN ->
-          Optional.of(StatusVerdict.critical(message, withoutWatchdog(guest.host())))
-              .filter(_ -> !isHere);
-    };
-  }
-
-  /** The warning that a host may still run its guests; empty if it has published a watchdog. */
-  private String withoutWatchdog(String host) {
-    List<Report.Host> records =
-        report.orElseThrow().hosts().stream().filter(it -> it.name().equals(host)).toList();
-    return !records.isEmpty() && records.stream().allMatch(Report.Host::hasWatchdog)
-        ? ""
-        : "without a watchdog the guest may still run there, so check that first";
   }
 }

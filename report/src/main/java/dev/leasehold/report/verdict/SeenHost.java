@@ -4,6 +4,9 @@ package dev.leasehold.report.verdict;
 import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.Liveness;
 import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.Problem.Severity;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.Printable;
 import dev.leasehold.console.area.LockspaceImage.Slot;
@@ -18,7 +21,7 @@ import dev.leasehold.libvirt.domain.Domain;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaderRecord;
 import dev.leasehold.ondisk.LeaseException;
-import dev.leasehold.ondisk.ShellWord;
+import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.hostdaemon.DaemonReport;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.json.Json;
@@ -167,7 +170,7 @@ public record SeenHost(
         facts
             .outage()
             .filter(_ -> here.health() == DaemonSpace.Health.OUTAGE)
-            .flatMap(outage -> outage.time(Problem.Field.UNTIL))
+            .flatMap(outage -> outage.time(Field.UNTIL))
             .map(until -> Duration.between(clock.wallTime(), until));
     Duration respite =
         kept.or(here::remaining)
@@ -394,11 +397,7 @@ public record SeenHost(
 
   /** Returns the advice to confirm this host as fenced, which frees its disks sooner. */
   public String fenced() {
-    return fenced(name(), hostId);
-  }
-
-  static String fenced(String host, long hostId) {
-    return "if you know that it is off: leasehold fenced " + ShellWord.ofHost(host, hostId);
+    return ProblemText.confirmFenced(name(), hostId);
   }
 
   /**
@@ -439,29 +438,31 @@ public record SeenHost(
   }
 
   /**
-   * The verdicts on an unresponsive host that had guests. They are critical once the host's leases
+   * The problems of an unresponsive host that had guests. They are critical once the host's leases
    * are lost, because the guests are then down.
    */
-  List<StatusVerdict> gone(
+  List<Problem> gone(
       HolderNames holders, List<SeenHost> hosts, RecordedGuests recorded, Instant now) {
     boolean isBack = successor(hosts).isPresent();
-    String fence = age.isDead() || isBack ? "" : fenced();
-    List<StatusVerdict> matters =
-        new ArrayList<>(recorded.ofHost(this, isBack, holders::hasGuest, fence));
+    List<Problem> problems = new ArrayList<>(recorded.ofHost(this, isBack, holders::hasGuest));
     HolderNames others =
         holders.withoutGuests(it -> recorded.isKnown(it) || recorded.isDeleted(it));
     if (!others.isEmpty()) {
-      String message =
-          "host "
-              + Printable.line(name())
-              + " "
-              + describeUnresponsive("the disks of " + others.describe() + " are free", hosts, now);
+      String free = "the disks of " + others.describe() + " are free";
       String start = "start " + others.pronoun() + (isBack ? "" : " on another host");
-      matters.add(
-          RecordedGuests.verdict(
-              age.isLost(), message, age.isDead() ? afterDeath(start, hosts) : fence));
+      problems.add(
+          problem(ProblemKind.GUESTS_DOWN, describeUnresponsive(free, hosts, now))
+              .with(Field.REMEDY, age.isDead() ? afterDeath(start, hosts) : isBack ? "" : fenced()));
     }
-    return matters;
+    return problems;
+  }
+
+  /** Returns a problem of this host's guests, which is critical once its leases are lost. */
+  Problem problem(ProblemKind kind, String cause) {
+    return kind.problem()
+        .with(Field.HOST, name())
+        .because(cause)
+        .withSeverity(age.isLost() ? Severity.CRITICAL : Severity.WARNING);
   }
 
   /**

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.report.verdict;
 
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
@@ -23,7 +24,7 @@ import java.util.function.Predicate;
  */
 public record StoreLeases(List<SeenHost> hosts, List<LeaseLine> leases) {
 
-  /** Whether a guest may be down. If not, the verdict needs no read of the leases. */
+  /** Whether a guest may be down. If not, no problem needs a read of the leases. */
   public static boolean mayGuestsBeDown(
       List<SeenHost> hosts, List<LossReport> losses, Instant now) {
     return HostStanding.hasRecentLoss(losses, now)
@@ -53,24 +54,24 @@ public record StoreLeases(List<SeenHost> hosts, List<LeaseLine> leases) {
   }
 
   /**
-   * Returns the verdicts on the unresponsive hosts that had guests.
+   * Returns the problems of the unresponsive hosts that had guests.
    *
    * @param isOwn whether a record is the present or a former record of the local host
    */
-  public List<StatusVerdict> ofGoneHosts(
+  public List<Problem> ofGoneHosts(
       Predicate<SeenHost> isOwn, RecordedGuests recorded, Instant now) {
     if (hosts.stream().noneMatch(StoreLeases::isRecentlyGone)) {
       return List.of();
     }
     Map<Long, HolderNames> guests = guestsByHost();
-    List<StatusVerdict> matters = new ArrayList<>();
+    List<Problem> problems = new ArrayList<>();
     for (SeenHost host : hosts) {
       HolderNames holders = guests.get(host.hostId());
       if (holders != null && isRecentlyGone(host) && !isOwn.test(host)) {
-        matters.addAll(host.gone(holders, hosts, recorded, now));
+        problems.addAll(host.gone(holders, hosts, recorded, now));
       }
     }
-    return matters;
+    return problems;
   }
 
   /** Returns the guests that are down if their host is, by the id of that host. */

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.leasehold.cluster.config.StoreAddress;
-import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.Problem.Severity;
@@ -33,7 +32,7 @@ class ReportJsonTest {
   private static Report everything() {
     Report.Builder report = new Report.Builder("kvm1");
     report.obstacle(
-        new Obstacle("a \"quote\", a \\, a <tag>,\na tab\t and \u65e5\ud83d\ude00", true));
+        Problem.joinFailed("a \"quote\", a \\, a <tag>,\na tab\t and \u65e5\ud83d\ude00", true));
     report.joinedBy(Instant.parse("2026-11-22T13:35:22Z"));
     report.addHost(new Report.Host(2, -1, "kvm2", "0.2.0", true, 60, -512));
     report.addStore(new StoreAddress("/mnt/leases"));

@@ -3,7 +3,6 @@ package dev.leasehold.report.verdict;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.HolderNames;
@@ -64,7 +63,7 @@ class DaemonStandingTest {
         new HostStanding(
             WATCHDOG,
             Optional.empty(),
-            Optional.of(new Obstacle("host id 1 is in use by host \033[2Jprotected", false)),
+            Optional.of(Problem.joinFailed("host id 1 is in use by host \033[2Jprotected", false)),
             Optional.empty(),
             false,
             new HolderNames(),

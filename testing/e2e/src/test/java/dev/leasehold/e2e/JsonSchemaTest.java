@@ -3,7 +3,6 @@ package dev.leasehold.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.leasehold.cluster.fault.Obstacle;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.report.Report;
@@ -58,7 +57,7 @@ class JsonSchemaTest {
   @Test
   void theRarePartsOfAReportKeepToTheSchema() throws Exception {
     Report.Builder report = new Report.Builder("kvm1");
-    report.obstacle(new Obstacle("no answer", true));
+    report.obstacle(Problem.joinFailed("no answer", true));
     report.addOfflineHost(new Report.OfflineHost("kvm3", Instant.EPOCH));
     report.addDeletedGuest("old");
     Duration time = Duration.ofMillis(1500);

@@ -10,7 +10,7 @@ import dev.leasehold.cluster.StoreSwitch;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.LeaseFailure;
-import dev.leasehold.cluster.fault.Obstacle;
+import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.engine.LockspaceView;
 import dev.leasehold.lease.Timing;
 import dev.leasehold.libvirt.leases.DiskLeases;
@@ -159,7 +159,7 @@ class SharedDirectoryTest {
     assertThat(one.manager.state().resources().leases()).as("its guest runs on").hasSize(1);
     // Nobody has leases on the other host: it looks for the directory anew, and says what is wrong.
     eventually(() -> two.cluster.obstacle().isPresent());
-    String message = two.cluster.obstacle().map(Obstacle::message).orElseThrow();
+    String message = two.cluster.obstacle().map(it -> it.get(Field.CAUSE)).orElseThrow();
     assertThat(message).contains("there is none now").contains("leasehold setup --recover");
     assertThat(start(two, "web")).contains("there is none now");
     assertThat(files(storage)).as("nothing was made").isEmpty();
