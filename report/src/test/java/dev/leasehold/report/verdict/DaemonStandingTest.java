@@ -4,15 +4,17 @@ package dev.leasehold.report.verdict;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.engine.holder.HolderLabel;
 import dev.leasehold.engine.port.Processes.ProcessId;
 import dev.leasehold.report.LossReport;
+import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;
-import dev.leasehold.report.verdict.StatusVerdict.Level;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -29,6 +31,7 @@ class DaemonStandingTest {
     HolderNames guests = new HolderNames();
     space.ifPresent(_ -> guests.addGuest("web1"));
     return new HostStanding(
+        space.map(DaemonSpace::path).orElse("/disks"),
         WATCHDOG,
         space,
         Optional.empty(),
@@ -53,14 +56,56 @@ class DaemonStandingTest {
             Optional.empty()));
   }
 
-  private static StatusVerdict verdict(HostStanding disks, HostStanding... others) {
-    return new DaemonStanding(disks, List.of(others), List.of()).verdict(NOW);
+  private static DaemonStanding daemon(HostStanding disks, HostStanding... others) {
+    return new DaemonStanding(disks, List.of(others), List.of());
+  }
+
+  /** Returns the only problem of a daemon with these lockspaces. */
+  private static Problem problem(HostStanding disks, HostStanding... others) {
+    List<Problem> problems = daemon(disks, others).problems(NOW);
+    assertThat(problems).hasSize(1);
+    return problems.getFirst();
+  }
+
+  private static String line(Problem problem) {
+    return ProblemText.lines(List.of(problem)).getFirst().labelled();
+  }
+
+  @Test
+  void aReportedProblemOfALockspaceIsShownOnceAndOnlyWhileItLasts() {
+    HostStanding risk = standing(space("disks", Health.AT_RISK, 45));
+    List<Problem> tracked = List.of(problem(risk).with(Field.SINCE, NOW));
+    HostStanding later = standing(space("disks", Health.AT_RISK, 50));
+    assertThat(new DaemonStanding(later, List.of(), tracked).problems(NOW))
+        .containsExactly(problem(later).with(Field.SINCE, NOW));
+    HostStanding well = standing(space("disks", Health.WELL, 3));
+    assertThat(new DaemonStanding(well, List.of(), tracked).problems(NOW)).isEmpty();
+  }
+
+  @Test
+  void aProblemThatHasBecomeWorseDoesNotInheritTheMute() {
+    Problem coming = ProblemKind.FAILOVER_COMING.problem().with(Field.HOST, "kvm1");
+    List<Problem> muted = List.of(coming.with(Field.MUTED, NOW));
+    assertThat(ProblemList.merge(muted, List.of(coming))).isEqualTo(muted);
+    List<Problem> worse = List.of(coming.withSeverity(Severity.CRITICAL));
+    assertThat(ProblemList.merge(muted, worse)).isEqualTo(worse);
+  }
+
+  @Test
+  void aDangerToDataComesBeforeAGuestThatIsDown() {
+    List<Problem> reported =
+        List.of(ProblemKind.GUEST_DOWN.problem(), ProblemKind.SPLIT_BRAIN.problem());
+    HostStanding risk = standing(space("disks", Health.AT_RISK, 45));
+    assertThat(new DaemonStanding(risk, List.of(), reported).problems(NOW))
+        .map(Problem::kind)
+        .containsExactly(ProblemKind.SPLIT_BRAIN, ProblemKind.LEASE_AT_RISK, ProblemKind.GUEST_DOWN);
   }
 
   @Test
   void aForgedHostNameInAnObstacleDoesNotReachTheTerminal() {
     HostStanding refused =
         new HostStanding(
+            "/disks",
             WATCHDOG,
             Optional.empty(),
             Optional.of(Problem.joinFailed("host id 1 is in use by host \033[2Jprotected", false)),
@@ -69,19 +114,21 @@ class DaemonStandingTest {
             new HolderNames(),
             List.of(),
             new StopOutcomes(_ -> true, _ -> true));
-    assertThat(verdict(refused).lines()).contains("[2Jprotected").doesNotContain("\033");
+    assertThat(line(problem(refused))).contains("[2Jprotected").doesNotContain("\033");
   }
 
   @Test
   void aLockspaceOfOthersCountsAsMuch() {
     HostStanding well = standing(space("disks", Health.WELL, 3));
     HostStanding risk = standing(space("vdsm", Health.AT_RISK, 45));
-    assertThat(verdict(well, risk).message())
+    assertThat(line(problem(well, risk)))
         .startsWith("AT RISK: no renewal has succeeded for 45 s; guest web1 is stopped at ")
-        .endsWith(" unless one does (lockspace vdsm)");
-    assertThat(verdict(well, risk).also()).isEmpty();
-    assertThat(verdict(risk, risk).also()).hasSize(1);
-    assertThat(verdict(well, well)).isEqualTo(verdict(well));
+        .endsWith(" unless one does (lockspace vdsm); check the storage now");
+    assertThat(daemon(well, risk).usage().isProtected()).isFalse();
+    assertThat(daemon(standing(space("disks", Health.AT_RISK, 45)), risk).problems(NOW))
+        .map(Problem::subject)
+        .containsExactly("/disks", "/vdsm");
+    assertThat(daemon(well, well).problems(NOW)).isEmpty();
   }
 
   /** Whoever looks at another directory is told of it, before it is critical. */
@@ -98,9 +145,9 @@ class DaemonStandingTest {
 
   @Test
   void whereTheLockspaceFileIsGoneNothingIsCalledProtected() {
-    StatusVerdict gone = verdict(standing(space("disks", Health.MISSING, 3)));
-    assertThat(gone.level()).isEqualTo(Level.CRITICAL);
-    assertThat(gone.line())
+    Problem gone = problem(standing(space("disks", Health.MISSING, 3)));
+    assertThat(gone.severity()).isEqualTo(Severity.CRITICAL);
+    assertThat(line(gone))
         .startsWith("NOT PROTECTED: no guest can be started: /disks is not there any more")
         .contains("; guest web1 keeps running; mount the directory again");
   }
@@ -108,8 +155,8 @@ class DaemonStandingTest {
   /** Who copies an advised command runs nothing that another host has written. */
   @Test
   void namesInCommandsAreNoCommands() {
-    assertThat(SeenHost.fenced("kvm7", 9)).endsWith(": leasehold fenced kvm7");
-    assertThat(SeenHost.fenced("kvm7; reboot", 9)).endsWith(": leasehold fenced 9");
+    assertThat(ProblemText.confirmFenced("kvm7", 9)).endsWith(": leasehold fenced kvm7");
+    assertThat(ProblemText.confirmFenced("kvm7; reboot", 9)).endsWith(": leasehold fenced 9");
     assertThat(HostStanding.resume(true, "web1")).contains(": virsh resume web1,");
     assertThat(HostStanding.resume(true, "$(reboot)"))
         .contains(": virsh resume '$(reboot)',")
@@ -120,15 +167,16 @@ class DaemonStandingTest {
   @Test
   void aLeaseDirectoryThatNobodyUsesIsNotMissed() {
     HostStanding none = standing(Optional.empty());
-    assertThat(verdict(none).message()).startsWith("NOT READY: ");
+    assertThat(line(problem(none))).startsWith("NOT READY: ");
     HostStanding well = standing(space("vdsm", Health.WELL, 3));
-    assertThat(verdict(none, well).line()).isEqualTo("protected: guest web1");
+    assertThat(daemon(none, well).problems(NOW)).isEmpty();
+    assertThat(daemon(none, well).usage().words()).isEqualTo("protected: guest web1");
     LossReport loss =
         new LossReport(
             "vdsm", "/vdsm", Optional.empty(), NOW, Optional.empty(), "no power", List.of());
-    StatusVerdict lost = verdict(none, standing(space("vdsm", Health.LEAVING, 90), loss));
-    assertThat(lost.level()).isEqualTo(Level.CRITICAL);
-    assertThat(lost.line())
+    Problem lost = problem(none, standing(space("vdsm", Health.LEAVING, 90), loss));
+    assertThat(lost.severity()).isEqualTo(Severity.CRITICAL);
+    assertThat(line(lost))
         .endsWith(
             ": no power (lockspace vdsm); the program that joined this lockspace must join it"
                 + " again");
@@ -142,15 +190,16 @@ class DaemonStandingTest {
     LossReport loss =
         new LossReport(
             "disks", "/disks", Optional.empty(), NOW, Optional.empty(), "no power", List.of(guest));
-    assertThat(verdict(standing(Optional.empty(), loss)).line())
+    assertThat(line(problem(standing(Optional.empty(), loss))))
         .endsWith(
             ": no power; guest web1 STILL RUNS; do not start it on another host before it has"
                 + " ended");
   }
 
-  private static StatusVerdict joiningBy(Instant latest) {
-    return verdict(
+  private static Problem joiningBy(Instant latest) {
+    return problem(
         new HostStanding(
+            "/disks",
             WATCHDOG,
             Optional.empty(),
             Optional.empty(),
@@ -162,16 +211,16 @@ class DaemonStandingTest {
   }
 
   @Test
-  void aHostThatIsJoiningIsNoSuccessAndPromisesNoTimeThatIsPast() {
-    assertThat(joiningBy(NOW.plusSeconds(60)).line())
+  void aHostThatIsJoiningIsANoticeAndPromisesNoTimeThatIsPast() {
+    assertThat(line(joiningBy(NOW.plusSeconds(60))))
         .contains("at the latest")
         .doesNotContain("fenced");
-    assertThat(joiningBy(NOW.plusSeconds(60)).isSuccess()).isFalse();
-    assertThat(joiningBy(NOW.plusSeconds(1000)).remedy()).contains("leasehold fenced");
-    assertThat(joiningBy(NOW.minusSeconds(1)).message())
+    assertThat(joiningBy(NOW.plusSeconds(60)).needsAttention()).isFalse();
+    assertThat(line(joiningBy(NOW.plusSeconds(1000)))).contains("leasehold fenced");
+    assertThat(line(joiningBy(NOW.minusSeconds(1))))
         .contains("should have ended")
         .doesNotContain("at the latest");
-    assertThat(verdict(standing(space("disks", Health.WELL, 3))).isSuccess()).isTrue();
+    assertThat(joiningBy(NOW.minusSeconds(1)).needsAttention()).isTrue();
   }
 
   @Test
@@ -181,11 +230,11 @@ class DaemonStandingTest {
             ProblemKind.OUTAGE_NOT_SURVIVED.problem().because("no answer comes from kvm1"),
             ProblemKind.FAILOVER_COMING
                 .problem()
-                .with(Problem.Field.HOST, "kvm1")
+                .with(Field.HOST, "kvm1")
                 .because("is unresponsive"));
     HostStanding well = standing(space("disks", Health.WELL, 3));
-    assertThat(new DaemonStanding(well, List.of(), problems).verdict(NOW).message())
-        .startsWith("protected, but host kvm1 is unresponsive; the failover");
+    assertThat(line(new DaemonStanding(well, List.of(), problems).problems(NOW).getFirst()))
+        .startsWith("host kvm1 is unresponsive; the failover");
   }
 
   @Test
@@ -200,16 +249,16 @@ class DaemonStandingTest {
             Optional.empty(),
             "the lockspace file " + file + " was replaced",
             List.of());
-    assertThat(verdict(standing(Optional.empty(), loss)).message())
-        .endsWith(": the lockspace of /srv/leases was replaced");
+    assertThat(line(problem(standing(Optional.empty(), loss))))
+        .contains(": the lockspace of /srv/leases was replaced; ");
   }
 
   /** The page reads the lockspace and the report at different moments. */
   @Test
   void anOutageIsNeverShownAsProtected() {
-    StatusVerdict outage = verdict(standing(space("disks", Health.OUTAGE, 35)));
-    assertThat(outage.level()).isEqualTo(Level.CRITICAL);
-    assertThat(outage.message()).startsWith("STORAGE OUTAGE: ");
+    Problem outage = problem(standing(space("disks", Health.OUTAGE, 35)));
+    assertThat(outage.severity()).isEqualTo(Severity.CRITICAL);
+    assertThat(line(outage)).startsWith("STORAGE OUTAGE: ");
   }
 
   @Test

@@ -4,6 +4,7 @@ package dev.leasehold.report.verdict;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.Liveness;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
@@ -17,6 +18,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -50,15 +52,17 @@ class RecordedGuestsTest {
     return new SeenHost(1, "kvm1", 1, 1000, 10, state, time, Optional.empty());
   }
 
-  /** The first lines of {@code status}, if kvm1 keeps the leases of these guests. */
+  /** The problems in {@code status}, if kvm1 keeps the leases of these guests. */
   private String status(SeenHost host, String... held) {
     HolderNames holders = new HolderNames();
     Stream.of(held).forEach(holders::addGuest);
-    return StatusVerdict.ok(StatusVerdict.PROTECTED, "")
-        .combinedWith(
-            ProblemText.lines(report.build().problems()).stream().map(StatusVerdict::of).toList())
-        .combinedWith(host.gone(holders, List.of(host), recorded(), NOW))
-        .lines();
+    return lines(host.gone(holders, List.of(host), recorded(), NOW));
+  }
+
+  private String lines(List<Problem> found) {
+    return ProblemText.lines(ProblemList.merge(report.build().problems(), found)).stream()
+        .map(line -> line.labelled() + "\n")
+        .collect(Collectors.joining());
   }
 
   @Test
@@ -76,7 +80,7 @@ class RecordedGuestsTest {
         "host kvm1 is unresponsive; the failover of guest web begins at %s, unless that host is back by then"
             .formatted(ClockTime.of(at, at));
     assertThat(status(kvm1(Liveness.UNRESPONSIVE, 50), "web"))
-        .isEqualTo("protected, but " + coming + "\n");
+        .isEqualTo(coming + "\n");
     assertThat(status(kvm1(Liveness.UNRESPONSIVE, 90), "web"))
         .isEqualTo(
             "GUESTS DOWN: " + coming + "; if you know that it is off: leasehold fenced kvm1\n");
@@ -87,23 +91,16 @@ class RecordedGuestsTest {
     down("db", "it has the local disk /db.img");
     assertThat(status(kvm1(Liveness.DEAD, 200), "db"))
         .isEqualTo(
-            """
-            GUESTS DOWN: host kvm1 is dead; guest db is not failing over; "leasehold why GUEST" says what to do
-            also: guest db, lost with host kvm1, is DOWN: it has the local disk /db.img
-            """);
+            "GUESTS DOWN: guest db, lost with host kvm1, is DOWN: it has the local disk /db.img\n");
   }
 
   @Test
   void nobodyIsToldToStartAGuestThatRunsOrIsBeingRestarted() {
     guest("moved", State.RUNNING, "kvm2", "");
-    assertThat(status(kvm1(Liveness.DEAD, 200), "moved")).isEqualTo("protected\n");
+    assertThat(status(kvm1(Liveness.DEAD, 200), "moved")).isEmpty();
     guest("web", State.FAILING_OVER, "kvm1", "");
     assertThat(status(kvm1(Liveness.DEAD, 200), "moved", "web"))
         .isEqualTo("GUESTS DOWN: host kvm1 is dead; guest web is failing over\n");
-    assertThat(recorded().why("moved", NOW)).isEmpty();
-    assertThat(recorded().why("web", NOW).map(StatusVerdict::line))
-        .hasValue(
-            "guest web of host kvm1 is failing over; HA restarts it, so do not start it by hand");
   }
 
   @Test
@@ -115,9 +112,10 @@ class RecordedGuestsTest {
         new SeenHost(
             3, "kvm1", 1, 5, 10, Liveness.ALIVE, kvm1(Liveness.ALIVE, 3).age(), Optional.empty());
     List<SeenHost> hosts = List.of(kvm1(Liveness.DEAD, 200), back);
-    assertThat(hosts.getFirst().gone(held, hosts, recorded(), NOW).getFirst().line())
+    assertThat(lines(hosts.getFirst().gone(held, hosts, recorded(), NOW)))
         .startsWith("GUESTS DOWN: host kvm1 is back, but its former host id 1 is dead")
-        .endsWith("if no other machine of that name runs: leasehold fenced 1");
+        .endsWith("if no other machine of that name runs: leasehold fenced 1\n");
+    assertThat(recorded().ofGoneHosts(() -> hosts)).isEmpty();
   }
 
   @Test
@@ -131,7 +129,7 @@ class RecordedGuestsTest {
   @Test
   void theDeadLeaseOfAForgottenGuestIsNoAlarmUnlessAnotherGuestHasItsName() {
     report.addDeletedGuest("web");
-    assertThat(status(kvm1(Liveness.DEAD, 200), "web")).isEqualTo("protected\n");
+    assertThat(status(kvm1(Liveness.DEAD, 200), "web")).isEmpty();
     assertThat(status(kvm1(Liveness.DEAD, 200), "web", "db"))
         .startsWith("GUESTS DOWN")
         .doesNotContain("web");
@@ -151,24 +149,16 @@ class RecordedGuestsTest {
   }
 
   @Test
-  void aLostGuestMayStillRunUnlessItsHostHasAWatchdog() {
-    guest("web", State.FAILED, "kvm1", "it was lost");
-    assertThat(recorded().why("web", NOW).orElseThrow().remedy()).contains("may still run");
-    report.addHost(new Report.Host(1, 1, "kvm1", "1", true, 60, 0));
-    assertThat(recorded().why("web", NOW).map(StatusVerdict::line))
-        .hasValue("guest web of host kvm1 is DOWN: it was lost");
-  }
-
-  @Test
-  void eachOf500GuestsThatAreDownIsToldItsOwnCause() {
-    for (int i = 0; i < 500; i++) {
-      down("web" + i, "cause " + i);
-    }
-    RecordedGuests recorded = recorded();
-    for (int i = 0; i < 500; i++) {
-      assertThat(recorded.why("web" + i, NOW).map(StatusVerdict::message))
-          .hasValue("guest web" + i + ", lost with host kvm1, is DOWN: cause " + i);
-    }
-    assertThat(recorded.why("web", NOW)).isEmpty();
+  void guestsThatDoNotFailOverAreKnownWithoutTheLeases() {
+    guest("web", State.UNKNOWN, "kvm1", "");
+    assertThat(recorded().ofGoneHosts(() -> List.of(kvm1(Liveness.ALIVE, 3)))).isEmpty();
+    assertThat(lines(recorded().ofGoneHosts(() -> List.of(kvm1(Liveness.UNRESPONSIVE, 50)))))
+        .startsWith("host kvm1 is unresponsive; guest web is not failing over");
+    recorded().ofGoneHosts(() -> List.of(kvm1(Liveness.DEAD, 200))).forEach(report::addProblem);
+    String once =
+        "GUESTS DOWN: host kvm1 is dead; guest web is not failing over; \"leasehold why GUEST\""
+            + " says what to do\n";
+    assertThat(lines(List.of())).isEqualTo(once);
+    assertThat(status(kvm1(Liveness.DEAD, 200), "web")).isEqualTo(once);
   }
 }
