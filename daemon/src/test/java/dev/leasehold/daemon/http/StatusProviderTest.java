@@ -3,17 +3,23 @@ package dev.leasehold.daemon.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.naming.LeaseName;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.area.LeaseLine;
 import dev.leasehold.console.area.LeaseReader;
 import dev.leasehold.console.disk.LeaseDirectory;
+import dev.leasehold.daemon.status.DaemonView;
+import dev.leasehold.daemon.status.ProblemSurvey;
 import dev.leasehold.daemon.status.StatusProvider;
 import dev.leasehold.engine.EngineConfig;
 import dev.leasehold.engine.holder.HolderId;
 import dev.leasehold.lease.Member;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.LossReport;
+import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest.Ha;
 import dev.leasehold.report.json.Json;
@@ -65,6 +71,10 @@ class StatusProviderTest {
     hosts.add(host);
     var _ = host.join();
     return host;
+  }
+
+  private static String firstLine(List<Problem> problems) {
+    return problems.isEmpty() ? "" : ProblemText.lines(problems).getFirst().labelled();
   }
 
   /** Returns the answer as a command has it after its way through the socket. */
@@ -128,9 +138,9 @@ class StatusProviderTest {
     Waiting.until(
         "the death of " + web,
         TIMEOUT,
-        () -> askUntilRead(daemon, Detail.VERDICT).verdict().message().startsWith(down));
-    assertThat(daemon.current().verdict().message()).startsWith(down);
-    assertThat(askUntilRead(daemon, Detail.VERDICT).own().message()).doesNotContain("kvm2");
+        () -> firstLine(askUntilRead(daemon, Detail.VERDICT).problems()).startsWith(down));
+    assertThat(firstLine(daemon.current().problems())).startsWith(down);
+    assertThat(askUntilRead(daemon, Detail.VERDICT).problems()).noneMatch(Problem::isDanger);
     LeaseQuery ofWeb = new LeaseQuery(List.of(LeaseName.ofPath("/root/web")), Optional.of("web"));
     FullReport found = askUntilRead(daemon, Detail.QUERY, ofWeb);
     assertThat(holders(found)).contains("/srv/web 2 web");
@@ -142,7 +152,7 @@ class StatusProviderTest {
     Waiting.until(
         "a first answer to the page that names the guest",
         TIMEOUT,
-        () -> here.statusProvider().current().verdict().message().startsWith(down));
+        () -> firstLine(here.statusProvider().current().problems()).startsWith(down));
   }
 
   @Test
@@ -242,9 +252,11 @@ class StatusProviderTest {
     Waiting.until(
         "the loss of the guest",
         TIMEOUT,
-        () -> askUntilRead(daemon, Detail.VERDICT).verdict().message().startsWith("GUESTS DOWN"));
+        () -> firstLine(askUntilRead(daemon, Detail.VERDICT).problems()).startsWith("GUESTS DOWN"));
 
-    assertThat(ask(here.statusProvider(), Detail.HOSTS).verdict().isOk()).isFalse();
+    assertThat(ask(here.statusProvider(), Detail.HOSTS).problems())
+        .map(Problem::kind)
+        .containsAnyOf(ProblemKind.LEASES_UNREAD, ProblemKind.GUESTS_DOWN);
   }
 
   /** A lockspace that was created anew gives the same host ids and generations again. */
@@ -300,12 +312,26 @@ class StatusProviderTest {
     assertThat(store.readAt().orElseThrow())
         .isBefore(frozen.plusSeconds(2)); // It has whole seconds.
     assertThat(store.hosts()).extracting(SeenHost::name).containsExactly("kvm1");
-    assertThat(answer.verdict().isOk()).isFalse();
+    assertThat(answer.problems()).anyMatch(Problem::needsAttention);
 
     // A page that is opened only now has read no lease of another host.
     Optional<GuestSource> records = Optional.of(here.readsRecordOf("web", "/srv/web"));
     assertThat(new StatusPage(daemon.daemon(), daemon.current(), List.of(), records).text())
         .containsPattern("does not answer; last read at [^\"]*, 1[0-9]{3} s ago")
         .containsPattern("\"recorded_disks\": ?\\[\"/srv/web\"\\]");
+  }
+
+  @Test
+  void aDaemonWithoutALeaseStoreFindsTheProblemsOfItsClientsLockspaces() throws Exception {
+    TestHost here = join(1);
+    DaemonView daemon = here.statusProvider().daemon();
+    ProblemSurvey survey =
+        new ProblemSurvey(new DaemonView(daemon.context(), Path.of("/unused/lockspace"), "1"));
+    Report raw = new Report.Builder("kvm1").build();
+    Waiting.until("a healthy host", TIMEOUT, () -> survey.problems(raw).isEmpty());
+
+    here.freeze(true);
+    Problem risk = ProblemKind.LEASE_AT_RISK.problem().with(Field.STORE, dir);
+    Waiting.until("the risk", TIMEOUT, () -> survey.problems(raw).stream().anyMatch(risk::isSameAs));
   }
 }
