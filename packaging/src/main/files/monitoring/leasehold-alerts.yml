@@ -3,28 +3,23 @@
 groups:
   - name: leasehold
     rules:
-      - alert: LeaseholdLeaseAtRisk
-        expr: leasehold_renewal_age_seconds > 4 * leasehold_io_timeout_seconds
+      # The daemon decides what is a problem, and how severe it is.
+      - alert: LeaseholdCritical
+        expr: sum without (severity, muted) (leasehold_problem{severity=~"critical|unknown", muted="false"}) > 0
+        for: 10s
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.instance }} has renewed nothing in {{ $labels.lockspace }} for half of its time'
-          description: 'In {{ with printf "leasehold_lease_remaining_seconds{instance=%q,lockspace=%q}" $labels.instance $labels.lockspace | query }}{{ . | first | value | humanizeDuration }}{{ end }} its guests are stopped.'
-          runbook: docs/reference/runbook.md, lease_at_risk
-      - alert: LeaseholdLeaseLost
-        expr: increase(leasehold_events_total{event="lease_lost"}[1h]) > 0
-        labels: {severity: critical}
-        annotations:
-          summary: '{{ $labels.instance }} has lost its leases; its guests were stopped'
-          runbook: docs/reference/runbook.md, lease_lost
-      # As long as it is so: after a loss until the host has joined again.
-      - alert: LeaseholdNotProtected
-        expr: leasehold_protected == 0
+          summary: '{{ $labels.instance }} reports {{ $labels.kind }}{{ with $labels.subject }} for {{ . }}{{ end }}'
+          description: '"leasehold status" there says what to do.'
+          runbook: 'docs/reference/runbook.md, {{ $labels.kind }}'
+      - alert: LeaseholdWarning
+        expr: sum without (severity, muted) (leasehold_problem{severity="warning", muted="false"}) > 0
         for: 1m
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations:
-          summary: 'guests of {{ $labels.instance }} are in danger, or none can be started'
-          description: '"leasehold status" there says why, and what to do.'
-          runbook: docs/reference/runbook.md
+          summary: '{{ $labels.instance }} reports {{ $labels.kind }}{{ with $labels.subject }} for {{ . }}{{ end }}'
+          description: '"leasehold status" there says what to do.'
+          runbook: 'docs/reference/runbook.md, {{ $labels.kind }}'
       # A target that does not answer, of a job that had Leasehold's metrics in the last week.
       - alert: LeaseholdDaemonDown
         expr: up == 0 and on (job) group by (job) (last_over_time(leasehold_info[1w:10m]))
@@ -34,18 +29,7 @@ groups:
           summary: 'the daemon of {{ $labels.instance }} does not answer, or the host is down'
           description: 'If guests run there, nobody renews their leases: "leasehold status" there says until when the daemon must be started.'
           runbook: docs/reference/runbook.md
-      - alert: LeaseholdHostIdConflict
-        expr: increase(leasehold_events_total{event="host_id_conflict"}[1h]) > 0
-        labels: {severity: critical}
-        annotations:
-          summary: 'another host uses the host id of {{ $labels.instance }}'
-          runbook: docs/reference/runbook.md, host_id_conflict
-      - alert: LeaseholdHolderStuck
-        expr: increase(leasehold_events_total{event="holder_stuck"}[10m]) > 0
-        labels: {severity: critical}
-        annotations:
-          summary: 'a guest without a lease cannot be stopped on {{ $labels.instance }}'
-          runbook: docs/reference/runbook.md, holder_stuck
+      # The remaining rules are about single events and trends, which are not in the list of problems.
       - alert: LeaseholdLeaseTakenOver
         expr: increase(leasehold_events_total{event="lease_taken_over"}[10m]) > 0
         labels: {severity: warning}
@@ -58,26 +42,6 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} meets leases of a newer version'
           runbook: docs/reference/runbook.md, unknown_lease_format
-      - alert: LeaseholdHostSilent
-        expr: max by (lockspace, host) (leasehold_host_missing{state="silent"}) > 0
-        for: 30s
-        labels: {severity: warning}
-        annotations:
-          summary: 'host {{ $labels.host }} is unresponsive in {{ $labels.lockspace }}'
-          runbook: docs/reference/runbook.md, host_silent
-      # Until it has joined again, or it is confirmed as fenced: leasehold fenced HOST.
-      - alert: LeaseholdHostDead
-        expr: max by (lockspace, host) (leasehold_host_missing{state="dead"}) > 0
-        labels: {severity: critical}
-        annotations:
-          summary: 'host {{ $labels.host }} is dead, and its disks are free; run leasehold status to see which of its guests are down, and what to do'
-          runbook: docs/reference/runbook.md, host_dead
-      - alert: LeaseholdGuestDown
-        expr: leasehold_guests_down > 0
-        labels: {severity: critical}
-        annotations:
-          summary: 'a guest of a dead host is down, and {{ $labels.instance }} does not start it'
-          runbook: docs/reference/runbook.md, guest_down
       - alert: LeaseholdStorageSlow
         expr: leasehold_renewal_read_seconds + leasehold_renewal_write_seconds > 0.25 * leasehold_io_timeout_seconds
         for: 5m
@@ -91,10 +55,3 @@ groups:
         annotations:
           summary: 'reads or writes of {{ $labels.instance }} missed their deadline'
           runbook: docs/reference/runbook.md, renewal_failed
-      - alert: LeaseholdNoWatchdog
-        expr: leasehold_watchdog_protects == 0 and on (instance) max by (instance) (leasehold_lockspace_joined) > 0
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: 'no watchdog resets {{ $labels.instance }} if its storage fails and a guest hangs'
-          runbook: docs/internals/safety.md

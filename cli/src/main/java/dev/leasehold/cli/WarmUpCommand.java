@@ -88,7 +88,7 @@ final class WarmUpCommand extends Subcommand {
     int _ = Main.run(List.of("run", "--disk", disk, "--", script()), quiet);
     List<Disk> disks = List.of(new Disk(disk, DiskMode.EXCLUSIVE, Disk.fileAt(disk)));
     try (RunEntry _ = LocalRuns.HERE.enter(RunRecord.local("sleep", disks))) {
-      for (String line : List.of("--help", "status --all", "status --json")) {
+      for (String line : List.of("--help", "status", "status --all", "status --json")) {
         runReadOnly(quiet, line.split(" "));
       }
       runReadOnly(quiet, "why", "--json", disk);

@@ -38,8 +38,8 @@ class CompletionTest {
         "leasehold",
         """
         if [ "$1" = status ]; then
-          echo 'ID  STATE  RENEWED  IO    NAME'
-          printf '2   alive  3 s ago  10 s  %s\\n' 'kvm2 (here)' 'k$(>ran)'
+          echo 'HOST  STATE  SPARE MEMORY  NOTE'
+          printf '%s  alive  2.0 GiB\\n' 'kvm2 (here)' 'k$(>ran)'
           exit
         fi
         printf '      "name": "%s",\\n' web2 'w$(touch ran)'

@@ -126,7 +126,7 @@ class DiskSafetyTest {
 
     assertThat(guest.refused(kvm2, "virsh start stays")).contains("is in use by", "kvm1");
 
-    kvm1.until("leasehold status | grep 'exclusive.*guest stays'");
+    kvm1.until("leasehold status --all | grep 'exclusive.*guest stays'");
     guest.write(kvm1);
     guest.destroyAndCheckImage(kvm1);
   }
@@ -250,7 +250,7 @@ class DiskSafetyTest {
     PatternGuest guest = PatternGuest.runningOnKvm1(hosts, "older", PLAIN);
     kvm1.ok("virsh snapshot-create-as older first --disk-only");
     guest.write(kvm1);
-    kvm1.until("leasehold status | grep 'shared.*guest older'"); // The base is a backing file now.
+    kvm1.until("leasehold status --all | grep 'shared.*guest older'"); // The base is a backing file now.
     HostPair.destroyGuests(kvm1);
 
     // The definition on kvm2 still names the base, on which the newer image depends.

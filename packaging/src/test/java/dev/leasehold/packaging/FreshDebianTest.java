@@ -76,8 +76,8 @@ class FreshDebianTest {
   /** The guest runs, and has its lease of our daemon. */
   private static void assertProtected(DebianHost host) throws Exception {
     host.ok("virsh domstate web1 | grep running");
-    host.until("leasehold status | grep -q 'guest web1'");
-    assertThat(host.until("leasehold status")).contains("/srv/a.img", "guest web1");
+    host.until("leasehold status --all | grep -q 'guest web1'");
+    assertThat(host.until("leasehold status --all")).contains("/srv/a.img", "guest web1");
   }
 
   @ParameterizedTest
@@ -297,8 +297,8 @@ class FreshDebianTest {
     host.ok("sed -i 's/^lock_manager.*/lock_manager = \"sanlock\"/' /etc/libvirt/qemu.conf");
     host.ok("systemctl restart libvirtd");
     host.ok(START);
-    host.until("leasehold status | grep -q web1");
-    assertThat(host.until("leasehold status")).contains("this host        host id 1", "web1");
+    host.until("leasehold status --all | grep -q web1");
+    assertThat(host.until("leasehold status --all")).contains("this host        host id 1", "web1");
     host.ok("virsh destroy web1");
     // Without a uuid in its definition it is another guest each time.
     Tool.Result other = host.type(START);

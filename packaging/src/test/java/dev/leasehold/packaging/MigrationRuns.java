@@ -46,8 +46,8 @@ class MigrationRuns {
       changes.ok("echo 'sanlock_opts=\"-w 0\"' >/etc/default/sanlock"); // as Debian 12 has it
       change(changes);
       changes.ok("virsh create /mnt/share/web1.xml");
-      changes.until("leasehold status | grep -q 'guest web1'");
-      assertThat(changes.until("leasehold status")).contains("/mnt/share/a.img", "guest web1");
+      changes.until("leasehold status --all | grep -q 'guest web1'");
+      assertThat(changes.until("leasehold status --all")).contains("/mnt/share/a.img", "guest web1");
       theOldNameMeansTheDaemon(changes);
       changes.until("journalctl -u leasehold | grep 'sanlock daemon started'");
       changes.until("journalctl -u leasehold | grep 'sanlock_opts: -w does not count'");
@@ -101,7 +101,7 @@ class MigrationRuns {
     host.until("test -e /etc/systemd/system/sanlock.service && systemctl is-active sanlock");
     host.ok("systemctl disable sanlock"); // the next boot starts it all the same
     assertThat(host.ok("pidof qemu-system-x86_64")).isEqualTo(guest);
-    host.until("leasehold status | grep 'exclusive.*guest web1'");
+    host.until("leasehold status --all | grep 'exclusive.*guest web1'");
   }
 
   private static void theOriginalJoins(DebianHost host) throws Exception {

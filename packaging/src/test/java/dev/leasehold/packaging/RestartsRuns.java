@@ -90,7 +90,7 @@ class RestartsRuns {
           "exec sanlock client command -r " + lease + " -c /bin/sleep 9999",
           test.resolve("client"));
       home.until("pgrep -x sleep"); // the client has been told that it has the lease
-      home.until("leasehold status | grep 'guest web1'"); // and who has the disk is noted down
+      home.until("leasehold status --all | grep 'guest web1'"); // and who has the disk is noted down
       String guest = home.ok("pidof qemu-system-x86_64");
       Path tries = test.resolve("tries");
       Process thief =
@@ -107,7 +107,7 @@ class RestartsRuns {
       away.ok("leasehold settings restart_first web1");
       home.until("leasehold settings | grep '^kvm1 .* web1$'");
       assertThat(home.ok("systemctl show -p MainPID leasehold")).isNotEqualTo(daemon);
-      home.until("leasehold status | grep 'exclusive.*guest web1'");
+      home.until("leasehold status --all | grep 'exclusive.*guest web1'");
       Files.createFile(test.resolve("share").resolve("over"));
       int _ = thief.waitFor();
       assertThat(Files.readString(tries))

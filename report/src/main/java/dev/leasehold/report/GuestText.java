@@ -12,9 +12,14 @@ public final class GuestText {
 
   /** Returns the state, with the time of a failover that is coming. */
   public static String state(Guest guest, Instant now) {
-    String state = guest.state().name().toLowerCase(Locale.ROOT).replace('_', ' ');
+    String state = state(guest.state());
     String preposition = guest.state() == Guest.State.WAITING_FOR_HOST ? " until " : " at ";
     return state + guest.failoverAt().map(at -> preposition + ClockTime.of(at, now)).orElse("");
+  }
+
+  /** Returns a state in words. */
+  public static String state(Guest.State state) {
+    return state.name().toLowerCase(Locale.ROOT).replace('_', ' ');
   }
 
   /** Says whether leases keep other hosts off the guest's disks. */

@@ -44,12 +44,15 @@ public record Report(
    * @param obstacle what keeps the host from starting guests
    * @param joinedBy when the lease store will be joined at the latest, while it is being joined
    * @param watchdogOff the setting that switches the watchdog off, as the user has written it
+   * @param covered whether the failover check has found another host for each running HA guest;
+   *     empty if this host has no current result of that check
    */
   public record ThisHost(
       String name,
       Optional<Problem> obstacle,
       Optional<Instant> joinedBy,
-      Optional<String> watchdogOff) {}
+      Optional<String> watchdogOff,
+      Optional<Boolean> covered) {}
 
   /**
    * A host of the cluster, as it describes itself.
@@ -194,6 +197,11 @@ public record Report(
     return problems.stream().filter(problem -> problem.kind() == kind).toList();
   }
 
+  /** Whether this host knows guests by their records, and not only by their leases. */
+  public boolean hasGuestRecords() {
+    return guests.stream().anyMatch(guest -> guest.state() != Guest.State.ACTIVE);
+  }
+
   /** Whether the lease store has the lockspace of this path. */
   public boolean hasStoreAt(String lockspacePath) {
     return !stores.isEmpty() && stores.getFirst().lockspacePath().equals(lockspacePath);
@@ -213,6 +221,7 @@ public record Report(
     private Optional<Problem> obstacle = Optional.empty();
     private Optional<Instant> joinedBy = Optional.empty();
     private Optional<String> watchdogOff = Optional.empty();
+    private Optional<Boolean> covered = Optional.empty();
 
     /** Begins the report of the host that has this name. */
     public Builder(String hostName) {
@@ -240,6 +249,11 @@ public record Report(
     /** Sets {@link ThisHost#watchdogOff}. */
     public void watchdogOff(String setting) {
       watchdogOff = Optional.of(setting);
+    }
+
+    /** Sets {@link ThisHost#covered}. */
+    public void covered(boolean isCovered) {
+      covered = Optional.of(isCovered);
     }
 
     /** Adds a host of the cluster. */
@@ -334,7 +348,7 @@ public record Report(
     /** Returns the report, with the guests sorted by name and the worst problems first. */
     public Report build() {
       return new Report(
-          new ThisHost(hostName, obstacle, joinedBy, watchdogOff),
+          new ThisHost(hostName, obstacle, joinedBy, watchdogOff, covered),
           hosts,
           offline,
           stores,

@@ -62,7 +62,7 @@ import picocli.CommandLine.Parameters;
     description =
         """
         Confirms that HOST is fenced, and frees its leases. HOST is a host's name or
-        host id as "leasehold status" shows it. Without this command other hosts wait
+        host id from "leasehold status --all". Without this command other hosts wait
         for them until the watchdog of HOST must have reset it: 140 s with the usual
         io timeout. With it they wait for 32 s, during which the command verifies that
         HOST writes no heartbeat.

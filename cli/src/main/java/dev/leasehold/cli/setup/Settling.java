@@ -108,7 +108,22 @@ final class Settling {
     }
     terminal.print((status.out() + status.err()).lines().findFirst().orElse("") + "\n");
     printToDo(plan.toDo().isEmpty() ? missingForHa() : plan.toDo(), terminal);
-    return guests.isEmpty() ? plan.exitCode(status.code()) : ExitCode.NO.number();
+    boolean isSetUp = joined && status.code() == ExitCode.NO.number() && areOnlyGuestsDown();
+    int code = isSetUp ? ExitCode.OK.number() : status.code();
+    return guests.isEmpty() ? plan.exitCode(code) : ExitCode.NO.number();
+  }
+
+  /**
+   * Whether all alarms are about guests that are down. That is no failure of this host's setup:
+   * after a recovery, for example, the guests need some minutes to start.
+   */
+  private boolean areOnlyGuestsDown() {
+    List<Problem> alarms =
+        ask().reportIfAnswered().stream()
+            .flatMap(daemon -> daemon.problems().stream())
+            .filter(Problem::isAlarming)
+            .toList();
+    return !alarms.isEmpty() && alarms.stream().allMatch(it -> it.kind().isDowntime());
   }
 
   /**

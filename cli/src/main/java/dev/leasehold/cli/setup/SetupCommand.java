@@ -69,9 +69,10 @@ import picocli.CommandLine.Parameters;
         --remove restores the previous configuration.
 
         The exit code is that of "leasehold status" at the end: 0 if guests are
-        protected. It is also 0 if a recovery only waits for other hosts. It is 1 if
-        this host lacks the cluster key that it needs. With --dry-run it is 0 if
-        nothing is to be changed or missing, else 1.
+        protected. It is also 0 if a recovery only waits for other hosts, or if the
+        only alarm is that HA guests are down. It is 1 if this host lacks the cluster
+        key that it needs. With --dry-run it is 0 if nothing is to be changed or
+        missing, else 1.
         """,
     footer =
         """

@@ -36,8 +36,7 @@ public final class GuestTable {
    * @param isCurrent whether the store can be read, so that those guests are known to run well
    */
   static String inStatus(Report report, boolean all, int leftOut, boolean isCurrent, Instant now) {
-    if (leftOut == 0
-        && report.guests().stream().allMatch(guest -> guest.state() == Guest.State.ACTIVE)) {
+    if (leftOut == 0 && !report.hasGuestRecords()) {
       return "";
     }
     List<Guest> shown =
@@ -47,8 +46,7 @@ public final class GuestTable {
         isCurrent
             ? "guests that run well on other hosts"
             : "guests of other hosts, whose present states are not known";
-    return "\n"
-        + of(shown, now).orElse("")
+    return of(shown, now).orElse("")
         + (leftOut == 0 ? "" : "%s: %s; --all lists them\n".formatted(those, leftOut))
         + (stopped == 0 ? "" : "stopped guests: %s; --all lists them\n".formatted(stopped));
   }

@@ -1,27 +1,72 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.cluster.Liveness;
 import dev.leasehold.console.ClockTime;
-import dev.leasehold.console.HostPorts;
+import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.verdict.SeenHost;
 import dev.leasehold.run.local.RunRecord;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.SequencedMap;
-import java.util.stream.Collectors;
 
-/** The table of hosts that {@code status} prints. */
+/** The tables of hosts that {@code status} prints. */
 final class HostTable {
+  private static final double MIB_PER_GIB = 1024;
+
   private HostTable() {}
 
   /** A table with a row for each host, in which this machine is marked; empty without hosts. */
-  static Optional<String> of(View view, boolean all) {
+  static Optional<String> of(View view, Instant now) {
+    Table table = new Table("HOST", "STATE", "SPARE MEMORY", "NOTE");
+    SequencedMap<SeenHost, List<SeenHost>> rows = view.rows();
+    rows.forEach(
+        (host, former) ->
+            table.row(
+                host.name() + (view.belongsToDaemon(host) || view.run(host).isPresent() ? " (here)" : ""),
+                host.stateLabel(),
+                spareMemory(view, host),
+                note(host, former.stream().filter(it -> !rows.containsKey(it)).toList(), now)));
+    List<String> listed = rows.keySet().stream().map(SeenHost::name).toList();
+    for (Report.OfflineHost host : view.clusterReport().map(Report::offline).orElse(List.of())) {
+      if (!listed.contains(host.name())) {
+        table.row(host.name(), "offline", "-", "since " + ClockTime.of(host.since(), now));
+      }
+    }
+    return table.text();
+  }
+
+  /** The memory that a live host has published as free for further guests. */
+  private static String spareMemory(View view, SeenHost host) {
+    return view.clusterReport().filter(_ -> host.liveness() == Liveness.ALIVE).stream()
+        .flatMap(report -> report.hosts().stream())
+        .filter(it -> it.hostId() == host.hostId() && it.generation() == host.generation())
+        .map(it -> String.format(Locale.ROOT, "%.1f GiB", Math.max(0, it.room()) / MIB_PER_GIB))
+        .findFirst()
+        .orElse("-");
+  }
+
+  private static String note(SeenHost host, List<SeenHost> former, Instant now) {
+    List<String> notes = new ArrayList<>();
+    host.fault().ifPresent(notes::add);
+    if (HostNames.isRun(host.signed())) {
+      notes.add("a \"leasehold run\"");
+    }
+    if (host.isUnresponsive()) {
+      notes.add("last heartbeat " + host.renewed("more than ") + host.free(now));
+    }
+    former.forEach(record -> notes.add(record.asFormer(now)));
+    return String.join("; ", notes);
+  }
+
+  /** A table with a row for each host id that is not retired; empty if there is none. */
+  static Optional<String> ofIds(View view, Instant now) {
     Table table = new Table("ID", "STATE", "RENEWED", "IO", "NAME");
-    Instant now = HostPorts.clock().wallTime();
-    SequencedMap<SeenHost, List<SeenHost>> rows = view.rows(all);
-    for (SeenHost host : rows.sequencedKeySet()) {
+    for (SeenHost host : view.hosts(true)) {
       table.row(
           Long.toString(host.hostId()),
           host.stateLabel(),
@@ -31,18 +76,7 @@ final class HostTable {
               + host.fault().map(fault -> " (" + fault + ")").orElse("")
               + view.run(host).map(HostTable::mark).orElse("")
               + (view.belongsToDaemon(host) ? " (here)" : "")
-              + host.free(now)
-              + rows.getOrDefault(host, List.of()).stream()
-                  .filter(former -> !rows.containsKey(former))
-                  .map(former -> "; " + former.asFormer(now))
-                  .collect(Collectors.joining()));
-    }
-    List<String> listed = rows.keySet().stream().map(SeenHost::name).toList();
-    for (Report.OfflineHost host : view.clusterReport().map(Report::offline).orElse(List.of())) {
-      if (!listed.contains(host.name())) {
-        String since = ClockTime.of(host.since(), now);
-        table.row("-", "offline", since, "-", host.name());
-      }
+              + host.free(now));
     }
     return table.text();
   }

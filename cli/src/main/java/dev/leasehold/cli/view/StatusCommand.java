@@ -4,6 +4,7 @@ package dev.leasehold.cli.view;
 import dev.leasehold.cli.local.Reports;
 import dev.leasehold.cluster.config.ConfigFiles;
 import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.Printable;
@@ -15,11 +16,13 @@ import dev.leasehold.console.disk.LeaseDirectories;
 import dev.leasehold.console.disk.LeaseDirectory;
 import dev.leasehold.libvirt.check.ConfinementCheck;
 import dev.leasehold.libvirt.check.SymbolicLinkCheck;
+import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.hostdaemon.DaemonInquiry;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.Detail;
+import dev.leasehold.report.status.FullReport;
+import dev.leasehold.report.status.Headline;
 import dev.leasehold.report.status.LeaseQuery;
-import dev.leasehold.report.verdict.StatusVerdict;
 import dev.leasehold.storage.Reason;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -29,25 +32,26 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code leasehold status}: shows whether guests are protected, and the hosts and leases. */
+/** {@code leasehold status}: shows whether all guests run, and the problems, hosts and guests. */
 @Command(
     name = "status",
-    header = "show whether guests are protected, and the hosts and leases",
+    header = "show whether all guests run, and what is wrong",
     description =
         """
-        The first line says whether this host's guests are protected, and if not, what
-        to do. Below it are the hosts and the leases of a lease directory. A host is
-        alive while it writes heartbeats, unresponsive when they are overdue, and dead
-        when its leases have expired. The command changes nothing.
+        The first line says whether all guests run, and whether the cluster can lose
+        any one host. Without HA, it says whether this host's guests are protected.
+        Below it are the problems with their remedies, the hosts and the guests. A host
+        is alive while it writes heartbeats, unresponsive when they are overdue, and
+        dead when its leases have expired. The command changes nothing.
 
-        The exit code is 0 if guests are protected, 1 if not or if some are down. With
-        --monitor there is one line, and the codes are those of Nagios: 0 OK, 1
-        WARNING, 2 CRITICAL, 3 UNKNOWN.
+        The exit code is 1 if guests are down or not protected, or if this host is not
+        ready, and else 0. With --monitor there is one line, and the codes are those of
+        Nagios: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN.
         """,
     footer =
         """
           leasehold status
-              Shows the state of this host, which hosts are alive, and who holds what.
+              Shows the problems, the hosts and the guests of the cluster.
           leasehold status --monitor
               The same in one line, as a check of Nagios.
           leasehold status --lease-dir /mnt/share/leases --json
@@ -60,7 +64,7 @@ public final class StatusCommand extends Subcommand {
 
   @Option(
       names = "--all",
-      description = "Also show what is not in use: free leases, and hosts that have left.")
+      description = "Also show stopped guests, all leases, host ids and process ids.")
   boolean all;
 
   @Option(names = "--no-wait", description = ViewOptions.NO_WAIT)
@@ -90,15 +94,17 @@ public final class StatusCommand extends Subcommand {
     if (monitor) {
       // A View scans the records of runs. Any user can make that scan fail, and so hide an alarm.
       Reports reports = Reports.of(directory, terminal);
-      return told(terminal, reports.ask(Detail.VERDICT, LeaseQuery.NOTHING).report().verdict());
+      FullReport report = reports.ask(Detail.VERDICT, LeaseQuery.NOTHING).report();
+      Headline headline = report.headline();
+      return printForMonitor(terminal, headline.level(), headline.lineWithCause(report.problems()));
     }
     Detail detail = all || json ? Detail.ALL_LEASES : Detail.STATUS;
     View view = View.of(directory, detail, terminal);
-    boolean isUrgent = !waitInAlarm && view.report().verdict().isAlarming();
+    boolean isUrgent = !waitInAlarm && view.report().headline().level().isAlarming();
     if (!noWait && !isUrgent && watchHosts(view)) {
       view = view.again(detail, LeaseQuery.NOTHING);
     }
-    if (view.store().here().isEmpty() && view.report().own().isOk()) {
+    if (view.store().here().isEmpty() && view.report().problems().stream().allMatch(it -> it.kind() == ProblemKind.STORE_UNREADABLE)) {
       // This host does not use the directory, so only the error is of interest.
       view.requireNoError();
     }
@@ -115,7 +121,7 @@ public final class StatusCommand extends Subcommand {
       }
     }
     view.requireNoError();
-    return (view.report().verdict().isSuccess() ? ExitCode.OK : ExitCode.NO).number();
+    return (view.report().headline().isSuccess() ? ExitCode.OK : ExitCode.NO).number();
   }
 
   /**
@@ -131,9 +137,9 @@ public final class StatusCommand extends Subcommand {
   }
 
   /** Prints one line in the format of Nagios. */
-  private static int told(Terminal terminal, StatusVerdict told) {
-    terminal.print("LEASEHOLD " + told.level() + " - " + told.line() + "\n");
-    return told.level().number();
+  private static int printForMonitor(Terminal terminal, Headline.Level level, String line) {
+    terminal.print("LEASEHOLD " + level + " - " + line + "\n");
+    return level.number();
   }
 
   /** Whether a command line is that of a monitoring system. */
@@ -156,13 +162,12 @@ public final class StatusCommand extends Subcommand {
   }
 
   private static int notKnown(Terminal terminal, String why) {
-    return told(
-        terminal, StatusVerdict.unknown("NOT KNOWN: " + why.strip().replace("\n", "; "), ""));
+    return printForMonitor(terminal, Headline.Level.UNKNOWN, "NOT KNOWN: " + ProblemText.oneLine(why));
   }
 
   /**
    * Returns the precautions of SECURITY.md that a host of guests lacks. They do not change the
-   * verdict, which is about accidents.
+   * headline, which is about accidents.
    */
   private static List<Problem> risks(View view) {
     Path root = Path.of("/");

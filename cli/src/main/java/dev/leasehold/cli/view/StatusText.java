@@ -3,7 +3,6 @@ package dev.leasehold.cli.view;
 
 import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.console.ClockTime;
-import dev.leasehold.console.Failure;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.console.HostPorts;
 import dev.leasehold.console.Printable;
@@ -18,13 +17,14 @@ import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import dev.leasehold.report.status.FullReport;
-import dev.leasehold.report.status.StoreReport;
 import dev.leasehold.report.verdict.SeenHost;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** The lines of {@code status}. */
 public final class StatusText {
@@ -36,15 +36,67 @@ public final class StatusText {
 
   private StatusText() {}
 
-  /** Returns the verdict, the state of this host, and the content of the store. */
-  static String of(View view, boolean all) throws Failure {
-    StringBuilder text = new StringBuilder(view.report().verdict().lines());
-    text.append('\n').append(head(view)).append(content(view, all));
-    return text.toString();
+  /**
+   * Returns the headline, the problems, the hosts and the guests.
+   *
+   * @param all whether the lockspace, the host ids and the leases follow
+   */
+  static String of(View view, boolean all) {
+    FullReport report = view.report();
+    Instant now = HostPorts.clock().wallTime();
+    boolean isCurrent = view.fault().isEmpty();
+    String noHosts = isCurrent && !view.directory().isDefault() ? "no hosts\n" : "";
+    return Stream.of(
+            report.headline().line() + "\n",
+            ProblemLines.of(report.problems(), report.headline(), all, now),
+            notCurrent(view.staleness()),
+            HostTable.of(view, now).orElse(noHosts),
+            view.clusterReport()
+                .map(it -> GuestTable.inStatus(it, all, report.guestsLeftOut(), isCurrent, now))
+                .orElse(""),
+            all ? "" : otherHolders(view),
+            thisHost(view, all),
+            all ? HostTable.ofIds(view, now).orElse("") : "",
+            all ? leases(view) : "")
+        .filter(part -> !part.isEmpty())
+        .collect(Collectors.joining("\n"));
   }
 
-  /** The first lines, which say what is known without reading the lease directory. */
-  private static String head(View view) {
+  /**
+   * Lists the holders that only their leases tell of: runs, and the guests of hosts without HA.
+   * Leases that could hide such a holder are counted.
+   */
+  private static String otherHolders(View view) {
+    Set<String> recorded =
+        view.clusterReport().filter(Report::hasGuestRecords).stream()
+            .flatMap(report -> report.guests().stream())
+            .map(Report.Guest::name)
+            .collect(Collectors.toSet());
+    Table table = new Table("HOST", "DISK", "USED BY");
+    List<LeaseLine> leases = view.leases(false);
+    for (LeaseLine lease : leases) {
+      for (Holding holding : view.holders(lease)) {
+        if (holding.label().filter(it -> it.guest() && recorded.contains(it.name())).isEmpty()) {
+          table.row(
+              holding.holder().isLocal() ? "here" : holding.hostName().orElse("-"),
+              lease.title() + (holding.holder().shared() ? " (shared)" : ""),
+              holding.who().or(() -> program(holding, view)).orElse("-"));
+        }
+      }
+    }
+    long damaged = leases.stream().filter(lease -> lease.fault().isPresent()).count();
+    int unread = view.store().leaseCount() - view.store().leases().size();
+    boolean lacksGuests = unread > 0 && recorded.isEmpty() && view.report().guestsLeftOut() == 0;
+    return table.text().orElse("")
+        + (damaged == 0 ? "" : "damaged leases: " + damaged + "; --all lists them\n")
+        + (lacksGuests ? "leases that were not read: " + unread + "\n" : "");
+  }
+
+  /**
+   * Says what protects this host's guests if the storage fails. With {@code all}, the lines also
+   * have the state of the daemon and of its lockspaces.
+   */
+  private static String thisHost(View view, boolean all) {
     LeaseDirectory directory = view.directory();
     if (directory.isDefault()) {
       return line(
@@ -55,18 +107,30 @@ public final class StatusText {
     String whose = belongsToDaemon ? " (of this host's daemon)" : "";
     StringBuilder text =
         new StringBuilder(line("lease directory", directory.displayPath() + whose));
-    text.append(line(isJoined ? "this host" : "daemon", daemon(view)));
-    String resumed = view.report().daemon().resumed();
-    text.append(isJoined && !resumed.isEmpty() ? line("daemon", resumed) : "");
     text.append(line("watchdog", watchdog(view)));
+    // The daemon's watchdog does not protect a "leasehold run" that holds its own leases.
+    if (isJoined
+        && view.report().daemon().watchdog().filter(DaemonWatchdog::isEffective).isPresent()) {
+      text.append(runs(view, false, "no watchdog", ""));
+    }
+    text.append(runs(view, true, "own watchdog", "wdmd, "));
     for (Report.Outage outage : view.report().report().map(Report::outages).orElse(List.of())) {
       if (outage.store().equals(directory.path())) {
         text.append(line("storage outage", OutageText.outlook(outage)));
         outage.note().ifPresent(note -> text.append(line("note", Printable.line(note))));
       }
     }
-    others(text, view);
-    view.openLoss().ifPresent(loss -> stopped(text, loss));
+    if (all) {
+      text.append(line(isJoined ? "this host" : "daemon", daemon(view)));
+      String resumed = view.report().daemon().resumed();
+      text.append(isJoined && !resumed.isEmpty() ? line("daemon", resumed) : "");
+      others(text, view);
+      view.openLoss().ifPresent(loss -> stopped(text, loss));
+    }
+    // An empty directory may be the mount point of a share that is not mounted.
+    if (view.fault().isEmpty() && (all || view.store().lockspace().isEmpty())) {
+      text.append(line("lockspace", lockspace(view)));
+    }
     return text.toString();
   }
 
@@ -196,43 +260,10 @@ public final class StatusText {
             : space.name());
   }
 
-  /** The remaining lines, which say what the lease directory contains. */
-  private static String content(View view, boolean all) {
-    if (view.directory().isDefault()) {
-      return "\n" + allLeases(view, all);
+  private static String leases(View view) {
+    if (view.fault().isPresent() && !view.directory().isDefault()) {
+      return heldHere(view);
     }
-    Optional<Report> cluster = view.clusterReport();
-    Optional<String> staleness = view.staleness();
-    int leftOut = view.report().guestsLeftOut();
-    Instant now = HostPorts.clock().wallTime();
-    String guests =
-        cluster
-            .map(it -> GuestTable.inStatus(it, all, leftOut, staleness.isEmpty(), now))
-            .orElse("");
-    long files = view.store().leaseCount();
-    boolean isShortened =
-        !all
-            && cluster.isPresent()
-            && (leftOut > 0 || StoreReport.isShortened(files, cluster.get().guests()));
-    // The daemon's watchdog does not protect a "leasehold run" that holds its own leases.
-    boolean armed =
-        view.store().here().isPresent()
-            && view.report().daemon().watchdog().filter(DaemonWatchdog::isEffective).isPresent();
-    return staleness
-            .map(message -> line(NOT_CURRENT, message))
-            .orElseGet(() -> line("lockspace", lockspace(view)))
-        + (armed ? runs(view, false, "no watchdog", "") : "")
-        + runs(view, true, "own watchdog", "wdmd, ")
-        + guests
-        + "\n"
-        + HostTable.of(view, all).orElse(staleness.isPresent() ? "" : "no hosts\n")
-        + "\n"
-        + (staleness.isPresent()
-            ? heldHere(view)
-            : isShortened ? ownLeases(view, files) : allLeases(view, all));
-  }
-
-  private static String allLeases(View view, boolean all) {
     List<LeaseLine> leases = view.leases(true);
     long free = leases.stream().filter(one -> view.state(one) == LeaseState.FREE).count();
     int unread = view.store().leaseCount() - view.store().leases().size();
@@ -240,15 +271,7 @@ public final class StatusText {
         "leases: %s, of these free: %s%s%n"
             .formatted(
                 leases.size(), free, unread > 0 ? "; " + unread + " more were not read" : "");
-    return leaseTable(view, view.leases(all), summary);
-  }
-
-  private static String ownLeases(View view, long files) {
-    List<LeaseLine> own = view.leases(true);
-    String summary =
-        "leases: %s, of these on this host: %s; --all lists the others too%n"
-            .formatted(files, own.size());
-    return leaseTable(view, own, summary);
+    return leaseTable(view, leases, summary);
   }
 
   private static String heldHere(View view) {

@@ -210,15 +210,15 @@ public final class View {
 
   /**
    * One record for each host that has not left, with the former records of that host that may still
-   * have leases ({@link SeenHost#byHost}). With {@code all}, each record gets a row of its own.
+   * have leases ({@link SeenHost#byHost}).
    */
-  SequencedMap<SeenHost, List<SeenHost>> rows(boolean all) {
+  SequencedMap<SeenHost, List<SeenHost>> rows() {
     SequencedMap<SeenHost, List<SeenHost>> rows =
         new TreeMap<>(Comparator.comparingLong(SeenHost::hostId));
     Map<SeenHost, List<SeenHost>> byHost = SeenHost.byHost(hosts(true));
-    for (SeenHost seen : hosts(all)) {
-      if (all || byHost.containsKey(seen) || belongsToDaemon(seen)) {
-        rows.put(seen, all ? List.of() : byHost.getOrDefault(seen, List.of()));
+    for (SeenHost seen : hosts(false)) {
+      if (byHost.containsKey(seen) || belongsToDaemon(seen)) {
+        rows.put(seen, byHost.getOrDefault(seen, List.of()));
       }
     }
     return rows;

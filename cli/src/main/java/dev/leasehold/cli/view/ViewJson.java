@@ -3,6 +3,7 @@ package dev.leasehold.cli.view;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import dev.leasehold.cli.local.OwnRuns;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.console.Failure;
 import dev.leasehold.console.area.HolderLine;
 import dev.leasehold.console.area.LeaseLine;
@@ -17,8 +18,8 @@ import dev.leasehold.report.hostdaemon.DaemonSpace.Health;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.FullReport;
+import dev.leasehold.report.status.Headline;
 import dev.leasehold.report.verdict.SeenHost;
-import dev.leasehold.report.verdict.StatusVerdict;
 import dev.leasehold.run.local.RunRecord;
 import java.math.BigInteger;
 import java.nio.file.Path;
@@ -34,7 +35,8 @@ final class ViewJson {
   private ViewJson() {}
 
   record Status(
-      StatusVerdict.AsJson verdict,
+      Headline.AsJson verdict,
+      List<Problem> problems,
       String leaseDir,
       String lockspace,
       boolean lockspaceExists,
@@ -102,7 +104,8 @@ final class ViewJson {
 
   static Status status(View view, boolean all) throws Failure {
     return new Status(
-        view.report().verdict().json(),
+        view.report().headline().json(view.report().problems()),
+        view.report().problems(),
         view.directory().path(),
         LeaseDirectory.LOCKSPACE,
         view.store().lockspace().isPresent() || view.fault().isPresent(),

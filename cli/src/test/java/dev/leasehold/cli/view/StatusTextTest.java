@@ -7,7 +7,11 @@ import dev.leasehold.cli.local.CommandReports;
 import dev.leasehold.cli.local.LocalHost;
 import dev.leasehold.cli.local.OwnRuns;
 import dev.leasehold.cli.local.Reports;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.naming.LeaseName;
+import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.Terminal;
 import dev.leasehold.console.disk.Disk;
 import dev.leasehold.console.disk.DiskMode;
@@ -22,6 +26,8 @@ import dev.leasehold.report.hostdaemon.DaemonSpace;
 import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import dev.leasehold.report.status.Detail;
 import dev.leasehold.report.status.FullReport;
+import dev.leasehold.report.status.Headline;
+import dev.leasehold.report.verdict.Usage;
 import dev.leasehold.run.local.RunRecord;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -30,13 +36,15 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Which leases {@code status} reads. Each lease file is empty, so each read shows as a fault. */
+/** What {@code status} prints. Each lease file is empty, so each read shows as a fault. */
 class StatusTextTest {
   private static final String OWN = LeaseName.ofPath("/images/0");
 
@@ -56,6 +64,7 @@ class StatusTextTest {
     LeaseDirectory directory = new LeaseDirectory(leases.toString(), false);
     Report.Builder report = new Report.Builder("kvm1");
     report.addStore(directory.address());
+    report.addHost(new Report.Host(1, 1, "kvm1", "1", true, 60, 1536));
     report.addGuest(
         new Guest("web", Optional.empty(), state, "kvm1", true, Guest.Ha.ON, Optional.empty(), ""));
     DaemonSpace here =
@@ -100,24 +109,51 @@ class StatusTextTest {
   }
 
   @Test
-  void aLargeClusterListsOnlyTheLeasesOfThisHost() throws Exception {
+  void aLargeClusterReadsNoLeasesOfOtherHosts() throws Exception {
     createLeases(201);
-    String status = status(Guest.State.RUNNING, false);
-    assertThat(listedLeases(status)).isZero();
-    assertThat(status).contains(OWN, "leases: 201, of these on this host: 1; --all lists");
+    assertThat(status(Guest.State.RUNNING, false)).contains(OWN).doesNotContain("damaged");
   }
 
   @Test
-  void allLeasesAreListedOnRequestAndIfThereIsNoTableOfGuests() throws Exception {
+  void allLeasesAreReadOnRequestAndIfThereIsNoTableOfGuests() throws Exception {
     createLeases(201);
     assertThat(listedLeases(status(Guest.State.RUNNING, true))).isEqualTo(201);
-    assertThat(listedLeases(status(Guest.State.ACTIVE, false))).isEqualTo(201);
+    assertThat(status(Guest.State.ACTIVE, false)).contains("damaged leases: 201; --all lists");
   }
 
   @Test
-  void aSmallClusterListsAllLeases() throws Exception {
+  void aSmallClusterCountsItsDamagedLeases() throws Exception {
     createLeases(200);
-    assertThat(listedLeases(status(Guest.State.RUNNING, false))).isEqualTo(200);
+    String status = status(Guest.State.RUNNING, false);
+    assertThat(status).contains("damaged leases: 200; --all lists");
+    assertThat(listedLeases(status)).isZero();
+  }
+
+  @Test
+  void hostsWithTheirSpareMemoryComeBeforeGuestsAndHostIdsOnlyOnRequest() throws Exception {
+    assertThat(status(Guest.State.RUNNING, false))
+        .containsSubsequence("\nkvm1 (here)  alive  1.5 GiB\n", "\nweb    running  kvm1")
+        .doesNotContain("host id");
+    assertThat(status(Guest.State.RUNNING, true)).contains("1.5 GiB", "host id 1");
+  }
+
+  @Test
+  void manyProblemsOfOneKindDoNotHideAMutedOne() {
+    Instant now = Instant.EPOCH;
+    List<Problem> problems = new ArrayList<>();
+    problems.add(ProblemKind.JOURNAL_LOST.problem().because("gone").with(Field.MUTED, now));
+    for (int i = 0; i < 12; i++) {
+      problems.add(ProblemKind.RECORD_FAILS.problem().because("r" + i).with(Field.SINCE, now));
+    }
+    Headline headline =
+        Headline.of(new Usage(true, "protected"), problems, Optional.empty());
+    String time = ClockTime.of(now, now);
+
+    assertThat(ProblemLines.of(problems, headline, false, now))
+        .startsWith("WARNING   record_fails since " + time + ": see the first line\n")
+        .contains("\n    r9\nwarning   journal_lost, muted at " + time + "\n    gone\n")
+        .endsWith("further problems: 2; --all lists them\n");
+    assertThat(ProblemLines.of(problems, headline, true, now)).contains("\n    r11\n");
   }
 
   @Test

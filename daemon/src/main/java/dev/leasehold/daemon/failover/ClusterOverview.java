@@ -205,6 +205,7 @@ final class ClusterOverview {
       }
     }
     guests.forEach(report::addGuest);
+    cluster.ifPresent(it -> report.covered(isCovered(guests, it)));
     Map<String, Long> formerIds = new HashMap<>();
     all.stream()
         .filter(it -> it.decision().failoverAt().isPresent())
@@ -325,6 +326,12 @@ final class ClusterOverview {
             .filter(offer -> offer.member().hostId() != record.run().member().hostId())
             .filter(offer -> hosts.liveness(offer.member()) == Liveness.ALIVE)
             .isPresent();
+  }
+
+  private static boolean isCovered(List<Guest> guests, ClusterSnapshot cluster) {
+    return guests.stream()
+        .filter(guest -> guest.state() == Guest.State.RUNNING && guest.ha() != Guest.Ha.OFF)
+        .allMatch(guest -> guest.uuid().filter(cluster.forecast()::hasTarget).isPresent());
   }
 
   /** Returns the state in the report; empty for a guest that is not listed by its record. */

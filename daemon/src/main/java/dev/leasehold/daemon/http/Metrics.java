@@ -5,6 +5,7 @@ import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.state.StoredTime;
 import dev.leasehold.cluster.store.Claim;
+import dev.leasehold.console.Printable;
 import dev.leasehold.daemon.files.EventName;
 import dev.leasehold.daemon.status.DaemonView;
 import dev.leasehold.engine.EngineSnapshot;
@@ -20,7 +21,6 @@ import dev.leasehold.linux.io.IoCounts;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.Report;
-import dev.leasehold.report.verdict.DaemonStanding;
 import dev.leasehold.report.verdict.SeenHost;
 import io.prometheus.metrics.core.metrics.Counter;
 import io.prometheus.metrics.core.metrics.CounterWithCallback;
@@ -35,8 +35,10 @@ import java.io.UncheckedIOException;
 import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.EnumMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -47,11 +49,22 @@ import java.util.Optional;
 final class Metrics implements LeaseListener {
   private static final double NANOS = 1e9;
 
+  /** The most subjects that get a series for one kind, because their names can be forged. */
+  private static final int MAX_SUBJECTS = 50;
+
   private final DaemonView daemon;
   private final PrometheusRegistry registry = new PrometheusRegistry();
   private final PrometheusTextFormatWriter writer =
       PrometheusTextFormatWriter.builder().setIncludeCreatedTimestamps(false).build();
 
+  private final Gauge problems =
+      gauge(
+          "leasehold_problem",
+          "1 for each problem; leasehold status says what to do.",
+          "kind",
+          "subject",
+          "severity",
+          "muted");
   private final Gauge watchdog =
       gauge("leasehold_watchdog_protects", "1 if a watchdog resets this host when it must.");
   private final Gauge isProtected =
@@ -62,7 +75,7 @@ final class Metrics implements LeaseListener {
   private final Gauge guestsDown =
       gauge(
           "leasehold_guests_down",
-          "Guests that were lost with their host, and that this host does not restart.");
+          "Guests with high availability that should run, but are down.");
   private final Gauge guests =
       gauge("leasehold_guests", "Guests of the cluster by their state.", "state");
   private final Gauge guestsBlocked =
@@ -215,11 +228,7 @@ final class Metrics implements LeaseListener {
         .forEach(Gauge::clear);
     watchdog.set(state.watchdogProtects() ? 1 : 0);
     Report report = daemon.context().report().get();
-    DaemonStanding standing = daemon.standing(state, report);
-    isProtected.set(standing.verdict(daemon.clock().wallTime()).isAlarming() ? 0 : 1);
-    guestsDown.set(
-        (double)
-            standing.problems().stream().filter(it -> it.kind() == ProblemKind.GUEST_DOWN).count());
+    setProblems(daemon.standing(state, report).problems(daemon.clock().wallTime()));
     for (LockspaceView view : state.lockspaces()) {
       set(view);
       setHosts(view, state.lockspaces().size());
@@ -239,6 +248,23 @@ final class Metrics implements LeaseListener {
       throw new UncheckedIOException(e); // cannot happen: it writes to memory
     }
     return text.toByteArray();
+  }
+
+  private void setProblems(List<Problem> all) {
+    isProtected.set(all.stream().anyMatch(Problem::isDanger) ? 0 : 1);
+    guestsDown.set((double) all.stream().filter(it -> it.kind() == ProblemKind.GUEST_DOWN).count());
+    problems.clear();
+    Map<ProblemKind, Integer> counts = new EnumMap<>(ProblemKind.class);
+    for (Problem problem : all) {
+      boolean isNamed = counts.merge(problem.kind(), 1, Integer::sum) <= MAX_SUBJECTS;
+      problems
+          .labelValues(
+              problem.kind().text(),
+              isNamed ? Printable.line(problem.subject()) : "(others)",
+              problem.severity().name().toLowerCase(Locale.ROOT),
+              Boolean.toString(problem.isMuted()))
+          .inc();
+    }
   }
 
   private void set(LockspaceView view) {

@@ -31,10 +31,10 @@ import dev.leasehold.report.hostdaemon.DaemonWatchdog;
 import dev.leasehold.report.json.Json;
 import dev.leasehold.report.status.FullReport;
 import dev.leasehold.report.status.GuestSource;
+import dev.leasehold.report.status.Headline;
 import dev.leasehold.report.status.HostStatus;
 import dev.leasehold.report.status.StoreReport;
 import dev.leasehold.report.verdict.SeenHost;
-import dev.leasehold.report.verdict.StatusVerdict;
 import dev.leasehold.report.verdict.StopOutcome;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -73,7 +73,8 @@ final class StatusPage {
       String version,
       Instant time,
       String clock,
-      StatusVerdict.AsJson verdict,
+      Headline.AsJson verdict,
+      List<Problem> problems,
       String watchdog,
       boolean watchdogProtects,
       List<LockspaceRow> lockspaces,
@@ -181,6 +182,7 @@ final class StatusPage {
   String text() {
     List<OtherLease> others = leasesOfOthers();
     List<String> notCurrent = notCurrent();
+    List<Problem> problems = status.problems();
     // Leases are read only on demand, so only the guests' records name the disks in an outage.
     Map<UUID, List<String>> disks =
         guests.filter(_ -> !notCurrent.isEmpty()).map(GuestSource::recordedDisks).orElse(Map.of());
@@ -190,7 +192,8 @@ final class StatusPage {
             daemon.version(),
             now,
             ClockTime.of(now, now),
-            status.verdict().json(),
+            status.headline(problems).json(problems),
+            problems,
             watchdog.description(),
             watchdog.isEffective(),
             state.lockspaces().stream().map(this::lockspace).toList(),

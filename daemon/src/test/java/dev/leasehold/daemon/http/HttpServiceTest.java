@@ -192,6 +192,7 @@ class HttpServiceTest {
     real.add("leasehold_renewals_total");
     real.add("leasehold_host_missing"); // there only if one is
     real.add("leasehold_host_offline"); // likewise
+    real.add("leasehold_problem"); // likewise
     // These are there only for the store of guests; StorageOutageRuns sees their values.
     real.addAll(
         List.of(

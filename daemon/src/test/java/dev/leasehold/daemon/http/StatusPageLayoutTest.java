@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.leasehold.report.json.Json;
-import dev.leasehold.report.verdict.StatusVerdict;
+import dev.leasehold.report.status.Headline;
 import dev.leasehold.testkit.Needs;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -133,7 +133,7 @@ class StatusPageLayoutTest {
         .put("clock", "12:04:05")
         .putPOJO(
             "verdict",
-            StatusVerdict.warning("protected, but guest web-shop-7 is DOWN: " + NOTE, "").json())
+            new Headline(Headline.Level.CRITICAL, "guest web-shop-7 is DOWN: " + NOTE, false, false).json(List.of()))
         .putPOJO("lockspaces", List.of(lockspace))
         .putPOJO("offline_hosts", List.of())
         .putPOJO("drained_hosts", List.of())

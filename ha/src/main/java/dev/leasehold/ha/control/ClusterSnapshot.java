@@ -44,10 +44,19 @@ public record ClusterSnapshot(
       this.facts = facts;
     }
 
-    /** Says why a running guest could not fail over; empty if it could, or if that is not known. */
-    public synchronized Optional<String> obstacle(UUID guest) {
+    private synchronized FailoverForecast forecast() {
       made = made.or(() -> Optional.of(new FailoverForecast(facts)));
-      return made.orElseThrow()
+      return made.orElseThrow();
+    }
+
+    /** Whether another host is known to be able to start this running guest. */
+    public boolean hasTarget(UUID guest) {
+      return forecast().choice(guest).flatMap(Placement.Choice::target).isPresent();
+    }
+
+    /** Says why a running guest could not fail over; empty if it could, or if that is not known. */
+    public Optional<String> obstacle(UUID guest) {
+      return forecast()
           .choice(guest)
           .filter(choice -> !choice.isPending())
           .flatMap(Placement.Choice::obstacle)

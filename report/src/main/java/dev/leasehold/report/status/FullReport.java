@@ -32,6 +32,7 @@ public record FullReport(
     DaemonState daemon,
     Optional<Report> report,
     Usage usage,
+    Headline headline,
     List<Problem> problems,
     StoreReport store,
     List<Loss> losses,

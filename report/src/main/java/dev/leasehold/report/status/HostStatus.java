@@ -195,6 +195,13 @@ public final class HostStatus {
     return ProblemList.merge(own, isInDanger ? List.of() : problemsInStore());
   }
 
+  /** Returns the first line of {@code status} for the result of {@link #problems}. */
+  public Headline headline(List<Problem> problems) {
+    Optional<Report> cluster =
+        report().filter(it -> store.fault().isEmpty() && it.hasStoreAt(store.address().lockspacePath()));
+    return Headline.of(usage(), problems, cluster);
+  }
+
   private List<Problem> problemsInStore() {
     String path = store.address().path();
     if (store.fault().isPresent() && !isFaultExplained()) {
@@ -260,13 +267,15 @@ public final class HostStatus {
       }
       shown = shown.with(found.get());
     }
+    List<Problem> problems = problems();
     Optional<Report> listed = report().map(it -> detail == Detail.STATUS ? shortened(it) : it);
     return Optional.of(
         new FullReport(
             daemon(),
             listed,
             usage(),
-            problems(),
+            headline(problems),
+            problems,
             shown,
             host.losses().stream().map(this::withOutcomes).toList(),
             host.holders().stream()

@@ -56,7 +56,7 @@ class AlwaysThereTest {
       assertThat(daemon.err())
           .doesNotContain("event=join_failed")
           .containsPattern("event=lockspace_joined(_again)? \\S+ host_id=1 ");
-      Cli hosts = box.query("status", "--no-wait", "--lease-dir", "" + box.leases());
+      Cli hosts = box.query("status", "--all", "--no-wait", "--lease-dir", "" + box.leases());
       assertThat(hosts.out()).containsPattern("(?m)^1 ").doesNotContainPattern("(?m)^2 ");
     }
   }

@@ -32,7 +32,7 @@ class FencedTest {
       Cli daemon = box.daemon(List.of(), 7, Sandbox.IO_TIMEOUT, "-w", "0", "-e", "kvm7");
       Cli guest = box.holder(disk);
       Sandbox other = box.otherMachine("two");
-      other.pollUntil(text -> text.contains("exclusive"), "status", "--lease-dir", dir);
+      other.pollUntil(text -> text.contains("exclusive"), "status", "--all", "--lease-dir", dir);
 
       Cli early = other.start("fenced", "kvm7", "--yes", "--lease-dir", dir).expect(75);
       assertThat(early.err()).contains("host kvm7 (host id 7) is alive", "Nothing was changed");

@@ -114,7 +114,7 @@ class LocalRunTest {
       Cli both = run(box, "a.img", "--disk", "b.img", "--", "true").expect(75);
       assertThat(both.err()).contains("b.img is in shared use by sh -c");
       run(box, "a.img", LONG).awaitOut("started");
-      String status = box.start("status").expect(0).out();
+      String status = box.start("status", "--all").expect(0).out();
       assertThat(status).startsWith("protected").containsPattern("exclusive +here .*a.img");
       assertThat(status).containsPattern("shared +here .*b.img");
     }

@@ -93,7 +93,7 @@ class StatusBesideDaemonTest {
       assertThat(host(seen, 5).get("renewed_seconds_ago")).isNotNull();
 
       // Between two looks of the daemon a host may have renewed twice: then it is watched.
-      assertThat(box.pollUntil(out -> ALIVE.matcher(out).find(), "status", "--lease-dir", dir))
+      assertThat(box.pollUntil(out -> ALIVE.matcher(out).find(), "status", "--all", "--lease-dir", dir))
           .containsPattern("this host        host id 5, renewed [0-9]+ s ago, its leases are good")
           .contains("watchdog         NONE (-w 0): nothing resets this host\n")
           .containsPattern("\n5 +alive +[0-9]+ s ago +2 s +\\S+ \\(here\\)\n")
@@ -137,7 +137,7 @@ class StatusBesideDaemonTest {
           .containsEntry("host_id", 5L)
           .containsEntry("io_timeout", 8L);
       assertThat(well).containsEntry("fault", null);
-      String[] text = {"status", "--no-wait", "--lease-dir", dir};
+      String[] text = {"status", "--all", "--no-wait", "--lease-dir", dir};
       String held = "exclusive +5 here +" + holder.pid() + " ";
       box.pollUntil(out -> Pattern.compile(held).matcher(out).find(), text);
 
@@ -175,7 +175,7 @@ class StatusBesideDaemonTest {
       daemon.signal("STOP");
       String dir = box.leases().toString();
       String socket = box.directory().resolve("sanlock-one/sanlock.sock").toString();
-      assertThat(box.start("status", "--no-wait", "--lease-dir", dir).expect(1).out())
+      assertThat(box.start("status", "--all", "--no-wait", "--lease-dir", dir).expect(1).out())
           .contains("daemon           no answer within 3 s at " + socket + "\n")
           .contains("watchdog         not known, since the daemon did not answer\n")
           .containsPattern("\n5 +(alive|unresponsive) +[0-9]+ s ago ");

@@ -73,7 +73,7 @@ record StatusOutputs(Sandbox box, String leases, Path configuration, Path page) 
     return box.pollUntilResult(out -> out.contains(message), line.toArray(String[]::new));
   }
 
-  /** The rows of the table of hosts in the output of {@code status}. */
+  /** The rows of the table of host ids in the output of {@code status --all}. */
   static List<String> hostRows(String status) {
     return status
         .lines()

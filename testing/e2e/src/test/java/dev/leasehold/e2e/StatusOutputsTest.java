@@ -76,7 +76,7 @@ class StatusOutputsTest {
               host.leases());
       assertThat(status)
           .contains("kvm1 (here)", "a.img")
-          .doesNotContain("__LIBVIRT__DISKS__", "GEN");
+          .doesNotContain("__LIBVIRT__DISKS__", "GEN", "host id", "sectors", "PID");
       String link =
           Files.createSymbolicLink(box.directory().resolve("link"), box.leases()).toString();
       blind.pollUntil(
@@ -222,9 +222,10 @@ class StatusOutputsTest {
           .contains(
               back + "; if that is the same host, start it; else make sure that host kvm1 is");
       assertThat(all.served("metrics")).doesNotContain("leasehold_host_missing{");
-      assertThat(String.join("\n", StatusOutputs.hostRows(all.ask("status --no-wait", back).out())))
-          .containsOnlyOnce("kvm1")
-          .doesNotContain("dead");
+      assertThat(all.ask("status --no-wait", back).out().lines())
+          .filteredOn(line -> line.matches("kvm1 +[a-z]+ .*"))
+          .singleElement()
+          .satisfies(row -> assertThat(row).doesNotContain("dead"));
       all.ask("events", "host kvm1 is back, as host id 3");
       // The host that has returned has one row on its own page, too, and the same verdict.
       assertThat(returned.assertAllShow(back, 2, true)).startsWith("GUESTS DOWN: ");
@@ -304,7 +305,7 @@ class StatusOutputsTest {
       assertThat(read(lease1, 0).isFree()).isFalse();
       all.ask("why --in-use " + disk, "disk " + disk + " is free").expect(1);
       all.ask("why --in-use web1", "guest web1 can start").expect(1);
-      all.ask("status --no-wait", "of these free: 1").expect(0);
+      all.ask("status --all --no-wait", "of these free: 1").expect(0);
       all.awaitPage(() -> all.status().get("leases_of_others").equals(List.of()));
       assertThat(one.start("web1", one.process(), disk)).isEmpty();
     }

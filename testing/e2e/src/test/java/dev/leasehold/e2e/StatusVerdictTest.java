@@ -178,7 +178,7 @@ class StatusVerdictTest {
       assertThat(
               box.pollUntil(
                   out -> out.contains("ended at") && !out.contains("exclusive"),
-                  status(box, "--no-wait")))
+                  status(box, "--all", "--no-wait")))
           .containsPattern("\nstopped +guest web1 " + Pattern.quote(pid) + ", ended at " + CLOCK);
       assertThat(box.start("why", "web1", "--lease-dir", "" + box.leases()).code()).isNotZero();
 

@@ -69,7 +69,8 @@ class ViewTest {
       there.awaitOut("started");
       String dir = box.leases().toString();
 
-      Cli status = alive(2, box, "status", "--lease-dir", dir);
+      // Both tables of hosts say so of two hosts.
+      Cli status = alive(4, box, "status", "--all", "--lease-dir", dir);
       assertThat(status.out())
           .contains("lease directory  " + dir + "\n")
           .containsPattern(
@@ -83,16 +84,19 @@ class ViewTest {
           .containsPattern("exclusive +1 +[0-9]+ +" + CLOCK + " +" + a + " +sh\\b")
           .containsPattern("shared +1 +[0-9]+ +" + CLOCK + " +" + b + " +sh\\b")
           .containsPattern("shared +2 +[0-9]+ +" + CLOCK + " +" + b + " +sh\\b")
-          .doesNotContain("c.img")
+          .containsPattern("free +- +- +- +" + c)
           .contains("leases: 3, of these free: 1");
-      assertThat(box.start("status", "--all", "--lease-dir", dir).expect(0).out())
-          .containsPattern("free +- +- +- +" + c);
+      assertThat(box.start("status", "--lease-dir", dir).expect(0).out())
+          .containsPattern(a + " +sh\\b")
+          .containsPattern(b + " \\(shared\\) +sh\\b")
+          .doesNotContain("c.img", "sectors", "PID");
 
       // It says so of two hosts, and again of the hosts of three holders.
       Map<String, Object> seen = json(alive(5, box, "status", "--json", "--lease-dir", dir));
       assertThat(seen.keySet())
           .containsExactly(
               "verdict",
+              "problems",
               "lease_dir",
               "lockspace",
               "lockspace_exists",
@@ -213,7 +217,7 @@ class ViewTest {
       run.signal("STOP");
       String dir = box.leases().toString();
       Sandbox other = box.otherMachine("two");
-      assertThat(other.start("status", "--no-wait", "--lease-dir", dir).expect(0).out())
+      assertThat(other.start("status", "--all", "--no-wait", "--lease-dir", dir).expect(0).out())
           .containsPattern("1 +unknown +not known +2 s ");
       assertThat(other.start("why", "--in-use", "--lease-dir", dir, a.toString()).expect(0).out())
           .containsPattern(
@@ -236,7 +240,7 @@ class ViewTest {
     try (ServerSocketChannel daemon = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
       daemon.bind(UnixDomainSocketAddress.of(run.resolve("sanlock.sock")));
       Thread.ofPlatform().daemon().start(() -> hangUpOnClients(daemon));
-      assertThat(machine.start("status", "--lease-dir", dir).expect(1).out())
+      assertThat(machine.start("status", "--all", "--lease-dir", dir).expect(1).out())
           .containsPattern("1 +unknown ")
           .contains("--wait finds out their states");
       return machine.start("status", "--wait", "--json", "--lease-dir", dir).expect(1);

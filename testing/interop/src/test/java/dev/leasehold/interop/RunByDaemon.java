@@ -280,7 +280,7 @@ abstract class RunByDaemon {
         "both are shown",
         () -> {
           List<String> statusLine =
-              List.of("status", "--no-wait", "--lease-dir", leases.toString());
+              List.of("status", "--all", "--no-wait", "--lease-dir", leases.toString());
           Run shown = leasehold("one", statusLine);
           lab.await("it has ended", () -> !shown.process().isAlive());
           String status = shown.text();

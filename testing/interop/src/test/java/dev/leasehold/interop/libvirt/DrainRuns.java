@@ -422,7 +422,7 @@ class DrainRuns {
     lab.leasehold("b", "guests", "off", "--forget").succeeded();
     await("status names no laba", () -> !status(lab, "b").contains("laba"));
     assertThat(lab.leasehold("b", "status", "--all").output())
-        .doesNotContainPattern("(?m)^[-0-9]+ .*laba");
+        .doesNotContainPattern("(?m)^([0-9]+ .*)?laba");
     for (String command : List.of("key", "settings", "check")) {
       assertThat(lab.leasehold("b", command.split(" ", -1)).output()).doesNotContain("laba");
     }

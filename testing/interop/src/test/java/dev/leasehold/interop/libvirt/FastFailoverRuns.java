@@ -56,11 +56,11 @@ class FastFailoverRuns {
     lab.awaitLog("b", "event=host_silent");
     String status = status(lab, "b");
     String guests = lab.leasehold("b", "guests").output();
-    assertThat(status.lines().findFirst().orElseThrow())
-        .as(status)
+    assertThat(status.lines().filter(it -> it.startsWith("    ")).findFirst().orElseThrow())
+        .as("the first problem in %s", status)
         .contains("laba")
         .doesNotContain("UDP");
-    assertThat(status).doesNotContainPattern("laba +.*alive").doesNotContainPattern("\n1 +alive ");
+    assertThat(status).doesNotContainPattern("laba +.*alive");
     assertThat(guests).doesNotContainPattern("web +running +laba");
     System.out.println(status + guests);
   }

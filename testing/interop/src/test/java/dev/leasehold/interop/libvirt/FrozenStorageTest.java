@@ -64,7 +64,7 @@ class FrozenStorageTest {
   }
 
   private String status() {
-    return lab.leasehold("a", "status").output();
+    return lab.leasehold("a", "status", "--all").output();
   }
 
   private String awaitStatus(String message) {
@@ -102,7 +102,7 @@ class FrozenStorageTest {
             it -> assertThat(it).containsPattern(age).doesNotContain("__LIBVIRT__DISKS__", "GEN"));
     assertThat(said.get(0)).containsPattern("\nweb1 +active +laba");
     assertThat(said.get(1)).contains("is in use by guest web1");
-    assertThat(said.get(2)).containsPattern("\n1 +alive ");
+    assertThat(said.get(2)).containsPattern("\nlaba \\(here\\) +alive ");
     assertThat(said.get(3)).contains("it is not certain that db2 is free");
   }
 

@@ -89,7 +89,7 @@ class SplitStorageRuns {
         "b",
         "that laba is unresponsive for longer than a dead host",
         () ->
-            lab.leasehold("b", "status")
+            lab.leasehold("b", "status", "--all")
                 .output()
                 .matches("(?s).*\n[0-9]+ [^\n]*\\b([3-9][0-9]|[0-9]{3}) s ago.*"));
     assertAlarm(lab);

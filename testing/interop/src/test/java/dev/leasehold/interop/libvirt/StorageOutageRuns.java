@@ -246,7 +246,7 @@ class StorageOutageRuns {
   }
 
   private static String status(LibvirtLab lab, String host) {
-    return lab.leasehold(host, "status", "--no-wait").output();
+    return lab.leasehold(host, "status", "--all", "--no-wait").output();
   }
 
   private static String awaitStatus(LibvirtLab lab, String host, String message) {
