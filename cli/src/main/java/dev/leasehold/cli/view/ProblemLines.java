@@ -29,9 +29,10 @@ final class ProblemLines {
       if (!all && counts.merge(line.problem().kind(), 1, Integer::sum) > MAX_OF_A_KIND) {
         leftOut++;
       } else {
+        String sentence = line.problem().isDanger() ? line.labelled() : line.sentence();
         boolean isQuoted = text.isEmpty() && headline.quotesProblem();
         text.append(heading(line.problem(), now))
-            .append(isQuoted ? ": see the first line" : "\n    " + line.sentence())
+            .append(isQuoted ? ": see the first line" : "\n    " + sentence)
             .append('\n');
       }
     }

@@ -192,7 +192,7 @@ class HighAvailabilityTest {
     awaitStatus(
         "b",
         "that the guest would fail over",
-        status -> status.at("/report/guests/0/ha").asText().equals("on"));
+        status -> status.at("/verdict/words").asText().contains("can lose any one host"));
     qemuIo("b", "write -q -P 254 6M 64k");
     lab.run("cut", "b").succeeded();
 

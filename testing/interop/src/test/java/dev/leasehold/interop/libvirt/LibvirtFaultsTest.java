@@ -104,8 +104,13 @@ class LibvirtFaultsTest {
       failWrites("enospc");
       cluster.writeSector("plain");
       awaitHalt("plain", "no_space", "paused");
-      assertThat(lab.query("a", "status", "--monitor").failed().output())
-          .contains("LEASEHOLD WARNING", "is halted");
+      cluster.await(
+          "a",
+          "the alarm of the halted HA guest",
+          () -> lab.leasehold("a", "status", "--monitor").code() == 2);
+      assertThat(lab.query("a", "status", "--no-wait").failed().output())
+          .startsWith("GUESTS DOWN: ")
+          .contains("guest plain is halted");
       cluster.writeSector("full");
       awaitHalt("full", "no_space", "paused");
     } finally {
