@@ -217,7 +217,7 @@ final class CatalogedRecords implements Records {
         return catalog;
       } catch (DamagedRecordException e) {
         throw new IOException(
-            "the catalog of records on %s cannot be used: %s; unless a newer Leasehold has written it, remove it with all records: %s"
+            "the catalog of records on %s cannot be used: %s; unless a newer Leasehold has written it, remove it with all records, which may hold the only UEFI variables and TPM state of a dead host's guests: %s"
                 .formatted(path, e.getMessage(), catalogCopies().wipingCommand()),
             e);
       }

@@ -4,6 +4,7 @@ package dev.leasehold.ha.host;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.HugePages;
 import dev.leasehold.libvirt.domain.DirectoryScan;
+import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.HostNeeds.Need;
 import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.linux.Mounts;
@@ -317,9 +318,12 @@ public final class HostInventory {
     return Long.parseLong("0" + text.replaceAll("[^0-9]", ""));
   }
 
-  /** Whether a guest with this name has a process here. */
-  boolean runs(String name) {
-    return running().has(name) && GuestFiles.of(name).isPresent();
+  /** Returns the status of the guest with this name, if it has a process here. */
+  Optional<DomainStatus> process(String name) {
+    return running().has(name)
+        ? DomainStatus.read(root.resolve("run/libvirt/qemu"), name)
+            .filter(status -> new GuestFiles(name, status).isAlive())
+        : Optional.empty();
   }
 
   /** Whether a guest with this name is defined here. */

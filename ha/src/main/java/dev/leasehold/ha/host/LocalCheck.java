@@ -90,7 +90,9 @@ public final class LocalCheck implements GuestChecker.CheckPort {
     Optional<FailoverObstacle> ofVolumes =
         LogicalVolumes.HOST.obstacle(DiskIdentities.recordedData(record, plan.domain()));
     return host ->
-        StartVerdict.on(record, check.forecast(host, libvirt).or(() -> ofVolumes))
+        (check.isArriving(host)
+                ? StartVerdict.arriving(record)
+                : StartVerdict.on(record, check.forecast(host, libvirt).or(() -> ofVolumes)))
             .ejecting(ejects)
             .withDeadLink(check.deadLink(host));
   }

@@ -36,7 +36,7 @@ public final class OwnGuestCheck {
         survivingLocks(record, mounts),
         pages,
         false,
-        Optional.empty());
+        Optional.empty(), false);
   }
 
   /**

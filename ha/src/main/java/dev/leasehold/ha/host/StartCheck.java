@@ -4,6 +4,7 @@ package dev.leasehold.ha.host;
 import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecord;
 import dev.leasehold.libvirt.GuestDisks;
+import dev.leasehold.libvirt.domain.DomainStatus;
 import dev.leasehold.libvirt.domain.HostNeeds;
 import dev.leasehold.libvirt.domain.HostNeeds.Kind;
 import dev.leasehold.libvirt.domain.HostNeeds.Need;
@@ -83,12 +84,11 @@ public final class StartCheck {
    */
   public Optional<FailoverObstacle> obstacle(HostInventory host, boolean isHome) {
     String name = record.guest().name();
-    if (host.runs(name)) {
+    Optional<DomainStatus> process = host.process(name);
+    if (process.isPresent()) {
       return Optional.of(
           new FailoverObstacle(
-              "a guest of that name is running or paused already",
-              "if that is a suspended old copy, end its QEMU with \"kill -9\", because \"virsh"
-                  + " destroy\" lets it write to the disks"));
+              "a guest of that name is running or paused already", remedyFor(process.get())));
     }
     if (isHome || refusal.isPresent()) {
       return refusal;
@@ -100,9 +100,34 @@ public final class StartCheck {
     if (host.conflictsWith(record.uuid(), name)) {
       return Optional.of(
           new FailoverObstacle(
-              "another guest here has its name or its UUID", "undefine or rename the other guest"));
+              "another guest here has its name or its UUID", "rename the other guest, or undefine it with --keep-nvram --keep-tpm"));
     }
     return missingFile.or(() -> firstUnmet(host::lacks));
+  }
+
+  /** Only a paused process of the same guest can be an old copy, so no other is to be killed. */
+  private String remedyFor(DomainStatus process) {
+    if (!process.domain().uuid().equals(record.uuid())) {
+      return "that is another guest; rename one of the two";
+    }
+    return process.isPaused()
+        ? "if that is a suspended old copy, end its QEMU with \"kill -9\", because \"virsh"
+            + " destroy\" lets it write to the disks"
+        : "if this lasts, run \"leasehold status\" on that host";
+  }
+
+  private Optional<DomainStatus> ownProcess(HostInventory host) {
+    return host.process(record.guest().name())
+        .filter(status -> status.domain().uuid().equals(record.uuid()));
+  }
+
+  /**
+   * Whether the guest is migrating to this host, and could also fail over to it. If its source
+   * died, libvirt would end the incoming QEMU, and so free its name and its memory.
+   */
+  boolean isArriving(HostInventory host) {
+    return refusal.isEmpty()
+        && ownProcess(host).filter(it -> it.is(DomainStatus.Operation.MIGRATION_IN)).isPresent();
   }
 
   /**
@@ -146,6 +171,10 @@ public final class StartCheck {
    * does.
    */
   public Optional<FailoverObstacle> forecast(HostInventory host, Hypervisor libvirt) {
+    // The source of a finished migration is about to end, and still has the port of its display.
+    if (ownProcess(host).filter(it -> it.migrates() || it.hasEnded()).isPresent()) {
+      return refusal;
+    }
     return obstacle(host, false)
         .or(() -> libvirt.lacks(needs.emulation()))
         .or(() -> firstUnmet(need -> unknownToFiles(need, host, libvirt)))

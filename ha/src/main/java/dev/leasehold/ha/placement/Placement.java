@@ -136,6 +136,9 @@ public final class Placement {
       if (isPending(guest)) {
         return Optional.of(UNCHECKED);
       }
+      if (offer.verdicts().isArriving(guest)) {
+        return Optional.empty();
+      }
       return offer.verdicts().obstacle(guest).or(() -> room.lacks(guest.guest().memory(), pages));
     }
 
@@ -189,7 +192,9 @@ public final class Placement {
       }
       GuestRecord guest = choice.guest();
       String machine = choice.target().get().machine();
-      reserve(machine, guest.guest().memory(), hugePagesOf(guest));
+      if (!choice.target().get().verdicts().isArriving(guest)) {
+        reserve(machine, guest.guest().memory(), hugePagesOf(guest));
+      }
       String group = facts.policyOf(guest).apart();
       if (!group.isEmpty()) {
         groups.merge(new Group(group, machine), 1, Integer::sum);

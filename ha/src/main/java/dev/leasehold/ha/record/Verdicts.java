@@ -48,27 +48,36 @@ public final class Verdicts {
    * @param ejects whether this host would start the guest without one of its CDs
    * @param deadLink a bridge or an interface that the guest uses, and that has no carrier on this
    *     host
+   * @param isArriving whether the guest is migrating to this host, whose offer therefore lacks the
+   *     memory of that guest already
    */
   public record StartVerdict(
       long fingerprint,
       Optional<FailoverObstacle> obstacle,
       Optional<HugePages> hugePages,
       boolean ejects,
-      Optional<String> deadLink) {
+      Optional<String> deadLink,
+      boolean isArriving) {
     /** Returns the verdict on a guest that has no huge pages. */
     public static StartVerdict on(GuestRecord guest, Optional<FailoverObstacle> obstacle) {
       return new StartVerdict(
-          fingerprintOf(guest), obstacle, Optional.empty(), false, Optional.empty());
+          fingerprintOf(guest), obstacle, Optional.empty(), false, Optional.empty(), false);
+    }
+
+    /** Returns the verdict on a guest that is migrating to this host, and so can run here. */
+    public static StartVerdict arriving(GuestRecord guest) {
+      return new StartVerdict(
+          fingerprintOf(guest), Optional.empty(), Optional.empty(), false, Optional.empty(), true);
     }
 
     /** Returns this verdict with another value of {@link #ejects}. */
     public StartVerdict ejecting(boolean ejects) {
-      return new StartVerdict(fingerprint, obstacle, hugePages, ejects, deadLink);
+      return new StartVerdict(fingerprint, obstacle, hugePages, ejects, deadLink, isArriving);
     }
 
     /** Returns this verdict with another value of {@link #deadLink}. */
     public StartVerdict withDeadLink(Optional<String> link) {
-      return new StartVerdict(fingerprint, obstacle, hugePages, ejects, link);
+      return new StartVerdict(fingerprint, obstacle, hugePages, ejects, link, isArriving);
     }
   }
 
@@ -82,6 +91,9 @@ public final class Verdicts {
   /** The fingerprints of the guests that would lose a CD, sorted. */
   private final long[] ejecting;
 
+  /** The fingerprints of the guests that are migrating to the host, sorted. */
+  private final long[] arriving;
+
   /** See {@link #activation}. */
   private final Map<UUID, String> activations;
 
@@ -91,15 +103,18 @@ public final class Verdicts {
       Map<Long, HugePages> hugePages,
       Map<Long, String> deadLinks,
       long[] ejecting,
+      long[] arriving,
       Map<UUID, String> activations) {
     this.checked = checked;
     this.obstacles = obstacles;
     this.hugePages = hugePages;
     this.deadLinks = deadLinks;
     this.ejecting = ejecting;
+    this.arriving = arriving;
     this.activations = Map.copyOf(activations);
     Arrays.sort(checked);
     Arrays.sort(ejecting);
+    Arrays.sort(arriving);
   }
 
   /** Collects the verdicts on single guests. */
@@ -118,6 +133,7 @@ public final class Verdicts {
         hugePages,
         deadLinks,
         all.stream().filter(StartVerdict::ejects).mapToLong(StartVerdict::fingerprint).toArray(),
+        all.stream().filter(StartVerdict::isArriving).mapToLong(StartVerdict::fingerprint).toArray(),
         Map.of());
   }
 
@@ -125,7 +141,7 @@ public final class Verdicts {
   public Verdicts withActivations(Map<UUID, String> answers) {
     return answers.equals(activations)
         ? this
-        : new Verdicts(checked.clone(), obstacles, hugePages, deadLinks, ejecting.clone(), answers);
+        : new Verdicts(checked.clone(), obstacles, hugePages, deadLinks, ejecting.clone(), arriving.clone(), answers);
   }
 
   /**
@@ -168,6 +184,11 @@ public final class Verdicts {
   /** Whether the host would start the guest without one of its CDs. */
   public boolean ejects(GuestRecord guest) {
     return Arrays.binarySearch(ejecting, fingerprintOf(guest)) >= 0;
+  }
+
+  /** Whether the guest is migrating to the host, where it has its memory already. */
+  public boolean isArriving(GuestRecord guest) {
+    return arriving.length > 0 && Arrays.binarySearch(arriving, fingerprintOf(guest)) >= 0;
   }
 
   /** Names a bridge or an interface of the guest that has no carrier on this host. */
@@ -219,6 +240,9 @@ public final class Verdicts {
         .putItems("takes", takers)
         .putItems("no_carrier", deadLinks().stream().map(this::guestsOn).toList())
         .putItems("activation", answers);
+    if (arriving.length > 0) {
+      offer.put("arriving", encode(arriving));
+    }
   }
 
   private Fields guestsOn(String link) {
@@ -263,6 +287,7 @@ public final class Verdicts {
         hugePages,
         deadLinks,
         offer.find("ejecting", Verdicts::decode).orElse(new long[0]),
+        offer.find("arriving", Verdicts::decode).orElse(new long[0]),
         activations);
   }
 
@@ -289,6 +314,7 @@ public final class Verdicts {
     return other instanceof Verdicts that
         && Arrays.equals(checked, that.checked)
         && Arrays.equals(ejecting, that.ejecting)
+        && Arrays.equals(arriving, that.arriving)
         && obstacles.equals(that.obstacles)
         && hugePages.equals(that.hugePages)
         && deadLinks.equals(that.deadLinks)

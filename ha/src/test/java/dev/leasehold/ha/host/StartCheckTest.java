@@ -137,6 +137,35 @@ class StartCheckTest implements Capabilities {
         .orElse("");
   }
 
+  private HostInventory withProcess(UUID uuid, String state, String job) throws IOException {
+    write(
+        "run/libvirt/qemu/web.xml",
+        "<domstatus state='%s' pid='%d'><job async='%s'/><domain type='kvm'><name>web</name><uuid>%s</uuid><devices/></domain></domstatus>"
+            .formatted(state, ProcessHandle.current().pid(), job, uuid));
+    return new HostInventory(root);
+  }
+
+  @Test
+  void aMigrationIsNoObstacleInTheForecastButStillPreventsARealStart() throws IOException {
+    for (String job : List.of("migration in", "migration out")) {
+      HostInventory host = withProcess(WEB.uuid(), "paused", job);
+      assertThat(check("").forecast(host, libvirt)).isEmpty();
+      assertThat(check("").isArriving(host)).isEqualTo(job.equals("migration in"));
+      assertThat(check("").obstacle(host, false).orElseThrow().remedy()).doesNotContain("kill");
+    }
+  }
+
+  @Test
+  void onlyAPausedCopyOfTheSameGuestIsToBeKilled() throws IOException {
+    assertThat(remedy(withProcess(WEB.uuid(), "paused", "none"))).contains("kill -9");
+    assertThat(remedy(withProcess(WEB.uuid(), "running", "none"))).doesNotContain("kill");
+    assertThat(remedy(withProcess(new UUID(7, 7), "paused", "migration in"))).contains("rename");
+  }
+
+  private String remedy(HostInventory host) throws IOException {
+    return check("").forecast(host, libvirt).orElseThrow().remedy();
+  }
+
   private String device(String xml) throws IOException {
     return cause("<devices>" + xml + "</devices>");
   }

@@ -138,6 +138,21 @@ class FailoverForecastTest {
   }
 
   @Test
+  void theMemoryOfAMigratingGuestIsNotCountedTwiceOnItsDestination() {
+    Verdicts verdicts =
+        Verdicts.of(
+            List.of(
+                StartVerdict.arriving(runs("a", 1, 900)),
+                StartVerdict.on(runs("b", 1, 100), Optional.empty()),
+                StartVerdict.on(runs("c", 1, 100), Optional.empty())));
+    offer(0);
+    Offer usual = SampleOffers.of(2, 150, records, Map.of());
+    offers.add(
+        new Offer("m2", "kvm2", usual.member(), THEN, usual.room(), false, verdicts, List.of(), Optional.empty()));
+    assertThat(placed()).containsExactly("a kvm2", "b kvm2", "c -");
+  }
+
+  @Test
   void noGuestGoesToAHostWhoseLibvirtHangs() {
     runs("a", 1, 1);
     offer(0, 100);
@@ -181,13 +196,13 @@ class FailoverForecastTest {
                     Optional.empty(),
                     pages,
                     false,
-                    Optional.empty()),
+                    Optional.empty(), false),
                 new StartVerdict(
                     Verdicts.fingerprintOf(runs("b", 1, 0)),
                     Optional.empty(),
                     pages,
                     false,
-                    Optional.empty())));
+                    Optional.empty(), false)));
     offers.add(SampleOffers.of(1, new MemoryCapacity(0, List.of()), false, own));
     MemoryCapacity room =
         new MemoryCapacity(0, List.of(new HugePages(2048, 512), new HugePages(1 << 20, 999)));

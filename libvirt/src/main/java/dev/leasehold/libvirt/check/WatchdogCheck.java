@@ -94,7 +94,7 @@ final class WatchdogCheck {
                   .formatted(path, facts.identity())
               + WITHOUT,
           "give wdmd another device with its option -w, or do without wdmd: set watchdog ="
-              + " \"auto\", run \"systemctl mask wdmd\", and reboot this host");
+              + " \"auto\", run \"systemctl mask wdmd\", and drain and reboot this host");
     }
     return facts.stoppable() ? Topic.WATCHDOG.ok("wdmd runs") : unstoppable(path, config);
   }
