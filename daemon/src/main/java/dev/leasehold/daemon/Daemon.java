@@ -5,6 +5,7 @@ import dev.leasehold.cluster.AdditionalStores;
 import dev.leasehold.cluster.StoreSplitNotes;
 import dev.leasehold.cluster.config.LastStart;
 import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.host.LinuxHost;
 import dev.leasehold.cluster.store.LeaseStore;
@@ -33,6 +34,7 @@ import dev.leasehold.daemon.startup.ConfigurationFiles;
 import dev.leasehold.daemon.startup.EventSetup;
 import dev.leasehold.daemon.startup.HeapTrimmer;
 import dev.leasehold.daemon.startup.RunDirectory;
+import dev.leasehold.daemon.status.ProblemSurvey;
 import dev.leasehold.daemon.systemd.KeptSockets;
 import dev.leasehold.daemon.systemd.KeptWdmd;
 import dev.leasehold.daemon.systemd.OutageFiles;
@@ -79,9 +81,8 @@ final class Daemon {
   /** How long the ending daemon waits for its last events to be delivered. Renewals continue. */
   private static final Duration LAST_EVENTS = Duration.ofSeconds(5);
 
-  private static final String SPACE = "space";
-
-  private static final Duration RETRY_DELAY = Duration.ofSeconds(5);
+  private static final Duration GUESTS_INTERVAL = Duration.ofSeconds(5);
+  private static final Duration PROBLEMS_INTERVAL = Duration.ofSeconds(2);
 
   private final ConfigurationFiles configuration;
   private final DaemonOptions options;
@@ -93,6 +94,7 @@ final class Daemon {
   private final ServiceManager service;
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final CompletableFuture<GracefulShutdown> gracefulShutdown = new CompletableFuture<>();
+  private final CompletableFuture<ProblemSurvey> survey = new CompletableFuture<>();
   private final OpenServices services = new OpenServices();
   private boolean handlesSignals;
 
@@ -198,8 +200,9 @@ final class Daemon {
               recovery,
               log,
               events,
-              () -> report(recovery, problems),
+              () -> tracked(report(recovery, problems), events),
               () -> ended.complete(null));
+      survey.complete(new ProblemSurvey(ServiceWiring.view(context, configuration.settings())));
       try {
         startParts(context, directory, problems);
         ready(context.manager());
@@ -279,11 +282,9 @@ final class Daemon {
             DiskLeases.World.GUESTS,
             () -> context.manager().leases().snapshot(),
             LastStart.localDisks(),
-            problems,
-            context.events());
-    context
-        .tasks()
-        .start("problems", () -> watch(context.recovery(), problems, guests, context.tasks()));
+            problems);
+    context.tasks().start("unprotected guests", () -> watch(context, guests));
+    Threads.start("leasehold-problems", () -> track(context, problems));
   }
 
   private void handleSignals() {
@@ -322,24 +323,40 @@ final class Daemon {
         guard.guardsMoreThan(Set.of(), ports.processes()));
   }
 
-  /** Polls for problems that no event announces: unprotected guests and an unwritable journal. */
-  private void watch(
-      DaemonRecovery recovery, ProblemRegistry known, UnprotectedGuests guests, Tasks tasks) {
-    Optional<String> told = Optional.empty();
-    while (!ended.isDone()) {
-      if (environment.ownsState() && recovery.isDecided()) {
+  private void watch(DaemonContext context, UnprotectedGuests guests) {
+    while (!ended.isDone() && environment.ownsState()) {
+      if (context.recovery().isDecided()) {
         guests.poll();
       }
-      Optional<String> fault = recovery.fault();
-      if (!fault.equals(told)) {
-        told = fault;
-        fault.ifPresentOrElse(
-            message ->
-                known.begin(SPACE, ProblemKind.JOURNAL_UNWRITABLE.problem().because(message)),
-            () -> known.over(SPACE, "guests can be started again"));
-      }
-      tasks.sleep(RETRY_DELAY);
+      context.tasks().sleep(GUESTS_INTERVAL);
     }
+  }
+
+  /** Polls for problems. This needs a platform thread, because some services read local files. */
+  private void track(DaemonContext context, ProblemRegistry registry) {
+    while (!ended.isDone()) {
+      try {
+        Report raw = report(context.recovery(), registry);
+        context.problems().update(survey.join().problems(raw), it -> mayPersist(it, raw, context));
+      } catch (RuntimeException e) {
+        taskFailed("problems", e);
+      }
+      // The other polls wait for multiples of their intervals too, so the daemon wakes only once.
+      long late = Math.floorMod(context.clock().bootNanos(), PROBLEMS_INTERVAL.toNanos());
+      context.tasks().sleep(PROBLEMS_INTERVAL.minusNanos(late));
+    }
+  }
+
+  /** A daemon that is still recovering, or that is closing its services, lacks some problems. */
+  private boolean mayPersist(Problem problem, Report raw, DaemonContext context) {
+    return ended.isDone()
+        || !context.recovery().isDecided()
+        || context.events().mayPersist(problem)
+        || services.all().stream().anyMatch(it -> it.mayPersist(problem, raw));
+  }
+
+  private Report tracked(Report raw, EventLog events) {
+    return raw.withProblems(events.problems().shown(survey.join().problems(raw)));
   }
 
   private Report report(DaemonRecovery recovery, ProblemRegistry problems) {
@@ -352,6 +369,7 @@ final class Daemon {
         .filter(_ -> !recovery.watchdog().protects())
         .ifPresent(report::watchdogOff);
     problems.problems().forEach(report::addProblem);
+    recovery.fault().map(ProblemKind.JOURNAL_UNWRITABLE.problem()::because).ifPresent(report::addProblem);
     services.all().reversed().forEach(each -> each.report(report));
     return report.build();
   }

@@ -3,6 +3,7 @@ package dev.leasehold.daemon;
 
 import dev.leasehold.cluster.HostRecord;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.daemon.failover.FailoverService;
 import dev.leasehold.daemon.failover.RecordWithdrawal;
@@ -77,8 +78,17 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter) {
 
   /** The status page and the commands share this provider, so that they show the same report. */
   private StatusProvider statusProvider(Settings.Leases settings, Optional<GuestSource> guests) {
-    Path lockspace = Path.of(settings.config().lockspacePath());
-    return new StatusProvider(new DaemonView(context, lockspace, settings.version()), guests);
+    return new StatusProvider(view(context, settings), guests);
+  }
+
+  /** A daemon that does not read leasehold.conf has its lease store in the default directory. */
+  static DaemonView view(DaemonContext context, Settings settings) {
+    Path usual = Path.of(new StoreAddress(LeaseholdConfig.DEFAULT_DIRECTORY).lockspacePath());
+    return settings.leases().map(it -> view(context, it)).orElse(new DaemonView(context, usual, ""));
+  }
+
+  private static DaemonView view(DaemonContext context, Settings.Leases settings) {
+    return new DaemonView(context, Path.of(settings.config().lockspacePath()), settings.version());
   }
 
   private void startSanlock(LeaseholdConfig config, StatusProvider status) throws IOException {

@@ -206,8 +206,27 @@ public final class ProblemText {
               "guest %s has its leases only while its CPUs run, because %s"
                   .formatted(guest, cause),
               "do not start it on another host while it has a process here");
-      case LATE_WRITES ->
+      case HOLDER_STUCK ->
           new Words(
+              problem.get(Field.HOLDER) + " does not end",
+              "only its end or a reset of this host frees its leases");
+      case HOST_ID_CONFLICT ->
+          new Words(
+              "the record of this host's id was overwritten" + where(problem),
+              "check that no two hosts have the same host id, and that nobody has initialized the lockspace");
+      case HOST_SILENT ->
+          new Words(
+              "host %s (host id %s) is unresponsive: its heartbeat on the storage has stopped%s"
+                  .formatted(host, problem.get(Field.HOST_ID), where(problem)),
+              "check that host, and its path to the storage");
+      case FENCE_FAILED -> new Words(cause);
+      case DUPLICATE_UUID -> new Words("guest %s is a copy: %s".formatted(guest, cause));
+      case LATE_WRITES ->
+          problem.time(Field.UNTIL).isPresent()
+              ? new Words(
+                  "%s; this host is reset at %s unless those writes are ruled out before then"
+                      .formatted(lateWrites(problem), time(problem, Field.UNTIL)))
+              : new Words(
               lateWrites(problem) + ", also when another host has the lease: there is no watchdog that resets this host in time",
               ". ",
               "Power it off before its guests are started elsewhere");
@@ -383,15 +402,31 @@ public final class ProblemText {
         : " (lockspace " + name + ")";
   }
 
-  /**
-   * Returns the sentence of {@link ProblemKind#LATE_WRITES} for a host whose watchdog resets it at
-   * the given time.
-   */
-  public static String lateWritesUntilReset(Problem problem, String reset) {
-    return lateWrites(problem)
-        + "; this host is reset at "
-        + reset
-        + " unless those writes are ruled out before then";
+  /** Says that a problem has ended. It needs only the kind and the fields of the subject. */
+  public static String end(Problem problem) {
+    String subject = problem.subject();
+    String in = subject.isEmpty() ? "" : " in " + subject;
+    return switch (problem.kind()) {
+      case RENEWAL_FAILED, LEASE_AT_RISK, STORAGE_OUTAGE ->
+          "this host renews its leases" + in + " again";
+      case LEASE_LOST, JOIN_FAILED -> "guests of this host can get leases" + in + " again";
+      case STORAGE_FULL, STORAGE_NEARLY_FULL ->
+          "the storage of " + subject + " has free space again";
+      case STORAGE_SPLIT -> "the split of the storage from host " + subject + " has ended";
+      case NO_WATCHDOG -> "the warning that this host has no watchdog is over";
+      case CONFIGURATION_IGNORED -> "the configuration is valid again";
+      case SERVICE_UNAVAILABLE -> "the daemon no longer lacks " + subject;
+      case LIBVIRT_UNPROTECTED -> "libvirt no longer starts guests without leases";
+      case GUEST_WITHOUT_LEASES -> "guest " + subject + " no longer runs without leases";
+      case GUEST_DOWN -> "guest " + subject + " no longer waits for a restart";
+      case GUEST_HALTED -> "guest " + subject + " is no longer halted";
+      case HOST_SILENT, HOST_OFFLINE -> "host " + subject + " is no longer missing";
+      case HOST_UNFIT -> "host " + subject + " can start guests again";
+      case HOST_DRAINED -> "host " + subject + " is no longer drained";
+      default ->
+          "the problem %s%s is over"
+              .formatted(problem.kind().text(), subject.isEmpty() ? "" : " of " + subject);
+    };
   }
 
   private static String describeLoss(Problem problem) {

@@ -38,6 +38,11 @@ public record Report(
     List<String> deletedGuests,
     List<Problem> problems) {
 
+  /** Returns this report with other problems. */
+  public Report withProblems(List<Problem> others) {
+    return new Report(host, hosts, offline, stores, outages, guests, deletedGuests, others);
+  }
+
   /**
    * The host whose daemon has made the report.
    *

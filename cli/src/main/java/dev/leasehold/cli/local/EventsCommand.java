@@ -116,7 +116,7 @@ public final class EventsCommand extends Subcommand {
       return Json.line(event.json()) + "\n";
     }
     String time = ClockTime.withDate(event.at());
-    return "%s  %-22s  %s%n".formatted(time, event.name().text(), Printable.line(event.message()));
+    return "%s  %-22s  %s%n".formatted(time, event.name(), Printable.line(event.message()));
   }
 
   /** Prints new events until this process is ended or its output is closed. */

@@ -2,6 +2,7 @@
 package dev.leasehold.cluster.fault;
 
 import dev.leasehold.cluster.fault.Problem.Severity;
+import java.util.Locale;
 import java.util.Map;
 
 /**
@@ -88,8 +89,14 @@ public enum ProblemKind {
    */
   GUEST_LEASES_LIMITED(Severity.WARNING),
 
-  /** Writes of a stopped holder may still reach the storage, and no watchdog resets this host. */
+  /** Writes of a stopped holder may still reach the storage. */
   LATE_WRITES(Severity.CRITICAL),
+
+  /** A process whose leases are lost does not end. */
+  HOLDER_STUCK(Severity.CRITICAL),
+
+  /** The leases are lost because another host has written into this host's delta lease. */
+  HOST_ID_CONFLICT(Severity.CRITICAL),
 
   /** A guest with high availability has crashed, was lost or is halted, and does not run yet. */
   GUEST_DOWN(Severity.CRITICAL),
@@ -103,6 +110,12 @@ public enum ProblemKind {
   IMAGE_REMOVED(Severity.CRITICAL),
   /** A bridge or an interface of a host has no carrier, and guests of the cluster use it. */
   NO_CARRIER(Severity.WARNING),
+
+  /** The heartbeat of another host has stopped. */
+  HOST_SILENT(Severity.WARNING),
+
+  /** {@code fence_command} has failed to fence an unresponsive host. */
+  FENCE_FAILED(Severity.WARNING),
 
   /** The guests of a host that is unresponsive or shut down are going to fail over. */
   FAILOVER_COMING(Severity.WARNING),
@@ -133,6 +146,9 @@ public enum ProblemKind {
 
   /** A guest would be restarted without a device, a log file, or some of its snapshots. */
   RECORD_INCOMPLETE(Severity.WARNING),
+
+  /** A guest on this host has the UUID of another guest, and so has no HA. */
+  DUPLICATE_UUID(Severity.WARNING),
 
   /** The failover record of a guest is damaged, forged, or older than one that was seen. */
   GUEST_RECORD_DAMAGED(Severity.WARNING),
@@ -273,6 +289,11 @@ public enum ProblemKind {
           true;
       default -> false;
     };
+  }
+
+  /** Returns the name as it is written, e.g. {@code lease_at_risk}. */
+  public String text() {
+    return name().toLowerCase(Locale.ROOT);
   }
 
   /** Returns a problem of this kind with the usual severity, and without fields yet. */

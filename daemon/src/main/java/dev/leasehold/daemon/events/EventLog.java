@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.events;
 
-import dev.leasehold.cluster.Heartbeat;
 import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.Problem.Severity;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.HolderNames;
 import dev.leasehold.daemon.files.DaemonEvent;
 import dev.leasehold.daemon.files.EventName;
 import dev.leasehold.daemon.log.SlowQueue;
-import dev.leasehold.engine.HostState;
 import dev.leasehold.engine.HostView;
 import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.LeaseManager;
 import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.LockspaceView;
-import dev.leasehold.engine.Lockspaces;
 import dev.leasehold.engine.LossReason;
 import dev.leasehold.engine.TakeOver;
 import dev.leasehold.engine.holder.HolderSnapshot;
@@ -22,76 +23,48 @@ import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.resource.AcquireRequest;
 import dev.leasehold.engine.resource.LeaseRequest;
 import dev.leasehold.engine.resource.Refusal;
-import dev.leasehold.engine.spi.LateWriter;
 import dev.leasehold.lease.Clock;
-import dev.leasehold.lease.Member;
-import dev.leasehold.lease.Timing;
 import dev.leasehold.ondisk.ErrorCode;
-import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.StoreText;
+import dev.leasehold.report.hostdaemon.DaemonSpace;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
-import java.util.EnumMap;
-import java.util.LinkedHashMap;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.SequencedMap;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
-import java.util.stream.Stream;
 
 /**
  * Turns the notifications of the engine and the services into events, and logs, counts, remembers
- * and forwards those. A lasting condition gives one event at its beginning and one at its end.
+ * and forwards those. A lasting condition goes through the {@link ProblemTracker}.
  * Thread-safe; never blocks.
  */
 public final class EventLog implements LeaseListener {
   private static final int REMEMBERED = 30;
-  private static final int MAX_OPEN = 1000;
-
-  /** The most events about other hosts that are recorded within {@link #HOST_EVENT_WINDOW}. */
-  public static final int MAX_HOST_EVENTS = 10;
-
-  /**
-   * The time window of {@link #MAX_HOST_EVENTS}. It is shorter than the time from a host's last
-   * heartbeat until it counts as dead.
-   */
-  private static final Duration HOST_EVENT_WINDOW = Duration.ofSeconds(30);
-
-  private static final Name NO_LOCKSPACE = Name.of("-");
-  private static final String HOST = "host";
-  private static final String FORMER_HOST_ID = "former_host_id";
-  private static final String NEW_HOST_ID = "new_host_id";
+  private static final int MAX_REPEATABLE = 1000;
 
   private final Clock clock;
   private final BiConsumer<System.Logger.Level, String> log;
-  private final Map<EventName, Long> counts = new EnumMap<>(EventName.class);
+  private final ProblemTracker problems;
+  private final HostAlarms hosts;
+  private final Map<String, Long> counts = new HashMap<>();
   private final Deque<DaemonEvent> last = new ArrayDeque<>();
 
-  /** The last event of each condition that is not over, by {@link DaemonEvent#about}. */
-  private final SequencedMap<String, DaemonEvent> open = new LinkedHashMap<>();
+  /** The events that the engine repeats, since this host has last joined a lockspace. */
+  private final SequencedSet<String> repeatable = new LinkedHashSet<>();
 
-  /**
-   * The period, in nanoseconds of the boot-time clock, in which this host judges the heartbeats of
-   * other hosts. After a gap in its own renewals it gives them time to renew, because the storage
-   * may have been unavailable for all hosts.
-   */
-  private record SteadyRenewals(long from, long until) {}
-
-  private final Map<Name, SteadyRenewals> renewals = new ConcurrentHashMap<>();
   private final List<SlowQueue<DaemonEvent>> queues = new CopyOnWriteArrayList<>();
   private volatile Optional<LeaseManager> engine = Optional.empty();
-  private int ofHosts;
-  private long ofHostsSince;
 
   /**
    * Creates an empty event log.
@@ -101,11 +74,29 @@ public final class EventLog implements LeaseListener {
   public EventLog(Clock clock, BiConsumer<System.Logger.Level, String> log) {
     this.clock = clock;
     this.log = log;
+    this.problems = new ProblemTracker(this, clock);
+    this.hosts =
+        new HostAlarms(
+            this,
+            clock,
+            space -> engine.map(it -> it.lockspaces().hostsIfKnown(space)).orElse(List.of()));
+  }
+
+  /** Returns the tracker that records the events of problems in this log. */
+  public ProblemTracker problems() {
+    return problems;
+  }
+
+  /** Returns the alarms about other hosts. */
+  public HostAlarms hosts() {
+    return hosts;
   }
 
   /** Loads the events of the previous daemon, which must be given oldest first. */
-  public synchronized void resume(List<DaemonEvent> before) {
+  public void resume(List<DaemonEvent> before) {
     before.forEach(this::remember);
+    before.forEach(hosts::resume);
+    problems.resume(before);
   }
 
   /** Forwards all further events to this queue, too. */
@@ -131,66 +122,33 @@ public final class EventLog implements LeaseListener {
 
   /** Records an event that has happened now. */
   public void add(EventName name, Name lockspace, Map<String, Object> facts, String message) {
-    add(event(name, lockspace, facts, message));
+    add(name.text(), lockspace.toString(), facts, message);
   }
 
-  /** Records an event about the leases of a guest that runs on this host. */
-  public void guestLeases(EventName name, String guest, String message) {
-    add(name, Name.of(LeaseholdConfig.LOCKSPACE), Map.of("guest", guest), message);
-  }
-
-  private synchronized void add(DaemonEvent event) {
+  synchronized void add(String name, String lockspace, Map<String, Object> facts, String message) {
+    Instant now = clock.wallTime().truncatedTo(ChronoUnit.MILLIS);
+    DaemonEvent event = new DaemonEvent(now, name, lockspace, facts, StoreText.reworded(message));
     counts.merge(event.name(), 1L, Long::sum);
-    log.accept(event.name().level(), event.line());
+    log.accept(event.level(), event.line());
     remember(event);
     queues.forEach(queue -> queue.put(event));
   }
 
-  private DaemonEvent event(EventName name, Name space, Map<String, Object> facts, String message) {
-    Instant now = clock.wallTime().truncatedTo(ChronoUnit.MILLIS);
-    return new DaemonEvent(now, name, space.toString(), facts, StoreText.reworded(message));
-  }
-
-  /** Records an event, unless it repeats the last one with the same subject. */
   private synchronized void addUnlessRepeated(
       EventName name, Name lockspace, Map<String, Object> facts, String message) {
-    DaemonEvent event = event(name, lockspace, facts, message);
-    if (open(event.about()).filter(before -> before.line().equals(event.line())).isEmpty()) {
-      add(event);
+    if (repeatable.add(lockspace + " " + facts + " " + message)) {
+      add(name, lockspace, facts, message);
+    }
+    if (repeatable.size() > MAX_REPEATABLE) {
+      repeatable.removeFirst();
     }
   }
 
-  private void remember(DaemonEvent event) {
+  private synchronized void remember(DaemonEvent event) {
     if (last.size() == REMEMBERED) {
       last.removeLast();
     }
     last.addFirst(event);
-    open.remove(event.about());
-    if (event.facts().containsKey(FORMER_HOST_ID)) {
-      // The event about the former host id stays open, so that it is not recorded again.
-      open.computeIfPresent(
-          DaemonEvent.host(event.lockspace(), String.valueOf(event.facts().get(FORMER_HOST_ID))),
-          (_, former) -> former.with(NEW_HOST_ID, event.facts().getOrDefault("host_id", 0L)));
-    }
-    if (!event.name().isOver()) {
-      if (open.size() == MAX_OPEN) {
-        open.pollFirstEntry();
-      }
-      open.put(event.about(), event);
-    }
-  }
-
-  private synchronized Optional<DaemonEvent> open(String about) {
-    return Optional.ofNullable(open.get(about));
-  }
-
-  /** Whether a warning or an error about this subject was recorded, and is not over. */
-  private boolean isKnownBad(String about) {
-    return open(about).filter(before -> before.name().wakes()).isPresent();
-  }
-
-  private synchronized void forget(String about) {
-    open.remove(about);
   }
 
   /** Returns the latest events, newest first, including those of the previous daemon. */
@@ -199,8 +157,33 @@ public final class EventLog implements LeaseListener {
   }
 
   /** Returns the number of events with this name since this daemon was started. */
-  public synchronized long count(EventName name) {
+  public synchronized long count(String name) {
     return counts.getOrDefault(name, 0L);
+  }
+
+  /**
+   * Whether a problem may last although it is not found, because this host does not renew its lease
+   * in the problem's lockspace, or does not know yet what has become of the problem's host.
+   */
+  public boolean mayPersist(Problem problem) {
+    if (!ProblemRules.needsStorage(problem.kind())) {
+      return false;
+    }
+    Optional<Name> healthy =
+        engine.stream()
+            .flatMap(manager -> manager.lockspaces().all().stream())
+            .filter(view -> view.spec().name().toString().equals(ProblemRules.lockspace(problem)))
+            .filter(view -> isHealthy(DaemonSpace.of(view, clock.monotonicSeconds())))
+            .map(view -> view.spec().name())
+            .findFirst();
+    return healthy.isEmpty()
+        || (!problem.get(Field.HOST).isEmpty()
+            && problem.kind() != ProblemKind.GUEST_DOWN // The guest may run on another host now.
+            && hosts.mayPersist(healthy.get(), problem));
+  }
+
+  private static boolean isHealthy(DaemonSpace space) {
+    return space.health() == DaemonSpace.Health.WELL && !space.isRenewalOverdue();
   }
 
   // ---- this host's lease ----
@@ -208,18 +191,16 @@ public final class EventLog implements LeaseListener {
   @Override
   public void joined(LockspaceView lockspace) {
     LockspaceSpec spec = lockspace.spec();
-    boolean again = isKnownBad(spec.name().toString());
+    
     // Forget the stopped holders, so that they are reported again at the next loss.
     synchronized (this) {
-      open.keySet().removeIf(about -> about.startsWith(DaemonEvent.process(spec.name() + "", "")));
+      repeatable.clear();
     }
     add(
-        again ? EventName.LOCKSPACE_JOINED_AGAIN : EventName.LOCKSPACE_JOINED,
+        EventName.LOCKSPACE_JOINED,
         spec.name(),
         Facts.host(spec.hostId(), lockspace.generation(), ""),
-        (again
-                ? "this host has joined %s again, as host id %d: guests can be started"
-                : "this host has joined %s as host id %d")
+        "this host has joined %s as host id %d"
             .formatted(Facts.store(spec), spec.hostId()));
   }
 
@@ -233,11 +214,7 @@ public final class EventLog implements LeaseListener {
         "the daemon was restarted and has recovered the leases of this host, "
             + away.toSeconds()
             + " s after the last renewal");
-    // After a longer gap the lease is still at risk, and the engine reports when that is over.
-    if (isKnownBad(spec.name().toString()) && away.toSeconds() <= 4L * lockspace.ioTimeout()) {
-      outOfRisk(spec.name());
     }
-  }
 
   @Override
   public void joinFailed(LockspaceSpec lockspace, LeaseException why) {
@@ -255,92 +232,27 @@ public final class EventLog implements LeaseListener {
    * already recorded, the reason is only logged.
    */
   public void cannotJoin(Name lockspace, String why) {
-    if (isKnownBad(lockspace.toString())) {
+    Problem failed = problemIn(lockspace, ProblemKind.JOIN_FAILED).because(why);
+    if (problems.isOpen(failed) || problems.isOpen(problemIn(lockspace, ProblemKind.LEASE_LOST))) {
       log.accept(System.Logger.Level.WARNING, why + "; retrying");
     } else {
-      add(EventName.JOIN_FAILED, lockspace, "no guest can be started here: " + why);
+      problems.begin(failed, "no guest can be started here: " + why);
     }
   }
 
   @Override
   public void renewed(Name lockspace, long timestamp) {
-    if (isOpen(EventName.RENEWAL_FAILED, lockspace)) {
-      forget(lockspace.toString());
-    }
-    engine.ifPresent(manager -> noteUnresponsiveHosts(manager.lockspaces(), lockspace));
+    find(lockspace).ifPresent(hosts::renewed);
   }
 
-  /**
-   * Records an event for each unresponsive host. The engine reports a host only later, when its
-   * leases are lost.
-   */
-  private void noteUnresponsiveHosts(Lockspaces lockspaces, Name lockspace) {
-    Optional<LockspaceView> own = lockspaces.find(lockspace);
-    int ioTimeout = own.map(LockspaceView::ioTimeout).orElse(1);
-    long ownHostId = own.map(view -> view.spec().hostId()).orElse(0L);
-    long now = clock.bootNanos();
-    long maxPause = Timing.maxPause(ioTimeout).toNanos();
-    renewals.merge(
-        lockspace,
-        new SteadyRenewals(now, now + maxPause),
-        (before, next) ->
-            new SteadyRenewals(
-                now > before.until() ? now + maxPause : before.from(), next.until()));
-    for (HostView host : lockspaces.hostsIfKnown(lockspace)) {
-      if (Heartbeat.isFoundUnresponsive(host, ioTimeout)
-          && host.state() != HostState.DEAD
-          && host.hostId() != ownHostId) {
-        gone(lockspace, host);
-      } else if (host.state() == HostState.LIVE
-          && host.lastLive() == host.lastCheck()
-          && isOpen(EventName.HOST_SILENT, lockspace, host)) {
-        // The host had not yet failed in the engine's view, so the engine does not
-        // report its return.
-        hostChanged(lockspace, host);
-      }
-    }
-  }
-
-  /**
-   * Records that a host is unresponsive. The failover service calls this after its own read of the
-   * lockspace, because the engine would notice the missing heartbeat only at this host's next
-   * renewal.
-   */
-  public void hostUnresponsive(Name lockspace, Member member) {
-    engine.stream()
-        .flatMap(manager -> manager.lockspaces().hostsIfKnown(lockspace).stream())
-        .filter(
-            host -> host.hostId() == member.hostId() && host.generation() == member.generation())
-        .forEach(host -> gone(lockspace, host));
-  }
-
-  /** Whether the last event about a host says that it is unresponsive. */
-  public boolean isUnresponsive(Name lockspace, Member member) {
-    return open(DaemonEvent.host(lockspace.toString(), Long.toString(member.hostId())))
-        .filter(event -> event.name() == EventName.HOST_SILENT)
-        .filter(event -> Long.valueOf(member.generation()).equals(event.facts().get("generation")))
-        .isPresent();
-  }
-
-  private boolean isOpen(EventName name, Name lockspace, HostView host) {
-    return open(DaemonEvent.host(lockspace.toString(), Long.toString(host.hostId())))
-        .filter(before -> before.name() == name)
-        .isPresent();
-  }
-
-  private boolean isOpen(EventName name, Name lockspace) {
-    return open(lockspace.toString()).filter(before -> before.name() == name).isPresent();
-  }
-
-  /** Records only the first failure, because a failed renewal is repeated at once. */
+  /** One failure is only a notice, because a failed renewal is repeated at once. */
   @Override
   public void renewalFailed(Name lockspace, LeaseException why, Duration remaining) {
-    if (open(lockspace.toString()).isEmpty()) {
+    Problem failed = problemIn(lockspace, ProblemKind.RENEWAL_FAILED).withSeverity(Severity.NOTICE);
+    if (!problems.isOpen(failed)) {
       Optional<OutageView> outage = engine.flatMap(manager -> manager.outages().view(lockspace));
-      add(
-          EventName.RENEWAL_FAILED,
-          lockspace,
-          Map.of("remaining_seconds", remaining.toSeconds()),
+      problems.begin(
+          failed,
           "a renewal failed, and is repeated; the leases of this host are good until %s: %s"
               .formatted(validUntil(remaining, outage, this::time), why.getMessage()));
     }
@@ -363,86 +275,46 @@ public final class EventLog implements LeaseListener {
 
   /** The time of day after {@code left} from now, without a date. */
   private String time(Duration left) {
-    Instant at = clock.wallTime().plus(left);
+    Instant at = timeAfter(left);
     return ClockTime.of(at, at);
+  }
+
+  Instant timeAfter(Duration left) {
+    return clock.wallTime().plus(left).truncatedTo(ChronoUnit.SECONDS);
+  }
+
+  /** Names a process by its id, and by its label if it holds leases in this lockspace. */
+  String processName(Name lockspace, int pid) {
+    return engine.stream()
+        .flatMap(manager -> manager.leases().snapshot().holdersIn(lockspace).stream())
+        .filter(holder -> holder.process().pid() == pid && !holder.label().describe().isEmpty())
+        .map(holder -> "process %d (%s)".formatted(pid, holder.label().describe()))
+        .findFirst()
+        .orElse("process " + pid);
   }
 
   @Override
   public void atRisk(Name lockspace, Duration remaining) {
-    if (!isOpen(EventName.LEASE_AT_RISK, lockspace)) {
-      add(
-          EventName.LEASE_AT_RISK,
-          lockspace,
-          Map.of("remaining_seconds", remaining.toSeconds()),
-          "this host cannot renew its leases%s; %s at %s unless it can by then"
-              .formatted(inFileOf(lockspace), whoIsStopped(lockspace), time(remaining)));
-    }
+    problems.begin(
+        problemIn(lockspace, ProblemKind.LEASE_AT_RISK),
+        "this host cannot renew its leases%s; %s at %s unless it can by then"
+            .formatted(inFileOf(lockspace), whoIsStopped(lockspace), time(remaining)));
   }
 
-  /** Records an event about the free space of a store, unless an event of that name is open. */
-  public void storageSpace(EventName name, Name lockspace, String message) {
-    if (open(DaemonEvent.space(lockspace.toString())).filter(it -> it.name() == name).isEmpty()) {
-      add(name, lockspace, message);
-    }
+  private Optional<LockspaceView> find(Name lockspace) {
+    return engine.flatMap(manager -> manager.lockspaces().find(lockspace));
   }
 
-  /** Whether this or an earlier daemon has last recorded that a store is full or nearly full. */
-  public boolean isShortOfSpace(Name lockspace) {
-    return isKnownBad(DaemonEvent.space(lockspace.toString()));
-  }
-
-  /** Records once that guests are surviving an outage of the storage of a lockspace. */
-  public void storageOutage(Name lockspace, String message) {
-    if (!isOpen(EventName.STORAGE_OUTAGE, lockspace)) {
-      add(EventName.STORAGE_OUTAGE, lockspace, message);
-    }
-  }
-
-  /**
-   * Records that the storage of a lockspace has split, or that the split has ended.
-   *
-   * @param message describes the split; empty if there is none
-   */
-  public void storageSplit(Name lockspace, Optional<String> message) {
-    if (message.isPresent()) {
-      addUnlessRepeated(EventName.STORAGE_SPLIT, lockspace, Map.of(), message.get());
-    } else if (isKnownBad(DaemonEvent.split(lockspace.toString()))) {
-      add(
-          EventName.STORAGE_SPLIT_ENDED,
-          lockspace,
-          "the split of the storage has ended; leases%s are granted again"
-              .formatted(inFileOf(lockspace)));
-    }
-  }
-
-  /**
-   * Records that an outage would stop the guests, or that split storage would go undetected, unless
-   * the last event says the same.
-   *
-   * @param hosts the hosts that have stopped answering
-   */
-  public void storageProtectionLost(Name lockspace, List<String> hosts, String message) {
-    Map<String, Object> facts =
-        hosts.isEmpty() ? Map.of() : Map.of("hosts", String.join(" ", hosts));
-    addUnlessRepeated(EventName.STORAGE_PROTECTION_LOST, lockspace, facts, message);
-  }
-
-  /**
-   * Records that the protection is back, if this or an earlier daemon has recorded {@link
-   * #storageProtectionLost}, and none of the hosts that this event names is still unreachable.
-   */
-  public void storageProtectionBack(Name lockspace, List<String> unreachableHosts, String message) {
-    open(DaemonEvent.protection(lockspace.toString()))
-        .map(lost -> List.of(lost.facts().getOrDefault("hosts", "").toString().split(" ", -1)))
-        .filter(named -> unreachableHosts.stream().noneMatch(named::contains))
-        .ifPresent(_ -> add(EventName.STORAGE_PROTECTION_BACK, lockspace, message));
+  private Problem problemIn(Name lockspace, ProblemKind kind) {
+    Problem problem = Facts.in(lockspace, kind.problem());
+    return find(lockspace)
+        .map(view -> problem.with(Field.STORE, Facts.store(view.spec())))
+        .orElse(problem);
   }
 
   /** Returns " in PATH" for a lockspace, so that a message shows which storage it is about. */
   private String inFileOf(Name lockspace) {
-    return engine
-        .flatMap(manager -> manager.lockspaces().find(lockspace))
-        .map(view -> " in " + Facts.store(view.spec()))
+    return find(lockspace).map(view -> " in " + Facts.store(view.spec()))
         .orElse("");
   }
 
@@ -456,23 +328,14 @@ public final class EventLog implements LeaseListener {
   }
 
   @Override
-  public void outOfRisk(Name lockspace) {
-    String message = "this host renews its leases" + inFileOf(lockspace) + " again; none was lost";
-    add(EventName.LEASE_SAFE_AGAIN, lockspace, message);
-  }
-
-  @Override
   public void lost(Name lockspace, LossReason reason, String message) {
-    if (isOpen(EventName.LEASE_LOST, lockspace)) {
-      return; // the previous daemon has recorded this loss
-    }
     String lost =
         "the leases of this host"
             + inFileOf(lockspace)
             + " are lost, and guests that have them are stopped: ";
     switch (reason) {
-      case EXPIRED, REPLACED -> add(EventName.LEASE_LOST, lockspace, lost + message);
-      case CORRUPT -> add(EventName.HOST_ID_CONFLICT, lockspace, lost + message);
+      case EXPIRED, REPLACED, CORRUPT ->
+          problems.begin(problemIn(lockspace, ProblemKind.LEASE_LOST), lost + message);
       case REMOVED, SHUTDOWN ->
           add(
               EventName.LOCKSPACE_LEFT,
@@ -487,27 +350,6 @@ public final class EventLog implements LeaseListener {
   public void holderStopped(Name lockspace, HolderSnapshot holder, String action) {
     Map<String, Object> who = Facts.holder(holder.process().pid(), holder.label());
     addUnlessRepeated(EventName.HOLDER_KILLED, lockspace, who, Facts.message(holder, action));
-  }
-
-  @Override
-  public void holderStuck(Name lockspace, int pid) {
-    // The earlier event, about the request to stop, has the name of the holder.
-    Map<String, Object> who =
-        open(DaemonEvent.process(lockspace.toString(), Integer.toString(pid)))
-            .map(DaemonEvent::facts)
-            .orElse(Map.of("pid", pid));
-    add(
-        EventName.HOLDER_STUCK,
-        lockspace,
-        who,
-        "process %d%s does not end; only its end or a reset of this host frees its leases"
-            .formatted(pid, who.containsKey("holder") ? " (" + who.get("holder") + ")" : ""));
-  }
-
-  @Override
-  public void writesMayLand(Name lockspace, LateWriter writer, Optional<Duration> untilReset) {
-    String message = Facts.message(writer, untilReset.map(this::time));
-    add(EventName.WRITES_MAY_LAND, lockspace, Facts.lateWriter(writer), message);
   }
 
   @Override
@@ -530,237 +372,30 @@ public final class EventLog implements LeaseListener {
 
   // ---- this host's watchdog ----
 
-  /** Records a change in the automatically chosen watchdog: that there is none, or is one again. */
+  /** Reports whether this host has a watchdog. Each daemon logs that at its start. */
   public void watchdog(boolean protects, String message) {
-    if (!protects) {
-      add(EventName.NO_WATCHDOG, NO_LOCKSPACE, message);
-    } else if (isKnownBad(DaemonEvent.WATCHDOG)) {
-      add(EventName.WATCHDOG_FOUND, NO_LOCKSPACE, message);
+    Problem missing = ProblemKind.NO_WATCHDOG.problem();
+    if (protects || problems.isOpen(missing)) {
+      log.accept(protects ? System.Logger.Level.INFO : System.Logger.Level.WARNING, message);
     } else {
-      log.accept(System.Logger.Level.INFO, message);
-    }
-  }
-
-  // ---- this host's configuration ----
-
-  /**
-   * Records that the daemon runs without a part of its configuration, or with that part again.
-   *
-   * @param part the name of the part
-   */
-  public void configuration(String part, boolean ignored, String message) {
-    EventName name = ignored ? EventName.CONFIGURATION_IGNORED : EventName.CONFIGURATION_USED;
-    add(name, NO_LOCKSPACE, Map.of("part", part), message);
-  }
-
-  /** Records that libvirt starts guests without leases, unless the last event says the same. */
-  public void libvirtUnprotected(String message) {
-    addUnlessRepeated(EventName.LIBVIRT_UNPROTECTED, NO_LOCKSPACE, Map.of(), message);
-  }
-
-  /** Records the end of {@link #libvirtUnprotected}, if this or an earlier daemon has begun it. */
-  public void libvirtProtected() {
-    if (isKnownBad(DaemonEvent.LIBVIRT)) {
-      add(
-          EventName.LIBVIRT_PROTECTED,
-          NO_LOCKSPACE,
-          "libvirt no longer starts guests without leases");
+      problems.begin(missing, message);
     }
   }
 
   // ---- other hosts ----
 
-  /** Records a dead host only once, even across restarts, because its record may stay for years. */
   @Override
   public void hostChanged(Name lockspace, HostView host) {
-    String about = DaemonEvent.host(lockspace.toString(), Long.toString(host.hostId()));
-    switch (host.state()) {
-      case FAIL, DEAD -> gone(lockspace, host);
-      case FREE -> {
-        if (HostNames.fencer(host.ownerName())
-            .isPresent()) { // sanlock's format marks a fenced host as free
-          gone(lockspace, host);
-        } else if (!isOpen(EventName.HOST_OFFLINE, lockspace, host)) {
-          forget(about);
-        }
-      }
-      case LIVE -> {
-        if (isKnownBad(about)) {
-          addOfHost(
-              EventName.HOST_BACK, lockspace, Facts.host(host), Facts.name(host) + " is back");
-        } else {
-          noteReturn(lockspace, host);
-        }
-        forget(about);
-      }
-      case UNKNOWN -> {
-        // The host has not been watched long enough.
-      }
-    }
+    hosts.changed(lockspace, host);
   }
 
-  /**
-   * Records the return of a host that has taken another host id, as a virtual machine does after a
-   * power cut. Its former host id stays unresponsive or dead.
-   */
-  private synchronized void noteReturn(Name lockspace, HostView host) {
-    String name = HostNames.displayName(host.ownerName());
-    Optional<DaemonEvent> former =
-        open.values().stream()
-            .filter(
-                event ->
-                    event.name() == EventName.HOST_SILENT || event.name() == EventName.HOST_DEAD)
-            .filter(
-                event ->
-                    event.lockspace().equals(lockspace.toString())
-                        && name.equals(event.facts().get(HOST)))
-            .filter(event -> !event.facts().containsKey(NEW_HOST_ID))
-            .findAny();
-    if (former.isPresent() && HostNames.identifiesHost(host.ownerName().toString())) {
-      Map<String, Object> facts = Facts.host(host);
-      facts.put(FORMER_HOST_ID, former.get().facts().getOrDefault("host_id", 0L));
-      addOfHost(
-          EventName.HOST_BACK,
-          lockspace,
-          facts,
-          "host %s is back, as host id %d".formatted(name, host.hostId()));
-    }
+  @Override
+  public void gone(Name lockspace) {
+    hosts.left(lockspace);
   }
 
-  /**
-   * Records an event about another host. Events beyond the rate limit are only counted. When a
-   * network switch fails, or hosts are forged in the lockspace, the events of this host must not
-   * wait behind hundreds of others, nor be pushed out by them.
-   */
-  private synchronized void addOfHost(
-      EventName name, Name lockspace, Map<String, Object> facts, String message) {
-    long now = clock.bootNanos();
-    if (ofHosts == 0 || now - ofHostsSince > HOST_EVENT_WINDOW.toNanos()) {
-      ofHosts = 0;
-      ofHostsSince = now;
-    }
-    ofHosts++;
-    if (ofHosts > MAX_HOST_EVENTS) {
-      counts.merge(name, 1L, Long::sum);
-    } else if (ofHosts == MAX_HOST_EVENTS) {
-      add(name, lockspace, facts, message + "; there may be more: \"leasehold status\" shows all");
-    } else {
-      add(name, lockspace, facts, message);
-    }
-  }
-
-  private void gone(Name lockspace, HostView host) {
-    Optional<String> fencer = HostNames.fencer(host.ownerName());
-    Optional<DaemonEvent> before =
-        open(DaemonEvent.host(lockspace.toString(), Long.toString(host.hostId())));
-    if (before.filter(event -> isGone(event, host)).isPresent() || mayBeHealthy(lockspace, host)) {
-      return;
-    }
-    if (fencer.isPresent()) {
-      // The fencing mark has replaced the host's name in its record, so take the name from the
-      // earlier event.
-      Optional<Object> name = before.flatMap(event -> Optional.ofNullable(event.facts().get(HOST)));
-      Map<String, Object> facts = new LinkedHashMap<>(Facts.host(host));
-      name.ifPresentOrElse(known -> facts.put(HOST, known), () -> facts.remove(HOST));
-      facts.put("by", fencer.get());
-      String id = "id " + host.hostId();
-      String message =
-          "an administrator on %s has confirmed host %s as fenced, so its disks are free"
-              .formatted(fencer.get(), name.map(known -> known + " (host " + id + ")").orElse(id));
-      addOfHost(EventName.HOST_FENCED, lockspace, facts, message);
-    } else if (host.state() == HostState.DEAD) {
-      String advice = "\"leasehold status\" says which of its guests are down, and what to do";
-      reportGone(
-          EventName.HOST_DEAD, lockspace, host, "is dead, and its disks are free; " + advice);
-    } else if (before.filter(event -> event.name() != EventName.HOST_OFFLINE).isEmpty()
-        && renewsSteadily(lockspace)) {
-      reportGone(
-          EventName.HOST_SILENT,
-          lockspace,
-          host,
-          "is unresponsive: its heartbeat on the storage has stopped");
-    }
-  }
-
-  /** Records that a host id is unresponsive or dead, and names a live host of the same name. */
-  private void reportGone(EventName name, Name lockspace, HostView host, String state) {
-    Map<String, Object> facts = Facts.host(host);
-    Optional<HostView> successor = successor(lockspace, host);
-    successor.ifPresent(it -> facts.put(NEW_HOST_ID, it.hostId()));
-    // The host of that name may be another machine, such as the original of a clone.
-    String namesake =
-        successor
-            .map(it -> " (a host of that name is alive, as host id " + it.hostId() + ")")
-            .orElse("");
-    synchronized (this) {
-      // The engine and the failover may find a host unresponsive at the same moment.
-      if (name != EventName.HOST_SILENT || !isOpen(name, lockspace, host)) {
-        addOfHost(name, lockspace, facts, Facts.name(host) + " " + state + namesake);
-      }
-    }
-  }
-
-  private boolean renewsSteadily(Name lockspace) {
-    SteadyRenewals steady = renewals.get(lockspace);
-    long now = clock.bootNanos();
-    return steady == null || (now >= steady.from() && now <= steady.until());
-  }
-
-  /** Records once that a host has left the lockspace in an orderly way, and has not come back. */
-  public void hostOffline(Name lockspace, Member host, String name, String message) {
-    if (open(DaemonEvent.host(lockspace.toString(), Long.toString(host.hostId()))).isEmpty()) {
-      Map<String, Object> facts = Facts.host(host.hostId(), host.generation(), name);
-      addOfHost(EventName.HOST_OFFLINE, lockspace, facts, message);
-    }
-  }
-
-  /** Whether this event has already reported the host's present generation as gone. */
-  private static boolean isGone(DaemonEvent event, HostView host) {
-    boolean told = event.name() == EventName.HOST_DEAD || event.name() == EventName.HOST_FENCED;
-    return told && Long.valueOf(host.generation()).equals(event.facts().get("generation"));
-  }
-
-  /**
-   * Whether an unresponsive record only belongs to a {@code leasehold run}, or to a daemon that has
-   * since joined under another host id.
-   */
-  private boolean mayBeHealthy(Name lockspace, HostView unresponsive) {
-    return HostNames.isRun(unresponsive.ownerName().toString())
-        || liveHosts(lockspace)
-            .anyMatch(
-                other ->
-                    other.hostId() != unresponsive.hostId()
-                        && other.ownerName().equals(unresponsive.ownerName()));
-  }
-
-  /**
-   * Returns another live daemon with this host's name. A daemon gets a new owner name at each
-   * start, so the host name is the only sign that the two are the same host.
-   */
-  private Optional<HostView> successor(Name lockspace, HostView former) {
-    String name = HostNames.displayName(former.ownerName());
-    return liveHosts(lockspace)
-        .filter(
-            other ->
-                other.hostId() != former.hostId()
-                    && HostNames.identifiesHost(other.ownerName().toString()))
-        .filter(other -> HostNames.displayName(other.ownerName()).equals(name))
-        .findFirst();
-  }
-
-  private Stream<HostView> liveHosts(Name lockspace) {
-    return engine.stream()
-        .flatMap(manager -> manager.lockspaces().hostsIfKnown(lockspace).stream())
-        .filter(host -> host.state() == HostState.LIVE);
-  }
-
-  /** Records that {@code fence_command} has failed to fence a host. */
-  public void fenceFailed(Name lockspace, HostView host, String message) {
-    add(EventName.FENCE_FAILED, lockspace, Facts.host(host), message);
-  }
-
-  /** Records an event about the cluster's settings. */
-  public void ofSettings(EventName name, Map<String, Object> facts, String message) {
+  /** Records an event about the lease store's cluster, or about a guest of it. */
+  public void ofCluster(EventName name, Map<String, Object> facts, String message) {
     add(name, Name.of(LeaseholdConfig.LOCKSPACE), facts, message);
   }
 }

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.events;
 
+import dev.leasehold.cluster.config.StoreAddress;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.Problem.Severity;
 import dev.leasehold.cluster.fault.ProblemKind;
-import dev.leasehold.engine.HostView;
+import dev.leasehold.daemon.files.DaemonEvent;
 import dev.leasehold.engine.LockspaceSpec;
 import dev.leasehold.engine.TakeOver;
 import dev.leasehold.engine.holder.HolderLabel;
@@ -14,9 +16,13 @@ import dev.leasehold.engine.spi.LateWriter;
 import dev.leasehold.lease.LostOwner;
 import dev.leasehold.libvirt.leases.LossProgram;
 import dev.leasehold.ondisk.HostNames;
-import dev.leasehold.report.ProblemText;
+import dev.leasehold.ondisk.Name;
 import dev.leasehold.report.StoreText;
+import java.time.Instant;
+import java.util.EnumMap;
 import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Collectors;
@@ -25,7 +31,61 @@ import java.util.stream.Stream;
 /** Builds the fields and the sentences of events. */
 public final class Facts {
 
+  /** The fields of a problem that its events have. */
+  private static final List<Field> RECORDED =
+      List.of(
+          Field.GUEST,
+          Field.HOST,
+          Field.HOST_ID,
+          Field.FILE,
+          Field.STORE,
+          Field.SERVICE,
+          Field.SETTINGS,
+          Field.PID,
+          Field.SINCE);
+
   private Facts() {}
+
+  static String text(Enum<?> constant) {
+    return constant.name().toLowerCase(Locale.ROOT);
+  }
+
+  /** Returns the facts that say which problem an event is about. */
+  static Map<String, Object> of(Problem problem) {
+    Map<String, Object> facts = new LinkedHashMap<>();
+    for (Field field : RECORDED) {
+      String value = problem.get(field);
+      if ((field == Field.PID || field == Field.HOST_ID) && value.matches("[0-9]{1,18}")) {
+        facts.put(text(field), Long.valueOf(value));
+      } else if (!value.isEmpty()) {
+        facts.put(text(field), value);
+      }
+    }
+    return facts;
+  }
+
+  /** Returns the problem that an event has begun; empty if this version does not know its kind. */
+  static Optional<Problem> problem(DaemonEvent event) {
+    Map<Field, String> fields = new EnumMap<>(Field.class);
+    RECORDED.forEach(field -> fields.put(field, event.fact(text(field))));
+    fields.put(Field.LOCKSPACE, event.lockspace());
+    Severity severity =
+        Stream.of(Severity.values())
+            .filter(it -> text(it).equals(event.fact(DaemonEvent.SEVERITY)))
+            .findFirst()
+            .orElse(Severity.WARNING);
+    return Stream.of(ProblemKind.values())
+        .filter(event::is)
+        .findFirst()
+        .map(kind -> new Problem(kind, severity, fields));
+  }
+
+  /** Adds a lockspace to a problem, unless it is that of the lease store. */
+  static Problem in(Name lockspace, Problem problem) {
+    return StoreAddress.isStore(lockspace.toString())
+        ? problem
+        : problem.with(Field.LOCKSPACE, lockspace);
+  }
 
   static Map<String, Object> holder(int pid, HolderLabel label) {
     Map<String, Object> facts = new LinkedHashMap<>();
@@ -55,43 +115,19 @@ public final class Facts {
     return who + " " + what + ", because its leases are lost";
   }
 
-  static Map<String, Object> lateWriter(LateWriter writer) {
-    Map<String, Object> facts = new LinkedHashMap<>();
-    facts.put("pid", writer.pid());
-    if (!writer.where().isEmpty()) {
-      facts.put("storage", writer.where());
-    }
-    return facts;
-  }
-
   /**
-   * Says whose writes may still land, where, and what follows from that.
+   * Describes a stopped holder whose writes may still reach the storage.
    *
-   * @param reset the time of day at which the watchdog resets this host; empty without a watchdog
+   * @param reset when the watchdog resets this host; empty without a watchdog
    */
-  public static String message(LateWriter writer, Optional<String> reset) {
-    Problem problem = problem(writer);
-    return reset
-        .map(at -> ProblemText.lateWritesUntilReset(problem, at))
-        .orElseGet(() -> ProblemText.sentence(problem));
-  }
-
-  /** Describes a stopped holder whose writes may still reach the storage. */
-  public static Problem problem(LateWriter writer) {
-    return ProblemKind.LATE_WRITES
-        .problem()
-        .with(Field.HOLDER, writer.who())
-        .with(Field.PID, writer.pid())
-        .with(Field.STORAGE, writer.where());
-  }
-
-  static Map<String, Object> host(HostView host) {
-    return host(host.hostId(), host.generation(), HostNames.displayName(host.ownerName()));
-  }
-
-  /** For example {@code host kvm2 (host id 2)}. */
-  static String name(HostView host) {
-    return "host " + HostNames.displayName(host.ownerName()) + " (host id " + host.hostId() + ")";
+  public static Problem problem(LateWriter writer, Optional<Instant> reset) {
+    Problem problem =
+        ProblemKind.LATE_WRITES
+            .problem()
+            .with(Field.HOLDER, writer.who())
+            .with(Field.PID, writer.pid())
+            .with(Field.STORAGE, writer.where());
+    return reset.map(at -> problem.with(Field.UNTIL, at)).orElse(problem);
   }
 
   static Map<String, Object> host(long hostId, long generation, String name) {

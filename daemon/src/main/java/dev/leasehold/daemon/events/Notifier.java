@@ -6,7 +6,6 @@ import dev.leasehold.console.FailureMessages;
 import dev.leasehold.console.Printable;
 import dev.leasehold.daemon.command.ConfiguredCommand;
 import dev.leasehold.daemon.files.DaemonEvent;
-import dev.leasehold.daemon.files.EventName;
 import dev.leasehold.daemon.log.SlowQueue;
 import dev.leasehold.lease.Clock;
 import java.io.IOException;
@@ -116,12 +115,11 @@ public final class Notifier implements SlowQueue.Sink<DaemonEvent> {
   }
 
   private Map<String, String> variables(DaemonEvent event) {
-    EventName name = event.name();
     return Map.of(
         "LEASEHOLD_EVENT",
-        name.text(),
+        event.topic(),
         "LEASEHOLD_LEVEL",
-        name.isOver() ? "ok" : name.level().getName().toLowerCase(Locale.ROOT),
+        event.isGoodNews() ? "ok" : event.level().getName().toLowerCase(Locale.ROOT),
         "LEASEHOLD_ABOUT",
         Printable.line(event.about()),
         "LEASEHOLD_HOST",

@@ -6,21 +6,24 @@ import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.engine.LeaseListener;
+import dev.leasehold.engine.LossReason;
 import dev.leasehold.engine.spi.LateWriter;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.report.ProblemText;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.stream.Stream;
 
 /**
  * Keeps the problems of the daemon that belong to no {@code Service}, from their beginning until
  * they are over. Thread-safe.
  */
 public final class ProblemRegistry implements LeaseListener {
-  private static final String LATE_WRITES = "late writes ";
+  /** The problems that follow from lost leases, and are listed until their lockspace is gone. */
+  private static final List<ProblemKind> AFTER_LOSS =
+      List.of(ProblemKind.HOST_ID_CONFLICT, ProblemKind.HOLDER_STUCK, ProblemKind.LATE_WRITES);
 
   private final EventLog events;
   private final Map<String, List<Problem>> open = new ConcurrentSkipListMap<>();
@@ -31,18 +34,17 @@ public final class ProblemRegistry implements LeaseListener {
   }
 
   /**
-   * Reports a problem from now on, and records its beginning as an event.
+   * Reports a problem from now on, and records its beginning at once.
    *
    * @param about the key under which the problem is replaced or ended
    */
   public void begin(String about, Problem problem) {
     open.put(about, List.of(problem));
-    events.configuration(about, true, ProblemText.sentence(problem));
+    events.problems().begin(problem);
   }
 
   /**
-   * Reports these problems instead of the previous problems with the key {@code about}, without an
-   * event.
+   * Reports these problems instead of the previous problems with the key {@code about}.
    */
   public void note(String about, List<Problem> problems) {
     open.put(about, List.copyOf(problems));
@@ -56,32 +58,42 @@ public final class ProblemRegistry implements LeaseListener {
         .with(Field.VALUE, inEffect);
   }
 
-  /**
-   * Ends the problem with the key {@code about}, and records an event with the message {@code
-   * message}.
-   */
-  public void over(String about, String message) {
+  /** Stops reporting the problems with the key {@code about}. */
+  public void over(String about) {
     open.remove(about);
-    events.configuration(about, false, message);
   }
 
-  /**
-   * Reports late writes if there is no watchdog, because only an administrator can stop them then.
-   */
   @Override
-  public void writesMayLand(Name lockspace, LateWriter writer, Optional<Duration> untilReset) {
-    if (untilReset.isEmpty()) {
-      note(LATE_WRITES + lockspace, List.of(Facts.problem(writer)));
+  public void lost(Name lockspace, LossReason reason, String message) {
+    if (reason == LossReason.CORRUPT) {
+      afterLoss(lockspace, ProblemKind.HOST_ID_CONFLICT.problem());
     }
   }
 
   @Override
+  public void holderStuck(Name lockspace, int pid) {
+    Problem stuck = ProblemKind.HOLDER_STUCK.problem().with(Field.PID, pid);
+    afterLoss(lockspace, stuck.with(Field.HOLDER, events.processName(lockspace, pid)));
+  }
+
+  @Override
+  public void writesMayLand(Name lockspace, LateWriter writer, Optional<Duration> untilReset) {
+    afterLoss(lockspace, Facts.problem(writer, untilReset.map(events::timeAfter)));
+  }
+
+  private void afterLoss(Name lockspace, Problem problem) {
+    begin(problem.kind() + " " + lockspace, Facts.in(lockspace, problem));
+  }
+
+  @Override
   public void gone(Name lockspace) {
-    open.remove(LATE_WRITES + lockspace);
+    AFTER_LOSS.forEach(kind -> over(kind + " " + lockspace));
   }
 
   /** The problems that are not over. */
   public List<Problem> problems() {
-    return open.values().stream().flatMap(List::stream).toList();
+    return Stream.concat(open.values().stream(), Stream.of(events.hosts().problems()))
+        .flatMap(List::stream)
+        .toList();
   }
 }

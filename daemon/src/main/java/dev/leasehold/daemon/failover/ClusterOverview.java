@@ -7,8 +7,7 @@ import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.console.HolderNames;
-import dev.leasehold.daemon.events.EventLog;
-import dev.leasehold.daemon.files.EventName;
+import dev.leasehold.daemon.events.HostAlarms;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.engine.HostState;
 import dev.leasehold.ha.control.ClusterSnapshot;
@@ -25,8 +24,6 @@ import dev.leasehold.ha.record.GuestRecord.End;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.ha.record.GuestStore.Offer;
 import dev.leasehold.ondisk.HostNames;
-import dev.leasehold.ondisk.Name;
-import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
 import dev.leasehold.report.Report.Guest;
 import java.io.IOException;
@@ -64,9 +61,8 @@ final class ClusterOverview {
   /** The survey of {@link #refusals}. Only the thread that calls {@link #take} uses this field. */
   private Optional<GuestStore.Survey> surveyed = Optional.empty();
 
-  // Only the thread that calls tellOfHosts() uses the following fields.
+  // Only the thread that calls reportUnresponsiveHosts() uses the following field.
   private long reportedAt;
-  private Optional<Boolean> wasDrained = Optional.empty();
 
   /**
    * @param outlook empty on a host without HA
@@ -82,62 +78,54 @@ final class ClusterOverview {
     this.outlook = outlook;
   }
 
-  // ---- events ----
+  // ---- other hosts ----
 
-  /**
-   * Records an event for a drain of this host, for each host that is not back from a reboot, and
-   * for each unresponsive host. The event about an unresponsive host comes from the same snapshot
-   * that changes the states of that host's guests.
-   */
-  void recordHostEvents() {
+  /** Reports unresponsive hosts from the same snapshot that changes the states of their guests. */
+  void reportUnresponsiveHosts() {
     Optional<ClusterSnapshot> fresh =
         scheduler.lastSnapshot().filter(it -> it.readAt() != reportedAt && !it.keys().isEmpty());
     if (fresh.isEmpty()) {
       return;
     }
-    ClusterSnapshot cluster = fresh.get();
-    reportedAt = cluster.readAt();
-    recordUnresponsiveEvents(FailoverService.LOCKSPACE, cluster.hosts());
-    FailoverFacts facts = cluster.facts();
-    recordDrainEvent(facts.policyOf(ports.settings().machine()).drained());
-    for (Offer host : offline(cluster)) {
-      if (cluster.hosts().liveness(host.member()) == Liveness.LEFT
-          && !facts.policyOf(host.machine()).drained()
-          && lastSeen(host).plus(ports.settings().rebootWait()).isBefore(facts.now())) {
-        context
-            .events()
-            .hostOffline(
-                FailoverService.LOCKSPACE,
-                host.member(),
-                host.host(),
-                ProblemText.sentence(problemOf(host)));
-      }
-    }
-  }
-
-  private void recordUnresponsiveEvents(Name lockspace, MembershipView hosts) {
-    hosts.all().entrySet().stream()
+    reportedAt = fresh.get().readAt();
+    HostAlarms alarms = context.events().hosts();
+    fresh.get().hosts().all().entrySet().stream()
         .filter(host -> host.getValue() == Liveness.UNRESPONSIVE)
         .map(Map.Entry::getKey)
-        .filter(host -> !context.events().isUnresponsive(lockspace, host))
-        .limit(EventLog.MAX_HOST_EVENTS)
-        .forEach(host -> context.events().hostUnresponsive(lockspace, host));
+        .filter(host -> !alarms.isUnresponsive(FailoverService.LOCKSPACE, host))
+        .limit(HostAlarms.MAX_LISTED)
+        .forEach(host -> alarms.foundUnresponsive(FailoverService.LOCKSPACE, host));
   }
 
-  private void recordDrainEvent(boolean isDrained) {
-    String host = ports.settings().name();
-    if (wasDrained.equals(Optional.of(!isDrained))) {
-      context
-          .events()
-          .add(
-              isDrained ? EventName.HOST_DRAINED : EventName.DRAIN_ENDED,
-              FailoverService.LOCKSPACE,
-              Map.of("host", host),
-              "host "
-                  + host
-                  + (isDrained ? " is being drained, and takes no guests" : " takes guests again"));
-    }
-    wasDrained = Optional.of(isDrained);
+  /** Whether a problem of the cluster may last although the report lacks it. */
+  boolean mayPersist(Problem problem, Report report) {
+    Optional<ClusterSnapshot> cluster =
+        scheduler
+            .decidedBy()
+            .filter(it -> context.clock().bootNanos() - it.readAt() <= STALE.toNanos())
+            .filter(it -> !it.keys().isEmpty());
+    return cluster.isEmpty()
+        || switch (problem.kind()) {
+          case GUEST_DOWN ->
+              report.guests().stream()
+                  .anyMatch(it -> it.name().equals(problem.subject()) && mayBeDown(it, cluster.get()));
+          // A host that is offline has not been repaired.
+          case HOST_SILENT, HOST_OFFLINE, HOST_UNFIT, HOST_UNPROTECTED, NO_CARRIER ->
+              report.offline().stream().anyMatch(it -> it.name().equals(problem.subject()));
+          default -> false;
+        };
+  }
+
+  /** A new daemon takes a guest for running until it has watched the guest's host for a while. */
+  private static boolean mayBeDown(Guest guest, ClusterSnapshot cluster) {
+    return switch (guest.state()) {
+      case STOPPED, ACTIVE -> false;
+      case RUNNING, PAUSED ->
+          cluster.facts().records().stream()
+              .filter(it -> guest.uuid().equals(Optional.of(it.uuid())))
+              .anyMatch(it -> cluster.hosts().liveness(it.run().member()) != Liveness.ALIVE);
+      default -> true;
+    };
   }
 
   /** Returns the last offers of the hosts that are gone, and have not come back. */
@@ -441,7 +429,7 @@ final class ClusterOverview {
     return problems;
   }
 
-  /** Returns the warning, for the report and the events, that a host can start no guest. */
+  /** Returns the warning that a host can start no guest. */
   static Problem unfit(String host, FailoverObstacle obstacle) {
     return ProblemKind.HOST_UNFIT.problem().with(Field.HOST, host).because(obstacle.message());
   }
@@ -472,6 +460,7 @@ final class ClusterOverview {
     Problem problem =
         switch (recordProblem.kind()) {
           case NOT_KEPT -> ProblemKind.DEFINITION_NOT_KEPT.problem().with(Field.STORE, store);
+          case COPY -> ProblemKind.DUPLICATE_UUID.problem();
           case INCOMPLETE -> ProblemKind.RECORD_INCOMPLETE.problem();
         };
     return problem.with(Field.GUEST, recordProblem.guest()).because(recordProblem.cause());

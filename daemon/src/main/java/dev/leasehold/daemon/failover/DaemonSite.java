@@ -137,19 +137,15 @@ final class DaemonSite implements Ports.DaemonPort {
           case CRASHED -> EventName.GUEST_CRASHED;
           case RESTARTED -> EventName.GUEST_RESTARTED;
           case MOVED -> EventName.GUEST_MOVED;
-          case DOWN -> EventName.GUEST_DOWN;
-          case SETTLED -> EventName.GUEST_SETTLED;
+          case ENDED -> EventName.GUEST_ENDED;
           case AUTOSTART_SKIPPED -> EventName.AUTOSTART_SKIPPED;
-          case DUPLICATE_UUID -> EventName.DUPLICATE_UUID;
-        };
+          };
     context.events().add(name, FailoverService.LOCKSPACE, event.facts(), event.message());
   }
 
   @Override
   public void reportDown(GuestRecord lost, String cause) {
-    report(
-        GuestEvent.ofLost(
-            GuestEvent.Kind.DOWN, lost, ProblemText.sentence(ClusterOverview.down(lost, cause))));
+    context.problems().beginOrRestate(ClusterOverview.down(lost, cause));
   }
 
   @Override

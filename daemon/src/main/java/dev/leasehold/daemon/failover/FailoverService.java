@@ -14,7 +14,7 @@ import dev.leasehold.cluster.key.ClusterKeyException;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.Records;
 import dev.leasehold.cluster.store.PlaceholderClaim;
-import dev.leasehold.daemon.files.EventName;
+import dev.leasehold.daemon.events.ProblemRules;
 import dev.leasehold.daemon.libvirt.ClusterService;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.service.Service;
@@ -35,7 +35,6 @@ import dev.leasehold.ha.host.HostFitness;
 import dev.leasehold.ha.host.HostOffers;
 import dev.leasehold.ha.host.LocalGuests;
 import dev.leasehold.ha.host.ThisMachine;
-import dev.leasehold.ha.record.FailoverObstacle;
 import dev.leasehold.ha.record.GuestRecords;
 import dev.leasehold.ha.record.GuestStore;
 import dev.leasehold.lease.Member;
@@ -227,7 +226,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
     ClusterOverview shown = new ClusterOverview(context, ports, scheduler, outlook);
     overview = Optional.of(shown);
     if (hasHa) {
-      evaluateFitness(scheduler, guests, machine);
+      fitness.update(scheduler::mayLibvirtBeAutostarting, guests::isHostShuttingDown);
       repeat("check", () -> check(outlook.orElseThrow()), context.tasks().newSignal());
       repeat(
           "offers",
@@ -244,7 +243,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
         "cluster",
         () -> {
           scheduler.readCluster();
-          shown.recordHostEvents();
+          shown.reportUnresponsiveHosts();
         },
         readWanted);
     repeat(
@@ -252,7 +251,7 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
         () -> {
           scheduler.round();
           if (hasHa) {
-            evaluateFitness(scheduler, guests, machine);
+            fitness.update(scheduler::mayLibvirtBeAutostarting, guests::isHostShuttingDown);
           }
         },
         scheduler.wakeSignal());
@@ -328,20 +327,6 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
       }
     } catch (ClusterKeyException e) {
       // The thread that writes the offers reports a fault of the key.
-    }
-  }
-
-  private void evaluateFitness(GuestScheduler scheduler, LocalGuests guests, ThisMachine machine) {
-    if (fitness.update(scheduler::mayLibvirtBeAutostarting, guests::isHostShuttingDown)) {
-      Optional<FailoverObstacle> now = fitness.obstacle();
-      context
-          .events()
-          .add(
-              now.isPresent() ? EventName.HOST_UNFIT : EventName.HOST_FIT,
-              LOCKSPACE,
-              Map.of("host", machine.name()),
-              now.map(it -> ProblemText.sentence(ClusterOverview.unfit(machine.name(), it)))
-                  .orElse("host " + machine.name() + " can start guests again"));
     }
   }
 
@@ -483,6 +468,13 @@ public final class FailoverService implements Service, LeaseListener, GuestSourc
   public void report(Report.Builder report) {
     overview.ifPresent(it -> it.report(report));
     faults.values().stream().distinct().forEach(report::addProblem);
+  }
+
+  @Override
+  public boolean mayPersist(Problem problem, Report report) {
+    return config.restarts().isOn()
+        && ProblemRules.isOfCluster(problem.kind())
+        && overview.map(it -> it.mayPersist(problem, report)).orElse(true);
   }
 
   /**

@@ -6,7 +6,6 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
-import dev.leasehold.daemon.files.EventName;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.daemon.service.Service;
 import dev.leasehold.engine.LeaseListener;
@@ -14,6 +13,7 @@ import dev.leasehold.engine.outage.OutageView;
 import dev.leasehold.engine.port.Tasks;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.ha.host.GuestFiles;
+import dev.leasehold.libvirt.client.Availability;
 import dev.leasehold.libvirt.client.GuestWatch;
 import dev.leasehold.libvirt.client.Halt;
 import dev.leasehold.libvirt.client.Libvirt;
@@ -22,15 +22,12 @@ import dev.leasehold.libvirt.domain.LibvirtFiles;
 import dev.leasehold.libvirt.leases.Guest;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
 import dev.leasehold.storage.Reason;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.BiPredicate;
 
@@ -76,7 +73,7 @@ public final class GuestWatchService implements Service, LeaseListener {
         Virsh.ofThisHost(
             config.libvirtUri(), context.environment().runDirectory().resolve("leasehold.libvirt"));
     this.watch = new GuestWatch(libvirt, new ThisHost());
-    this.images = new ImageAlarms(ConfigFiles.RUNNING_GUESTS, context.events());
+    this.images = new ImageAlarms(ConfigFiles.RUNNING_GUESTS);
   }
 
   /** Returns this host's libvirt. */
@@ -139,6 +136,13 @@ public final class GuestWatchService implements Service, LeaseListener {
     watch.halts().entrySet().stream()
         .sorted(Comparator.comparing(halt -> halt.getKey().name()))
         .forEach(halt -> report.addProblem(problemOf(halt.getKey(), halt.getValue())));
+  }
+
+  @Override
+  public boolean mayPersist(Problem problem, Report report) {
+    return problem.kind() == ProblemKind.GUEST_HALTED
+        && watch.availability() != Availability.CONNECTED
+        && LibvirtFiles.names(ConfigFiles.RUNNING_GUESTS).contains(problem.subject());
   }
 
   private Problem problemOf(Guest guest, Halt cause) {
@@ -206,27 +210,12 @@ public final class GuestWatchService implements Service, LeaseListener {
 
     @Override
     public void halted(Guest guest, Halt cause) {
-      recordEvent(
-          EventName.GUEST_HALTED, guest, cause, ProblemText.sentence(problemOf(guest, cause)));
-    }
-
-    @Override
-    public void resumed(Guest guest, Halt cause) {
-      String message = "guest %s, which was halted, runs again".formatted(guest.name());
-      recordEvent(EventName.GUEST_RESUMED, guest, cause, message);
+      context.problems().beginOrRestate(problemOf(guest, cause));
     }
 
     @Override
     public void warn(String message) {
       context.log().warn(message);
-    }
-
-    private void recordEvent(EventName event, Guest guest, Halt cause, String message) {
-      Map<String, Object> facts =
-          new TreeMap<>(
-              Map.of(
-                  "guest", guest.name(), "uuid", guest.uuid().toString(), "cause", cause.text()));
-      context.events().add(event, FailoverService.LOCKSPACE, facts, message);
     }
   }
 }

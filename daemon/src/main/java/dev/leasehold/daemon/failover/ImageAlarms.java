@@ -5,8 +5,6 @@ import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.naming.Sharing;
-import dev.leasehold.daemon.events.EventLog;
-import dev.leasehold.daemon.files.EventName;
 import dev.leasehold.libvirt.RunningGuest;
 import dev.leasehold.libvirt.domain.DirectoryScan;
 import dev.leasehold.libvirt.domain.StatusFile;
@@ -14,7 +12,6 @@ import dev.leasehold.linux.Account;
 import dev.leasehold.linux.FileCredentials;
 import dev.leasehold.linux.ImageProbe;
 import dev.leasehold.ondisk.ShellWord;
-import dev.leasehold.report.ProblemText;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -22,7 +19,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.TreeMap;
 
 /**
  * Raises an alarm for each image that was removed or replaced under its QEMU on this host, and for
@@ -34,7 +30,6 @@ import java.util.TreeMap;
  */
 final class ImageAlarms {
   private final DirectoryScan<List<RunningGuest>> guests;
-  private final EventLog events;
   private volatile List<Problem> problems = List.of();
 
   /** The inode number of each image, as it was when its QEMU was first seen with it. */
@@ -45,41 +40,19 @@ final class ImageAlarms {
   /**
    * @param directory where libvirt keeps the status files of running guests
    */
-  ImageAlarms(Path directory, EventLog events) {
+  ImageAlarms(Path directory) {
     Map<String, StatusFile> files = new HashMap<>();
     this.guests =
         new DirectoryScan<>(directory, () -> RunningGuest.startedWriters(directory, files));
-    this.events = events;
-  }
+    }
 
   List<Problem> problems() {
     return problems;
   }
 
-  /**
-   * Checks whether each QEMU may still write its images, and records an event when an alarm begins
-   * or ends. Blocks while the storage of an image hangs.
-   */
+  /** Checks whether each QEMU may still write its images. Blocks while their storage hangs. */
   void poll() {
-    List<Problem> before = problems;
     problems = find();
-    for (Problem problem : before) {
-      if (!problems.contains(problem)) {
-        String message =
-            "guest %s has its image %s again, or no longer uses it"
-                .formatted(problem.get(Field.GUEST), problem.get(Field.FILE));
-        recordEvent(EventName.IMAGE_ACCESSIBLE, problem, message);
-      }
-    }
-    for (Problem problem : problems) {
-      if (!before.contains(problem)) {
-        boolean isDenied = problem.kind() == ProblemKind.IMAGE_DENIED;
-        recordEvent(
-            isDenied ? EventName.IMAGE_DENIED : EventName.IMAGE_REMOVED,
-            problem,
-            ProblemText.sentence(problem));
-      }
-    }
   }
 
   private List<Problem> find() {
@@ -127,12 +100,5 @@ final class ImageAlarms {
         .filter(disk -> Sharing.ofFile(disk) != Sharing.LOCAL)
         .map(disk -> "chown -h " + Account.name(user.uid()) + " " + ShellWord.of(disk))
         .map(remedy -> ProblemKind.IMAGE_DENIED.problem().with(Field.REMEDY, remedy));
-  }
-
-  private void recordEvent(EventName name, Problem problem, String message) {
-    Map<String, Object> facts = new TreeMap<>();
-    facts.put("guest", problem.get(Field.GUEST));
-    facts.put("file", problem.get(Field.FILE));
-    events.add(name, FailoverService.LOCKSPACE, facts, message);
   }
 }

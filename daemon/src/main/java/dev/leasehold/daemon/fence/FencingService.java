@@ -325,7 +325,8 @@ public final class FencingService implements Service, LeaseListener {
     }
 
     private void failed(HostView seen, String message) {
-      context.events().fenceFailed(LOCKSPACE, seen, message);
+      context.log().warn(message);
+      context.events().hosts().fenceFailed(LOCKSPACE, seen, message);
     }
 
     /**

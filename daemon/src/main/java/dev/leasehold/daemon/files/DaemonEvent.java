@@ -1,34 +1,50 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.files;
 
+import dev.leasehold.cluster.fault.ProblemKind;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
- * One event of the daemon.
+ * One event of the daemon: something that has happened at one moment, or the beginning, the
+ * worsening or the end of a {@link Problem}.
  *
+ * @param name the text of an {@link EventName} or of a {@link ProblemKind}, or {@link #RESOLVED}.
+ *     Other versions of the daemon have written other names, too
  * @param lockspace the name of the lockspace; {@code -} if the event is not about one
  * @param facts the event's fields, texts and numbers, in the order in which they are written
  * @param message a sentence for people, which needs nothing else to be understood
  */
 public record DaemonEvent(
-    Instant at, EventName name, String lockspace, Map<String, Object> facts, String message) {
-  /** The subject key of events about the watchdog; see {@link #about}. */
-  public static final String WATCHDOG = "watchdog";
+    Instant at, String name, String lockspace, Map<String, Object> facts, String message) {
+  /** The name of the event that ends a problem. */
+  public static final String RESOLVED = "resolved";
 
-  /** The subject key of events about libvirt's lock manager. */
-  public static final String LIBVIRT = "libvirt";
+  /** The fact that has the kind of a problem that has ended. */
+  public static final String PROBLEM = "problem";
+
+  /** The fact that has the severity of a problem that has begun or has become worse. */
+  public static final String SEVERITY = "severity";
+
+  /** The fact that says why an event of a problem notifies nobody. */
+  public static final String QUIET = "quiet";
+
+  /** The fact that has the key of a problem, which is the same for its beginning and its end. */
+  public static final String ABOUT = "about";
 
   private static final String EVENT = "event";
   private static final String LOCKSPACE = "lockspace";
   private static final String MESSAGE = "msg";
+
+  /** Matches the name of an event or of a kind of problem. */
+  private static final Pattern WORD = Pattern.compile("[a-z_]{1,40}");
 
   /** Matches one field: a key, an equals sign, and either a quoted text or a bare word. */
   private static final Pattern FACT =
@@ -39,97 +55,117 @@ public record DaemonEvent(
     facts = Collections.unmodifiableMap(new LinkedHashMap<>(facts));
   }
 
+  /** Creates an event that has happened at one moment. */
+  public DaemonEvent(
+      Instant at, EventName name, String lockspace, Map<String, Object> facts, String message) {
+    this(at, name.text(), lockspace, facts, message);
+  }
+
+  /** Whether this event has that name. */
+  public boolean is(EventName other) {
+    return name.equals(other.text());
+  }
+
+  /** Whether a problem of that kind has begun with this event, or has become worse. */
+  public boolean is(ProblemKind kind) {
+    return name.equals(kind.text());
+  }
+
+  /** Whether a problem has ended with this event. */
+  public boolean isEnd() {
+    return name.equals(RESOLVED);
+  }
+
+  /** Whether this event says that something is in order again. */
+  public boolean isGoodNews() {
+    return isEnd() || is(EventName.GUEST_RESTARTED);
+  }
+
+  /** Returns the event's name, or the kind of the problem that it ends. */
+  public String topic() {
+    return isEnd() ? fact(PROBLEM) : name;
+  }
+
+  /** Returns the text of a fact, or an empty text if the event does not have that fact. */
+  public String fact(String key) {
+    return facts.getOrDefault(key, "").toString();
+  }
+
+  /**
+   * Returns the level of the event's line in the log. The end of a notified problem is a warning,
+   * so that a log which shows the beginning also shows the end.
+   */
+  public System.Logger.Level level() {
+    if (facts.containsKey(QUIET)) {
+      return System.Logger.Level.INFO;
+    }
+    return switch (fact(SEVERITY)) {
+      case "critical", "unknown" -> System.Logger.Level.ERROR;
+      default -> moment().map(EventName::level).orElse(System.Logger.Level.WARNING);
+    };
+  }
+
+  private Optional<EventName> moment() {
+    return Stream.of(EventName.values()).filter(this::is).findFirst();
+  }
+
+  /** Whether the event is passed to {@code notify_command}. */
+  public boolean notifies() {
+    return level() != System.Logger.Level.INFO;
+  }
+
   /**
    * Returns the event's subject as a key. Of two events with the same key, the later one gives the
    * present state.
    */
   public String about() {
-    return switch (name) {
-      case HOST_SILENT, HOST_OFFLINE, HOST_DEAD, HOST_FENCED, HOST_BACK, FENCE_FAILED ->
-          host(lockspace, String.valueOf(facts.get("host_id")));
-      case HOLDER_KILLED, HOLDER_STUCK -> process(lockspace, String.valueOf(facts.get("pid")));
-      // This event has a key of its own, so that repeated kills of the process do not replace it.
-      case WRITES_MAY_LAND -> process(lockspace, facts.get("pid") + " writes");
+    return facts.containsKey(ABOUT) ? fact(ABOUT) : moment().map(this::subjectOf).orElse(name);
+  }
+
+  private String subjectOf(EventName moment) {
+    return switch (moment) {
+      case HOST_DEAD, HOST_FENCED -> lockspace + " host " + fact("host_id");
+      case HOLDER_KILLED -> lockspace + " process " + fact("pid");
       case LEASE_TAKEN_OVER, UNKNOWN_LEASE_FORMAT ->
-          facts.containsKey("lease") ? lockspace + " lease " + facts.get("lease") : lockspace;
-      case GUEST_CRASHED,
-          GUEST_RESTARTED,
-          GUEST_MOVED,
-          GUEST_HALTED,
-          GUEST_RESUMED,
-          GUEST_DOWN,
-          GUEST_SETTLED ->
-          "guest " + facts.get("uuid");
-      case GUEST_UNPROTECTED, SPLIT_BRAIN, GUEST_PROTECTED -> "leases of " + facts.get("guest");
-      case SETTING_CHANGED -> "setting " + facts.get("setting");
+          facts.containsKey("lease") ? lockspace + " lease " + fact("lease") : lockspace;
+      case GUEST_CRASHED, GUEST_ENDED, GUEST_RESTARTED, GUEST_MOVED -> "guest " + fact("uuid");
+      case SETTING_CHANGED -> "setting " + fact("setting");
       case SETTINGS_REFUSED -> "settings";
-      case DISK_SHARED -> "disks of " + facts.get("guest");
-      case LEASE_RESTORED -> "lease file " + facts.get("file");
-      case IMAGE_DENIED, IMAGE_REMOVED, IMAGE_ACCESSIBLE -> "image " + facts.get("file");
-      case AUTOSTART_SKIPPED -> "autostart " + facts.get("uuid");
-      case DUPLICATE_UUID -> "copy of " + facts.get("uuid");
-      case HOST_DRAINED, DRAIN_ENDED -> "drain";
-      case NO_WATCHDOG, WATCHDOG_FOUND -> WATCHDOG;
-      case CONFIGURATION_IGNORED, CONFIGURATION_USED -> "configuration " + facts.get("part");
-      case HOST_UNFIT, HOST_FIT -> "fitness";
-      case LIBVIRT_UNPROTECTED, LIBVIRT_PROTECTED -> LIBVIRT;
-      case RESET_COMING -> "reset";
-      case STORAGE_NEARLY_FULL, STORAGE_FULL, STORAGE_HAS_SPACE -> space(lockspace);
-      case STORAGE_SPLIT, STORAGE_SPLIT_ENDED -> split(lockspace);
-      case STORAGE_PROTECTION_LOST, STORAGE_PROTECTION_BACK -> protection(lockspace);
-      // These events have a key of their own, because neither of them ends a loss of leases. Only a
-      // new join does.
-      case LOCKSPACE_RESUMED, LOCKSPACE_LEFT -> lockspace + " daemon";
-      case LOCKSPACE_JOINED,
-          LOCKSPACE_JOINED_AGAIN,
-          JOIN_FAILED,
-          RENEWAL_FAILED,
-          LEASE_AT_RISK,
-          STORAGE_OUTAGE,
-          LEASE_SAFE_AGAIN,
-          LEASE_LOST,
-          HOST_ID_CONFLICT ->
-          lockspace;
+      case DISK_SHARED -> "disks of " + fact("guest");
+      case LEASE_RESTORED -> "lease file " + fact("file");
+      case AUTOSTART_SKIPPED -> "autostart " + fact("uuid");
+      case LOCKSPACE_JOINED, LOCKSPACE_RESUMED, LOCKSPACE_LEFT -> lockspace;
     };
   }
 
-  /** Returns this event with one more field. */
-  public DaemonEvent with(String key, Object value) {
-    Map<String, Object> all = new LinkedHashMap<>(facts);
-    all.put(key, value);
-    return new DaemonEvent(at, name, lockspace, all, message);
-  }
-
-  /** The subject key of events about a split of the storage. */
-  public static String split(String lockspace) {
-    return lockspace + " split";
-  }
-
-  /** The subject key of events about the protection against an outage or a split of the storage. */
-  public static String protection(String lockspace) {
-    return lockspace + " protection";
-  }
-
-  /** The subject key of events about the free space of the storage. */
-  public static String space(String lockspace) {
-    return lockspace + " space";
-  }
-
-  /** The subject key of events about a host. */
-  public static String host(String lockspace, String hostId) {
-    return lockspace + " host " + hostId;
-  }
-
-  /** The subject key of events about a process. */
-  public static String process(String lockspace, String pid) {
-    return lockspace + " process " + pid;
+  /**
+   * Returns one event for each problem that has begun and not ended: the last one that was
+   * notified, or else the first one.
+   *
+   * @param events the events of one host, oldest first
+   */
+  public static List<DaemonEvent> unresolved(List<DaemonEvent> events) {
+    Map<String, DaemonEvent> open = new LinkedHashMap<>();
+    for (DaemonEvent event : events) {
+      if (event.isEnd()) {
+        open.remove(event.about());
+      } else if (event.facts.containsKey(SEVERITY)) {
+        open.merge(event.about(), event, (earlier, later) -> later.notifies() ? later : earlier);
+      }
+    }
+    return List.copyOf(open.values());
   }
 
   /** One structured line: {@code event=NAME lockspace="…" KEY=VALUE… msg="…"}. */
   public String line() {
     StringBuilder line =
-        new StringBuilder(EVENT + "=" + name.text() + written(LOCKSPACE, lockspace));
-    facts.forEach((key, value) -> line.append(written(key, value)));
+        new StringBuilder(EVENT + "=" + name);
+    Map<String, Object> rest = new LinkedHashMap<>(facts);
+    if (WORD.matcher(fact(PROBLEM)).matches()) {
+      line.append(" " + PROBLEM + "=").append(rest.remove(PROBLEM));
+    }
+    line.append(written(LOCKSPACE, lockspace));
+    rest.forEach((key, value) -> line.append(written(key, value)));
     return line + written(MESSAGE, message);
   }
 
@@ -141,7 +177,7 @@ public record DaemonEvent(
   /**
    * Parses what {@link #line} has written.
    *
-   * @return empty if the line is malformed, or has an event that this version does not know
+   * @return empty if the line is malformed
    */
   public static Optional<DaemonEvent> parse(Instant at, String line) {
     try {
@@ -153,17 +189,19 @@ public record DaemonEvent(
         if (fact.group(2) != null) {
           facts.put(key, fact.group(2).replaceAll("(?s)\\\\(.)", "$1"));
         } else {
-          facts.put(key, key.equals(EVENT) ? fact.group(3) : Long.valueOf(fact.group(3)));
+          boolean isWord = key.equals(EVENT) || key.equals(PROBLEM);
+          facts.put(key, isWord ? fact.group(3) : Long.valueOf(fact.group(3)));
         }
         end = fact.end();
       }
       if (end < line.length() || !facts.keySet().containsAll(List.of(EVENT, LOCKSPACE, MESSAGE))) {
         return Optional.empty();
       }
-      String name = String.valueOf(facts.remove(EVENT)).toUpperCase(Locale.ROOT);
+      String name = String.valueOf(facts.remove(EVENT));
       String lockspace = String.valueOf(facts.remove(LOCKSPACE));
       String message = String.valueOf(facts.remove(MESSAGE));
-      return Optional.of(new DaemonEvent(at, EventName.valueOf(name), lockspace, facts, message));
+      return Optional.of(new DaemonEvent(at, name, lockspace, facts, message))
+          .filter(_ -> WORD.matcher(name).matches());
     } catch (IllegalArgumentException e) {
       return Optional.empty();
     }
@@ -172,7 +210,7 @@ public record DaemonEvent(
   /** An event as the status page and {@code leasehold events --json} have it. */
   public record AsJson(
       Instant time,
-      EventName event,
+      String event,
       System.Logger.Level level,
       String lockspace,
       Map<String, Object> facts,
@@ -182,6 +220,6 @@ public record DaemonEvent(
   public AsJson json() {
     Map<String, Object> plain = new LinkedHashMap<>(facts);
     plain.replaceAll((_, value) -> value instanceof Number ? value : value.toString());
-    return new AsJson(at, name, name.level(), lockspace, plain, message);
+    return new AsJson(at, name, level(), lockspace, plain, message);
   }
 }

@@ -14,6 +14,7 @@ import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Consumer;
 
 /**
@@ -73,9 +74,7 @@ public final class EventFile {
     }
     add(event);
     if (size > MAX_CHARS) {
-      while (size > MAX_CHARS / 2 && lines.size() > 1) {
-        size -= lines.removeFirst().length();
-      }
+      dropOlderHalf();
       complete = false;
     }
     try {
@@ -84,7 +83,7 @@ public final class EventFile {
       } else {
         file.replace(String.join("", lines));
       }
-      if (event.name().wakes()) {
+      if (event.notifies()) {
         file.force(); // this host may be reset soon
       }
       complete = true;
@@ -100,6 +99,25 @@ public final class EventFile {
       }
       failing = true;
     }
+  }
+
+  /** Spares the beginnings of notified problems, so that a later daemon can record their ends. */
+  private void dropOlderHalf() {
+    Set<DaemonEvent> open = Set.copyOf(DaemonEvent.unresolved(events()));
+    Deque<String> spared = new ArrayDeque<>();
+    int room = MAX_CHARS / 4;
+    while (size > MAX_CHARS / 2 && lines.size() > 1) {
+      String line = lines.removeFirst();
+      boolean isOpen =
+          event(line.stripTrailing()).filter(it -> it.notifies() && open.contains(it)).isPresent();
+      if (isOpen && line.length() <= room) {
+        room -= line.length();
+        spared.addFirst(line);
+      } else {
+        size -= line.length();
+      }
+    }
+    spared.forEach(lines::addFirst);
   }
 
   /**

@@ -40,6 +40,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * All metrics; a test checks docs/reference/metrics.md against this list. Gauges are set at each
@@ -182,9 +183,10 @@ final class Metrics implements LeaseListener {
   }
 
   private void events(CounterWithCallback.Callback counter) {
-    for (EventName name : EventName.values()) {
-      counter.call((double) daemon.context().events().count(name), name.text());
-    }
+    Stream.concat(
+            Stream.of(EventName.values()).map(EventName::text),
+            Stream.of(ProblemKind.values()).map(ProblemKind::text))
+        .forEach(name -> counter.call((double) daemon.context().events().count(name), name));
   }
 
   private Gauge gauge(String name, String help, String... labels) {

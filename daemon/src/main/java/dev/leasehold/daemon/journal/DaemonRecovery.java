@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.journal;
 
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.daemon.events.EventLog;
-import dev.leasehold.daemon.files.EventName;
 import dev.leasehold.daemon.files.JournalFile;
 import dev.leasehold.daemon.files.JournalStore;
 import dev.leasehold.daemon.files.JournalText;
@@ -175,9 +175,8 @@ public final class DaemonRecovery {
   }
 
   private void announceReset(EventLog events, long monotonicSeconds) {
-    events.add(
-        EventName.RESET_COMING,
-        joined().stream().map(it -> it.spec().name()).findFirst().orElse(Name.EMPTY),
+    events.problems().begin(
+        ProblemKind.RESET_COMING.problem(),
         "THIS HOST IS RESET by its watchdog within %d s: a client of wdmd was killed, and its connection is closed. No lease is given to new guests; move those that run to another host"
             .formatted(Math.max(0, monotonicSeconds - ports.clock().monotonicSeconds())));
   }

@@ -43,7 +43,6 @@ import dev.leasehold.linux.socket.SocketFile;
 import dev.leasehold.ondisk.HostNames;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -146,31 +145,24 @@ public final class LibvirtService implements Service {
           problemOf(
               new DiskLeases.LeaseProblem(
                   DiskLeases.LeaseProblem.Kind.SPLIT_BRAIN, guest, cause, true));
-      context
-          .events()
-          .guestLeases(EventName.SPLIT_BRAIN, guest.name(), ProblemText.sentence(problem));
-    }
-
-    @Override
-    public void protectedAgain(Guest guest, String message) {
-      context.events().guestLeases(EventName.GUEST_PROTECTED, guest.name(), message);
+      context.problems().begin(problem);
     }
 
     @Override
     public void settingChanged(Key key, String message) {
       context
           .events()
-          .ofSettings(EventName.SETTING_CHANGED, Map.of("setting", key.text()), message);
+          .ofCluster(EventName.SETTING_CHANGED, Map.of("setting", key.text()), message);
     }
 
     @Override
     public void settingsRefused(String message) {
-      context.events().ofSettings(EventName.SETTINGS_REFUSED, Map.of(), message);
+      context.events().ofCluster(EventName.SETTINGS_REFUSED, Map.of(), message);
     }
 
     @Override
     public void diskShared(Guest guest, String message) {
-      context.events().guestLeases(EventName.DISK_SHARED, guest.name(), message);
+      context.events().ofCluster(EventName.DISK_SHARED, Map.of("guest", guest.name()), message);
     }
 
     @Override
@@ -498,6 +490,11 @@ public final class LibvirtService implements Service {
       Files.createDirectories(directory);
       Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xr-x"));
     }
+  }
+
+  @Override
+  public boolean mayPersist(Problem problem, Report report) {
+    return outages.mayPersist(problem);
   }
 
   @Override

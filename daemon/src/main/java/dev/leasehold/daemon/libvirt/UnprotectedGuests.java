@@ -5,16 +5,13 @@ import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.naming.LocalDisks;
-import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.events.ProblemRegistry;
-import dev.leasehold.daemon.files.EventName;
 import dev.leasehold.engine.resource.LeaseSnapshot;
 import dev.leasehold.engine.resource.ResourceSnapshot;
 import dev.leasehold.libvirt.RunningGuest;
 import dev.leasehold.libvirt.domain.DirectoryScan;
 import dev.leasehold.libvirt.domain.StatusFile;
 import dev.leasehold.linux.ProcFile;
-import dev.leasehold.report.ProblemText;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -41,9 +38,7 @@ public final class UnprotectedGuests {
   private final Supplier<ResourceSnapshot> leases;
   private final LocalDisks local;
   private final ProblemRegistry problems;
-  private final EventLog events;
   private Set<Integer> before = Set.of();
-  private Map<Integer, Problem> reported = Map.of();
 
   /**
    * @param directory where libvirt keeps the status files of running guests
@@ -52,10 +47,8 @@ public final class UnprotectedGuests {
       Path directory,
       Supplier<ResourceSnapshot> leases,
       LocalDisks local,
-      ProblemRegistry problems,
-      EventLog events) {
+      ProblemRegistry problems) {
     this.local = local;
-    this.events = events;
     Map<String, StatusFile> statusFiles = new HashMap<>();
     this.writers =
         new DirectoryScan<>(directory, () -> RunningGuest.writers(directory, statusFiles));
@@ -64,7 +57,7 @@ public final class UnprotectedGuests {
   }
 
   /**
-   * Polls the guests and reports changes. A guest is reported only if two polls in a row find it
+   * Polls the guests. A guest is reported only if two polls in a row find it
    * without leases, because it may just be stopping or starting.
    */
   public void poll() {
@@ -72,27 +65,6 @@ public final class UnprotectedGuests {
     SortedMap<Integer, Problem> sure = new TreeMap<>(now);
     sure.keySet().retainAll(before);
     before = now.keySet();
-    if (sure.equals(reported)) {
-      return;
-    }
-    reported.forEach(
-        (pid, problem) -> {
-          if (!sure.containsKey(pid)) {
-            String name = problem.get(Field.GUEST);
-            String message = "guest " + name + " no longer runs without leases";
-            events.guestLeases(EventName.GUEST_PROTECTED, name, message);
-          }
-        });
-    sure.forEach(
-        (pid, problem) -> {
-          if (!reported.containsKey(pid)) {
-            events.guestLeases(
-                EventName.GUEST_UNPROTECTED,
-                problem.get(Field.GUEST),
-                ProblemText.sentence(problem));
-          }
-        });
-    reported = sure;
     problems.note(ABOUT, new ArrayList<>(sure.values()));
   }
 

@@ -8,7 +8,6 @@ import dev.leasehold.daemon.service.Service;
 import dev.leasehold.libvirt.check.LockSocket;
 import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
 import java.time.Duration;
 import java.util.Optional;
@@ -102,7 +101,7 @@ public final class UnprotectedLibvirt implements Service {
   }
 
   /**
-   * Records the beginning and the end of the problem as events. Two polls in a row must find it,
+   * Checks libvirt. The other hosts learn of the problem only if two polls in a row find it,
    * because {@code leasehold setup} starts the daemon a moment before it configures libvirt. Only
    * one thread may call this method.
    */
@@ -116,12 +115,7 @@ public final class UnprotectedLibvirt implements Service {
     Optional<Problem> found = problem();
     isConfirmed = wasFound && found.isPresent();
     wasFound = found.isPresent();
-    if (found.isEmpty()) {
-      context.events().libvirtProtected();
-    } else if (isConfirmed) {
-      context.events().libvirtUnprotected(ProblemText.sentence(found.get()));
     }
-  }
 
   /** Whether network disks get leases, which sanlock's plugin never asks for. Does not block. */
   boolean leasesNetworkDisks() {

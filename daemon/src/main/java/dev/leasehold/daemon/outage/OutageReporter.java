@@ -19,7 +19,6 @@ import dev.leasehold.engine.outage.PeerView.Reachability;
 import dev.leasehold.ondisk.Name;
 import dev.leasehold.ondisk.OutageTerms;
 import dev.leasehold.report.OutageText;
-import dev.leasehold.report.ProblemText;
 import dev.leasehold.report.Report;
 import java.time.Duration;
 import java.time.Instant;
@@ -41,7 +40,6 @@ public final class OutageReporter implements LeaseListener {
   private final Cluster cluster;
   private final WitnessSocket socket;
   private final OtherWatchdogClients watchdogClients;
-  private final ProtectionEvents protection;
   private final StorageSpace space;
 
   /** Creates the reporter of a daemon's cluster, without starting it. */
@@ -58,13 +56,7 @@ public final class OutageReporter implements LeaseListener {
     this.socket = socket;
     this.space = space;
     this.watchdogClients = watchdogClients;
-    this.protection =
-        new ProtectionEvents(
-            context.events(),
-            config.timing(),
-            config.outages().tolerance(),
-            watchdogClients::areKnown);
-  }
+    }
 
   /**
    * Starts listening to the engine, so that the beginning of each outage is recorded as an event.
@@ -77,36 +69,45 @@ public final class OutageReporter implements LeaseListener {
   @Override
   public void survivesOutage(Name lockspace) {
     standingIn(lockspace)
-        .ifPresent(
-            standing -> {
-              Problem outage = space.full(standing).orElseGet(() -> inProgress(standing));
-              context.events().storageOutage(lockspace, ProblemText.sentence(outage));
-            });
-  }
-
-  /** The protection is judged only after a renewal, because an outage has events of its own. */
-  @Override
-  public void renewed(Name lockspace, long timestamp) {
-    standingIn(lockspace)
-        .ifPresent(
-            standing -> {
-              protection.observe(
-                  standing,
-                  outageOf(standing),
-                  lostProtection(standing),
-                  context.clock().bootNanos());
-            });
+        .map(standing -> space.full(standing).orElseGet(() -> inProgress(standing)))
+        .ifPresent(context.problems()::begin);
   }
 
   @Override
   public void splitChanged(Name lockspace) {
-    standingIn(lockspace)
-        .ifPresent(
-            standing -> {
-              context
-                  .events()
-                  .storageSplit(lockspace, splits(standing).findFirst().map(ProblemText::sentence));
-            });
+    standingIn(lockspace).stream().flatMap(OutageReporter::splits).forEach(context.problems()::begin);
+  }
+
+  /** Whether a problem of the storage may last although {@link #report} does not find it. */
+  public boolean mayPersist(Problem problem) {
+    return switch (problem.kind()) {
+      case STORAGE_FULL -> space.wasFullLately();
+      case STORAGE_NEARLY_FULL -> space.wasFullLately() || !space.hasPlenty();
+      case OUTAGE_NOT_SURVIVED ->
+          cluster
+              .outage()
+              .filter(
+                  it ->
+                      isProtectedAgain(
+                          problem, it, config.outages().tolerance(), watchdogClients.areKnown()))
+              .isEmpty();
+      default -> false;
+    };
+  }
+
+  /**
+   * Whether a lost protection is provably back. A daemon that has just started has found no problem
+   * yet, and takes a host that has stopped answering for one that never did.
+   */
+  static boolean isProtectedAgain(
+      Problem loss, OutageStanding standing, Duration tolerance, boolean areWatchdogClientsKnown) {
+    boolean survives = standing.view().survivesOutage();
+    boolean isToSurvive = tolerance.isPositive() && standing.view().hasLeaseholdFormat();
+    List<String> unheard =
+        standing.namesOf(
+            it -> it.isUnreachable() || (it.reach() == Reachability.UNDECIDED && !survives));
+    return (!isToSurvive || (survives && areWatchdogClientsKnown))
+        && Stream.of(loss.get(Field.HOST).split(", ", -1)).noneMatch(unheard::contains);
   }
 
   /** A problem for each host whose renewals the storage lacks. */

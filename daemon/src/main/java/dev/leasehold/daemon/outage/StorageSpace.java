@@ -7,8 +7,6 @@ import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
-import dev.leasehold.daemon.events.EventLog;
-import dev.leasehold.daemon.files.EventName;
 import dev.leasehold.daemon.service.DaemonContext;
 import dev.leasehold.engine.LeaseListener;
 import dev.leasehold.engine.LockspaceView;
@@ -18,7 +16,6 @@ import dev.leasehold.linux.Threads;
 import dev.leasehold.ondisk.ErrorCode;
 import dev.leasehold.ondisk.LeaseException;
 import dev.leasehold.ondisk.Name;
-import dev.leasehold.report.ProblemText;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -55,8 +52,10 @@ public final class StorageSpace implements LeaseListener {
   private final AtomicBoolean isMeasuring = new AtomicBoolean();
   private volatile Optional<Problem> warning = Optional.empty();
 
-  /** The boot-time nanoseconds before which no event ends an alarm. Guarded by this monitor. */
-  private long alarmHeldUntil = Long.MIN_VALUE;
+  private volatile boolean hasPlenty;
+
+  /** The boot-time nanoseconds before which the storage is not known to have space again. */
+  private volatile long alarmHeldUntil = Long.MIN_VALUE;
 
   /**
    * Creates the reporter, which must then be added to the engine's listeners.
@@ -110,9 +109,9 @@ public final class StorageSpace implements LeaseListener {
     }
   }
 
-  private synchronized void raiseAlarm(Problem full) {
+  private void raiseAlarm(Problem full) {
     alarmHeldUntil = context.clock().bootNanos() + alarmHold.toNanos();
-    context.events().storageSpace(EventName.STORAGE_FULL, LOCKSPACE, ProblemText.sentence(full));
+    context.problems().begin(full);
   }
 
   @Override
@@ -140,8 +139,8 @@ public final class StorageSpace implements LeaseListener {
       double threshold =
           Math.min((double) ENOUGH_FREE_BYTES, LOW_SHARE * (double) directory.totalSpace());
       long free = directory.usableSpace();
-      if ((double) free
-          < threshold * (context.events().isShortOfSpace(LOCKSPACE) ? HYSTERESIS : 1)) {
+      hasPlenty = (double) free >= threshold * HYSTERESIS;
+      if ((double) free < threshold || (!hasPlenty && (warning.isPresent() || wasFullLately()))) {
         warning =
             Optional.of(
                 ProblemKind.STORAGE_NEARLY_FULL
@@ -156,23 +155,14 @@ public final class StorageSpace implements LeaseListener {
     } finally {
       isMeasuring.set(false);
     }
-    recordResult(store);
+    }
+
+  boolean wasFullLately() {
+    return context.clock().bootNanos() < alarmHeldUntil;
   }
 
-  private synchronized void recordResult(String store) {
-    if (context.clock().bootNanos() < alarmHeldUntil) {
-      return;
-    }
-    EventLog events = context.events();
-    Optional<Problem> found = warning;
-    if (found.isPresent()) {
-      events.storageSpace(
-          EventName.STORAGE_NEARLY_FULL, LOCKSPACE, ProblemText.sentence(found.get()));
-    } else if (events.isShortOfSpace(LOCKSPACE)) {
-      events.storageSpace(
-          EventName.STORAGE_HAS_SPACE,
-          LOCKSPACE,
-          "the storage of " + store + " has free space again");
-    }
+  /** Whether the last measurement has found enough free space to end a warning. */
+  boolean hasPlenty() {
+    return hasPlenty;
   }
 }

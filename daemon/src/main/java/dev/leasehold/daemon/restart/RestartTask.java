@@ -56,13 +56,9 @@ public final class RestartTask {
         new SelfRestart(site, RecordDirectory.runtime(context.environment().runDirectory(), 1024));
     boolean wasRepaired = false;
     while (!hasEnded.getAsBoolean()) {
-      // The event comes before the poll, which may end the daemon.
       boolean isRepaired = site.areFilesFixed();
       if (isRepaired && !wasRepaired) {
-        problems.over(
-            CONFIGURATION,
-            "the configuration is valid again"
-                + site.manualRestartReason().map(_ -> ": " + SelfRestart.BY_HAND).orElse(""));
+        problems.over(CONFIGURATION);
       } else if (wasRepaired && !isRepaired) {
         files.currentError().ifPresent(this::reportIgnored);
       }

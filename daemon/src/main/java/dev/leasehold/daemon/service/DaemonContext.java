@@ -4,6 +4,7 @@ package dev.leasehold.daemon.service;
 import dev.leasehold.daemon.config.DaemonOptions;
 import dev.leasehold.daemon.config.Environment;
 import dev.leasehold.daemon.events.EventLog;
+import dev.leasehold.daemon.events.ProblemTracker;
 import dev.leasehold.daemon.journal.DaemonRecovery;
 import dev.leasehold.daemon.log.DaemonLog;
 import dev.leasehold.daemon.systemd.KeptSockets;
@@ -53,6 +54,11 @@ public record DaemonContext(
   /** Returns the engine. */
   public LeaseManager manager() {
     return recovery.manager();
+  }
+
+  /** Returns the tracker that records the beginning and the end of each problem. */
+  public ProblemTracker problems() {
+    return events.problems();
   }
 
   /** Returns the watchdog that resets this host. */

@@ -80,7 +80,7 @@ public final class OpenServices implements AutoCloseable {
       Service made = factory.get();
       try {
         startOne(made, context);
-        problems.over(made.name(), "the daemon serves " + made.name() + " again");
+        problems.over(made.name());
         return;
       } catch (IOException e) {
         // The problem is already reported.

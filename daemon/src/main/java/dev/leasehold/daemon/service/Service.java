@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.daemon.service;
 
+import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.report.Report;
 import java.io.IOException;
 import java.util.Optional;
@@ -47,6 +48,14 @@ public interface Service extends AutoCloseable {
    * any time and from any thread, and must not wait for shared storage.
    */
   default void report(Report.Builder report) {}
+
+  /**
+   * Whether a problem that the report lacks may last all the same, because this service cannot know
+   * at present. The end of such a problem is not recorded. Must not wait for shared storage.
+   */
+  default boolean mayPersist(Problem problem, Report report) {
+    return false;
+  }
 
   /**
    * Stops serving, but releases no lease; that is up to the engine. Idempotent, and also called if

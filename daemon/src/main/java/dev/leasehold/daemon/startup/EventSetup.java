@@ -6,6 +6,7 @@ import dev.leasehold.daemon.config.DaemonOption;
 import dev.leasehold.daemon.config.Environment;
 import dev.leasehold.daemon.events.EventLog;
 import dev.leasehold.daemon.events.Notifier;
+import dev.leasehold.daemon.files.DaemonEvent;
 import dev.leasehold.daemon.files.EventFile;
 import dev.leasehold.daemon.log.DaemonLog;
 import dev.leasehold.daemon.log.SlowQueue;
@@ -58,7 +59,7 @@ public record EventSetup(Settings settings, DaemonLog log) {
           settings.options().text(DaemonOption.OUR_HOST_NAME).orElseGet(HostName::current);
       Notifier notifier = new Notifier(command.get(), host, clock, log::warn);
       events.handTo(
-          new SlowQueue<>("leasehold-notify", MAX_EVENTS, event -> event.name().wakes(), notifier));
+          new SlowQueue<>("leasehold-notify", MAX_EVENTS, DaemonEvent::notifies, notifier));
     }
     return events;
   }

@@ -55,7 +55,7 @@ public record DaemonView(DaemonContext context, Path lockspace, String version) 
     return SeenHost.all(manager(), view, clock()).stream()
         .map(
             host ->
-                context.events().isUnresponsive(view.spec().name(), host.member())
+                context.events().hosts().isUnresponsive(view.spec().name(), host.member())
                     ? host.asUnresponsive()
                     : host)
         .toList();

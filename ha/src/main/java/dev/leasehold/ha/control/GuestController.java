@@ -57,7 +57,6 @@ final class GuestController {
   private final StartGate gate;
   private final LeftoverRemoval leftover;
   private final ComparisonSchedule comparisons;
-  private final DownAlarm alarm;
 
   private volatile Optional<Decided> decided = Optional.empty();
   private volatile Observed observed = new Observed(Optional.empty(), List.of());
@@ -122,7 +121,6 @@ final class GuestController {
     this.starter = new Starter(ports, ledger, cluster);
     this.leftover = new LeftoverRemoval(ports, ledger);
     this.gate = new StartGate(ports, this, ledger, runs, cluster);
-    this.alarm = new DownAlarm(ports, ledger);
     this.pausedUntil = ports.nanos();
     this.comparisons = new ComparisonSchedule(pausedUntil);
   }
@@ -233,8 +231,7 @@ final class GuestController {
             running -> {
               String name = running.guest().name();
               return Stream.concat(
-                  runs.fault().stream()
-                      .map(it -> new RecordProblem(RecordProblem.Kind.NOT_KEPT, name, it)),
+                  runs.fault().stream(),
                   Stream.of(runs.leftOut())
                       .filter(it -> !it.isEmpty())
                       .map(
@@ -598,7 +595,12 @@ final class GuestController {
     if (wasLost.isPresent() && lost.filter(wasLost.get()::isSameRun).isEmpty()) {
       attempts = GuestView.Attempts.NONE;
     }
-    alarm.update(next);
+    boolean wasDown =
+        last.filter(Decision::isDown).isPresent()
+            && wasLost.flatMap(it -> lost.filter(it::isSameRun)).isPresent();
+    if (next.isDown() && !wasDown) {
+      ports.daemon().reportDown(lost.orElseThrow(), next.message(ports.daemon()::shown));
+    }
   }
 
   private void kill(Guest guest) {
@@ -770,7 +772,7 @@ final class GuestController {
       Optional<Examination> found = confirm(view, chosen);
       return found.isEmpty()
           ? Optional.empty()
-          : noteStart(starter.restart(lost, found.get().leases(), view.hosts().orElseThrow()));
+          : starter.restart(lost, found.get().leases(), view.hosts().orElseThrow());
     }
   }
 
@@ -778,16 +780,10 @@ final class GuestController {
     Optional<Examination> found = confirm(view, chosen);
     return found.isEmpty()
         ? Optional.empty()
-        : noteStart(
-            starter.startAfterOutage(
+        : starter.startAfterOutage(
                 view.note().outage().orElseThrow(),
                 found.get().leases(),
-                view.hosts().orElseThrow()));
-  }
-
-  private Optional<String> noteStart(Optional<String> failure) {
-    alarm.noteStart(failure.isPresent());
-    return failure;
+                view.hosts().orElseThrow());
   }
 
   private void forgetOutage(GuestView view) {

@@ -23,13 +23,9 @@ public record GuestEvent(Kind kind, Map<String, Object> facts, String message) {
     /** The guest has come to this host by a migration or a cold move. */
     MOVED,
     /** The guest has ended for an unknown cause, and is not restarted. */
-    DOWN,
-    /** The guest was reported as down, and no longer waits for a restart. */
-    SETTLED,
+    ENDED,
     /** The guest has autostart enabled, and was not started at boot. */
-    AUTOSTART_SKIPPED,
-    /** A guest on this host has the UUID of another guest. */
-    DUPLICATE_UUID
+    AUTOSTART_SKIPPED
   }
 
   /** Returns an event about a guest. */

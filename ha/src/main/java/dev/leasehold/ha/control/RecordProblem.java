@@ -13,6 +13,9 @@ public record RecordProblem(Kind kind, String guest, String cause) {
     /** The record cannot be written, so the guest does not fail over. */
     NOT_KEPT,
 
+    /** The guest gets no record, because it has the UUID of another guest. */
+    COPY,
+
     /** The record lacks some of the guest's hardware or snapshots. */
     INCOMPLETE
   }

@@ -49,7 +49,7 @@ final class RunRecorder {
   private volatile Optional<GuestRecord> written = Optional.empty();
   private volatile Optional<Packing> packing = Optional.empty();
   private volatile Optional<Compared> compared = Optional.empty();
-  private volatile Optional<String> fault = Optional.empty();
+  private volatile Optional<RecordProblem> fault = Optional.empty();
   private volatile Optional<RunId> rescue = Optional.empty();
 
   /** A process whose start this daemon has checked, and the symbolic links that it started with. */
@@ -145,7 +145,7 @@ final class RunRecorder {
   }
 
   /** Says why the guest's record cannot be written, or lacks its firmware state. */
-  Optional<String> fault() {
+  Optional<RecordProblem> fault() {
     return fault;
   }
 
@@ -239,17 +239,10 @@ final class RunRecorder {
           ("it has the UUID of guest %s on host %s, but other disks, so it has no HA; give it a"
                   + " UUID of its own, or, if it replaces that guest: leasehold guests %s --forget")
               .formatted(name, original.get().run().host(), guest.uuid());
-      fault = Optional.of(cause);
+      RecordProblem problem = new RecordProblem(RecordProblem.Kind.COPY, guest.name(), cause);
+      fault = Optional.of(problem);
       if (!wasCopy) {
-        ports
-            .daemon()
-            .report(
-                GuestEvent.of(
-                    GuestEvent.Kind.DUPLICATE_UUID,
-                    guest.uuid(),
-                    guest.name(),
-                    "guest %s on host %s is a copy: %s"
-                        .formatted(guest.name(), ports.settings().name(), cause)));
+        ports.daemon().reportProblem(problem);
       }
     }
     return isCopy;
@@ -574,11 +567,10 @@ final class RunRecorder {
   }
 
   private void fail(Guest guest, String why) {
-    if (!fault.equals(Optional.of(why))) {
-      fault = Optional.of(why);
-      ports
-          .daemon()
-          .reportProblem(new RecordProblem(RecordProblem.Kind.NOT_KEPT, guest.name(), why));
+    RecordProblem problem = new RecordProblem(RecordProblem.Kind.NOT_KEPT, guest.name(), why);
+    if (!fault.equals(Optional.of(problem))) {
+      fault = Optional.of(problem);
+      ports.daemon().reportProblem(problem);
     }
   }
 

@@ -349,7 +349,7 @@ final class StopRecorder {
           .daemon()
           .report(
               GuestEvent.of(
-                  GuestEvent.Kind.DOWN,
+                  GuestEvent.Kind.ENDED,
                   record.uuid(),
                   name,
                   "guest %s has ended on host %s, and libvirt cannot say whether somebody has stopped it, so it is not restarted; if it should run, %s"

@@ -20,9 +20,6 @@ public final class HostFitness {
   /** A libvirt that is stopped for less than this time is probably being restarted. */
   private static final Duration LIBVIRT_RESTART = Duration.ofSeconds(10);
 
-  /** {@code leasehold setup} starts the daemon first, and configures libvirt within this time. */
-  private static final Duration SETUP = Duration.ofSeconds(15);
-
   private final Supplier<Optional<Problem>> unasked;
   private final GuestWatch watch;
   private final LongSupplier nanos;
@@ -32,12 +29,6 @@ public final class HostFitness {
 
   private Optional<Long> configurationReadAt = Optional.empty();
   private volatile Optional<FailoverObstacle> obstacle = Optional.empty();
-
-  /** The obstacle for which {@link #update} has last returned true. */
-  private Optional<FailoverObstacle> announced = Optional.empty();
-
-  /** The time from which the present obstacle is worth an event, by {@link #nanos}. */
-  private long announceFrom;
 
   /**
    * Finds no obstacle before the first {@link #update}.
@@ -57,13 +48,12 @@ public final class HostFitness {
   }
 
   /**
-   * Judges this host anew, and returns whether a change of the {@link #obstacle} is worth an event.
-   * A libvirt that asks for no leases is an obstacle at once, but an event only if that lasts.
+   * Judges this host anew.
    *
    * @param mayBeAutostarting whether libvirt may be silent only because of its autostart
    * @param isShuttingDown whether this host is being shut down, which stops libvirt on purpose
    */
-  public boolean update(BooleanSupplier mayBeAutostarting, BooleanSupplier isShuttingDown) {
+  public void update(BooleanSupplier mayBeAutostarting, BooleanSupplier isShuttingDown) {
     long now = nanos.getAsLong();
     if (configurationReadAt.filter(at -> now - at < CONFIGURATION_CHECK.toNanos()).isEmpty()) {
       configurationReadAt = Optional.of(now);
@@ -71,16 +61,8 @@ public final class HostFitness {
     }
     Optional<FailoverObstacle> found = withoutLeases.or(() -> ofLibvirt(mayBeAutostarting));
     if (!found.equals(obstacle) && !isShuttingDown.getAsBoolean()) {
-      if (obstacle.isEmpty()) {
-        announceFrom = withoutLeases.isPresent() ? now + SETUP.toNanos() : now;
-      }
       obstacle = found;
     }
-    if (obstacle.equals(announced) || (obstacle.isPresent() && now - announceFrom < 0)) {
-      return false;
-    }
-    announced = obstacle;
-    return true;
   }
 
   private Optional<FailoverObstacle> ofLibvirt(BooleanSupplier mayBeAutostarting) {

@@ -91,9 +91,6 @@ public final class GuestWatch implements Libvirt.Listener {
     /** Reports that a guest is halted, or now has another cause for that. */
     void halted(Guest guest, Halt cause);
 
-    /** Reports that a guest which was halted runs again. */
-    void resumed(Guest guest, Halt cause);
-
     /** Writes a warning to the log. Must not block. */
     void warn(String message);
   }
@@ -472,8 +469,8 @@ public final class GuestWatch implements Libvirt.Listener {
   private void recover(Halted known) {
     Guest guest = known.guest();
     if (known.runsSince().isPresent()) {
-      if (isOver(known.runsSince().get(), STEADY) && remove(known)) {
-        port.resumed(guest, known.cause());
+      if (isOver(known.runsSince().get(), STEADY)) {
+        remove(known);
       }
     } else if (isOver(known.dueAt(), Duration.ZERO) && mayResume(known)) {
       Duration next = known.pause().multipliedBy(2);
@@ -495,9 +492,11 @@ public final class GuestWatch implements Libvirt.Listener {
   }
 
   /** Forgets a guest that runs again, unless an event says that its state has changed. */
-  private synchronized boolean remove(Halted known) {
+  private synchronized void remove(Halted known) {
     String name = known.guest().name();
-    return !toRead.contains(name) && halted.remove(name, known);
+    if (!toRead.contains(name)) {
+      halted.remove(name, known);
+    }
   }
 
   private boolean mayResume(Halted known) {

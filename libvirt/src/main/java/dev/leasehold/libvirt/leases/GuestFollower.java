@@ -132,7 +132,6 @@ final class GuestFollower implements AutoCloseable {
     private final Tasks.Signal changed = world.tasks().newSignal();
     private volatile Optional<DiskLeases.LeaseProblem> problem = Optional.empty();
     private Optional<Long> failingSince = Optional.empty();
-    private boolean isAlarmed;
 
     Follow(GuestHolder holder) {
       this.holder = holder;
@@ -155,10 +154,7 @@ final class GuestFollower implements AutoCloseable {
         }
       } finally {
         followed.remove(holder);
-        if (isAlarmed && !closed) {
-          log.protectedAgain(holder.guest(), holder.guest() + " has ended on this host");
         }
-      }
     }
 
     /** Waits for a pause in libvirt's calls, and returns the version of the signal at that time. */
@@ -208,14 +204,10 @@ final class GuestFollower implements AutoCloseable {
         if (outcome.runs() && !outcome.late().isEmpty()) {
           String disks =
               outcome.late().stream().map(Wanted::described).collect(Collectors.joining(", "));
-          log.protectedAgain(
-              guest, guest + " ran without the lease of " + disks + ", and has it now");
-        } else if (isAlarmed) {
-          log.protectedAgain(guest, guest + " has all its leases now");
+          log.warn(guest + " ran without the lease of " + disks + ", and has it now");
         }
         failingSince = Optional.empty();
         problem = Optional.empty();
-        isAlarmed = false;
         return;
       }
       long now = world.clock().bootNanos();
@@ -244,10 +236,9 @@ final class GuestFollower implements AutoCloseable {
               .filter(known -> known.kind() == found.kind() && known.cause().equals(why))
               .isEmpty();
       problem = Optional.of(found);
-      if (isSplitBrain && !isAlarmed) {
-        isAlarmed = true;
+      if (isNews && isSplitBrain) {
         log.splitBrain(guest, why);
-      } else if (isNews && !isSplitBrain) {
+      } else if (isNews) {
         log.warn("guest %s lacks a lease: %s".formatted(guest.name(), why));
       }
     }

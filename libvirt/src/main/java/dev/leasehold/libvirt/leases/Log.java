@@ -17,11 +17,6 @@ public interface Log extends ClusterLog {
     log(System.Logger.Level.ERROR, "split brain of " + guest + ": " + cause);
   }
 
-  /** Reports that a guest that ran without a lease has acquired it, or has ended. */
-  default void protectedAgain(Guest guest, String message) {
-    warn(message);
-  }
-
   /** Reports that the file of a held lease was removed or replaced, and is in order again. */
   default void leaseRestored(ResourceLocation lease, String message) {
     log(System.Logger.Level.ERROR, message);

@@ -62,7 +62,8 @@ public final class ProblemList {
           STORAGE_SLOW,
           RUN_AT_RISK ->
           4;
-      case LIBVIRT_UNPROTECTED, HOST_UNPROTECTED -> 5;
+      case LATE_WRITES -> problem.time(Field.UNTIL).isPresent() ? 5 : 3;
+      case HOST_ID_CONFLICT, HOLDER_STUCK, LIBVIRT_UNPROTECTED, HOST_UNPROTECTED -> 5;
       case FAILOVER_COMING, FENCING_NEEDED, NO_FAILOVER, GUESTS_DOWN -> 6;
       case GUEST_DOWN, GUEST_HALTED, GUESTS_STOPPED, HOST_OFFLINE -> 7;
       default -> problem.isAlarming() ? 3 : 8;

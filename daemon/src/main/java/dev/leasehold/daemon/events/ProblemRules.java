@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.events;
+
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.config.StoreAddress;
+import dev.leasehold.cluster.fault.Problem;
+import dev.leasehold.cluster.fault.Problem.Field;
+import dev.leasehold.cluster.fault.ProblemKind;
+import java.time.Duration;
+
+/** What {@link ProblemTracker} needs to know about each kind of problem. */
+public final class ProblemRules {
+  private ProblemRules() {}
+
+  /**
+   * Returns for how long a problem that polls find must last before it is an event. A problem that
+   * is given to {@link ProblemTracker#begin} has no grace.
+   */
+  static Duration grace(ProblemKind kind) {
+    return switch (kind) {
+      case RESET_COMING,
+          IMAGE_DENIED,
+          IMAGE_REMOVED,
+          DUPLICATE_UUID,
+          STORAGE_NEARLY_FULL,
+          JOURNAL_UNWRITABLE,
+          HOST_DRAINED ->
+          Duration.ZERO;
+      // A set-up, a boot or a restart causes these problems for a while.
+      case GUEST_WITHOUT_LEASES,
+          LIBVIRT_UNPROTECTED,
+          HOST_UNPROTECTED,
+          HOST_UNFIT,
+          HOST_WITHOUT_HA,
+          HOST_LOSS_NOT_COVERED,
+          NO_CARRIER,
+          DAEMON_ENDING,
+          SETTINGS_PENDING,
+          CONFIGURATION_PENDING,
+          FAILOVER_FAILS,
+          RECORD_FAILS,
+          RENEWAL_FAILED,
+          STORAGE_SLOW ->
+          Duration.ofSeconds(60);
+      // Hosts need up to four renewals to find each other.
+      case OUTAGE_NOT_SURVIVED -> Duration.ofSeconds(80);
+      case NOT_READY -> Duration.ofMinutes(10);
+      default -> Duration.ofSeconds(10);
+    };
+  }
+
+  /** Whether this kind is about this host's delta lease. One such problem hides the others. */
+  static boolean isOfHostLease(ProblemKind kind) {
+    return switch (kind) {
+      case RENEWAL_FAILED,
+          STORAGE_SLOW,
+          LEASE_AT_RISK,
+          STORAGE_OUTAGE,
+          STORAGE_FULL,
+          LEASE_LOST,
+          HOST_ID_CONFLICT,
+          JOIN_FAILED,
+          STORE_MISSING ->
+          true;
+      default -> false;
+    };
+  }
+
+  /** Whether this kind is found in what the hosts have written to the store. */
+  public static boolean isOfCluster(ProblemKind kind) {
+    return switch (kind) {
+      case GUEST_DOWN,
+          FAILOVER_COMING,
+          FENCING_NEEDED,
+          NO_FAILOVER,
+          HOST_SILENT,
+          FENCE_FAILED,
+          HOST_OFFLINE,
+          HOST_DRAINED,
+          HOST_UNFIT,
+          HOST_UNPROTECTED,
+          HOST_IGNORES_LEASE,
+          HOST_WITHOUT_HA,
+          HOST_LOSS_NOT_COVERED,
+          NO_CARRIER,
+          GUEST_RECORD_DAMAGED,
+          DUPLICATE_UUID ->
+          true;
+      default -> false;
+    };
+  }
+
+  /** Whether only a host that renews its lease can find that a problem of this kind has ended. */
+  static boolean needsStorage(ProblemKind kind) {
+    return switch (kind) {
+      case STORAGE_SPLIT,
+          STORAGE_NEARLY_FULL,
+          STORAGE_UNSUITABLE,
+          STORE_NOT_SHARED,
+          LEASES_HIDDEN,
+          OUTAGE_NOT_SURVIVED,
+          ADDITIONAL_STORES,
+          RECORD_FAILS,
+          FAILOVER_FAILS,
+          DEFINITION_NOT_KEPT,
+          RECORD_INCOMPLETE,
+          HOLDER_STUCK,
+          LATE_WRITES,
+          SPLIT_BRAIN,
+          GUEST_LACKS_LEASE,
+          IMAGE_DENIED,
+          IMAGE_REMOVED ->
+          true;
+      default -> isOfHostLease(kind) || isOfCluster(kind);
+    };
+  }
+
+  /** Returns the key that identifies a problem from its beginning to its end. */
+  static String key(Problem problem) {
+    String subject = isOfHostLease(problem.kind()) ? "" : problem.subject().replace('\n', ' ');
+    String lockspace = lockspace(problem);
+    return problem.kind().text()
+        + (subject.isEmpty() ? "" : " " + subject)
+        + (StoreAddress.isStore(lockspace) ? "" : " in " + lockspace);
+  }
+
+  /** Returns the name of a problem's lockspace, which is that of the lease store by default. */
+  static String lockspace(Problem problem) {
+    return problem.fields().getOrDefault(Field.LOCKSPACE, LeaseholdConfig.LOCKSPACE);
+  }
+}
