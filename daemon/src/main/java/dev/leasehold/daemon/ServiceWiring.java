@@ -10,6 +10,7 @@ import dev.leasehold.daemon.failover.RecordWithdrawal;
 import dev.leasehold.daemon.fence.FencingService;
 import dev.leasehold.daemon.http.HttpService;
 import dev.leasehold.daemon.libvirt.ClusterService;
+import dev.leasehold.daemon.libvirt.HistoryPublisher;
 import dev.leasehold.daemon.libvirt.LibvirtService;
 import dev.leasehold.daemon.libvirt.UnprotectedLibvirt;
 import dev.leasehold.daemon.sanlock.SanlockService;
@@ -63,6 +64,7 @@ record ServiceWiring(DaemonContext context, OpenServices.Starter starter) {
                 failover.guestWatch().libvirt()));
     starter.start(cluster::unprotected);
     startFencing(config).ifPresent(fencing -> failover.fenceBy(fencing::wanted));
+    starter.start(() -> new HistoryPublisher(context, cluster.cluster()));
     startHttp(settings, status, cluster.cluster()::hosts);
   }
 

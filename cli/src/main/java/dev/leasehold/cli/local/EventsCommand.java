@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.local;
 
+import dev.leasehold.cli.local.ClusterHistory.Entry;
 import dev.leasehold.console.ClockTime;
 import dev.leasehold.console.ExitCode;
 import dev.leasehold.console.Failure;
@@ -11,10 +12,8 @@ import dev.leasehold.console.args.Bounds;
 import dev.leasehold.console.args.DurationConverter;
 import dev.leasehold.console.args.Subcommand;
 import dev.leasehold.console.args.UsageException;
-import dev.leasehold.console.disk.StateDirectory;
 import dev.leasehold.daemon.files.DaemonEvent;
 import dev.leasehold.daemon.files.EventFile;
-import dev.leasehold.report.hostdaemon.DaemonSocket;
 import dev.leasehold.report.json.Json;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
@@ -27,21 +26,23 @@ import java.time.LocalDateTime;
 import java.time.LocalTime;
 import java.time.ZoneId;
 import java.time.format.DateTimeParseException;
+import java.util.HashSet;
 import java.util.List;
-import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** {@code leasehold events}: shows the event log of this host, even if no daemon runs. */
+/** {@code leasehold events}: shows the events of all hosts, even if no daemon runs. */
 @Command(
     name = "events",
-    header = "show the event log of this host",
+    header = "show the events of all hosts",
     description =
         """
-        Shows the events that the daemon of this host has recorded, oldest first:
-        leases at risk or lost, guests that were stopped, hosts that died. It works
-        without a running daemon, and includes the events from before a reboot.
+        Shows the events that the hosts have recorded, oldest first: leases at risk or
+        lost, guests that were stopped or restarted, hosts that died. It works without
+        a running daemon, and includes the events of dead hosts. Without the lease
+        store or the cluster key, it shows only the events of this host.
         docs/reference/runbook.md says what to do about each.
         """,
     footer =
@@ -52,6 +53,7 @@ import picocli.CommandLine.Option;
 public final class EventsCommand extends Subcommand {
   private static final long MAX_AGE_SECONDS = 100L * 365 * 86_400;
   private static final long POLL_MILLIS = 500;
+  private static final int POLLS_PER_STORE_READ = 10;
 
   @Option(
       names = "--since",
@@ -67,6 +69,11 @@ public final class EventsCommand extends Subcommand {
   boolean follow;
 
   @Option(
+      names = "--local",
+      description = "Show only the events of this host, and do not read the lease store.")
+  boolean local;
+
+  @Option(
       names = "--json",
       description = "Write JSON (docs/reference/cli.md), one line for each event.")
   boolean json;
@@ -74,28 +81,32 @@ public final class EventsCommand extends Subcommand {
   @Override
   public int run(Terminal terminal) throws Failure {
     Instant since = sinceText.isPresent() ? since(sinceText.get()) : Instant.MIN;
-    Path path = place();
-    List<DaemonEvent> events = read(path);
-    List<DaemonEvent> wanted =
-        events.stream().filter(event -> !event.at().isBefore(since)).toList();
-    wanted.forEach(event -> terminal.print(line(event, json)));
+    Path path = ClusterHistory.ownFile();
+    String self = ClusterHistory.ownName();
+    ClusterHistory history = merged(self, path, readShared());
+    history.notice().ifPresent(terminal::printError);
+    List<Entry> events = history.entries();
+    List<Entry> wanted = events.stream().filter(it -> !it.event().at().isBefore(since)).toList();
+    print(wanted, history, terminal);
     if (wanted.isEmpty() && !json) {
       terminal.printError(
           events.isEmpty()
               ? "no event yet: the daemon of this host keeps them in " + path
               : "no event since then; the last one was at "
-                  + ClockTime.withDate(events.getLast().at()));
+                  + ClockTime.withDate(events.getLast().event().at()));
     }
     if (follow) {
-      follow(path, events, json, terminal);
+      follow(self, path, history, terminal);
     }
     return ExitCode.OK.number();
   }
 
-  /** The events file of the daemon that listens at the sanlock socket. */
-  private static Path place() {
-    Path socket = DaemonSocket.of(System.getenv()).toAbsolutePath();
-    return EventFile.path(Objects.requireNonNull(socket.getParent()), StateDirectory.path());
+  private SharedEvents readShared() {
+    return local ? SharedEvents.NONE : SharedEvents.read(Optional.empty());
+  }
+
+  private static ClusterHistory merged(String self, Path path, SharedEvents shared) throws Failure {
+    return ClusterHistory.merge(self, read(path), shared, HostPorts.clock().wallTime());
   }
 
   private static List<DaemonEvent> read(Path path) throws Failure {
@@ -111,30 +122,43 @@ public final class EventsCommand extends Subcommand {
     }
   }
 
-  private static String line(DaemonEvent event, boolean json) {
-    if (json) {
-      return Json.line(event.json()) + "\n";
-    }
-    String time = ClockTime.withDate(event.at());
-    return "%s  %-22s  %s%n".formatted(time, event.name(), Printable.line(event.message()));
+  private void print(List<Entry> entries, ClusterHistory all, Terminal terminal) {
+    int width = all.entries().stream().mapToInt(it -> it.host().length()).max().orElse(0);
+    entries.forEach(it -> terminal.print((json ? Json.line(it.json()) : line(it, width)) + "\n"));
+  }
+
+  private String line(Entry entry, int hostWidth) {
+    DaemonEvent event = entry.event();
+    String host = local ? "" : entry.host() + " ".repeat(hostWidth - entry.host().length() + 2);
+    return Printable.line(
+        "%s  %s%-22s  %s"
+            .formatted(ClockTime.withDate(event.at()), host, event.name(), event.message()));
   }
 
   /** Prints new events until this process is ended or its output is closed. */
-  private static void follow(Path path, List<DaemonEvent> seen, boolean json, Terminal terminal)
+  private void follow(String self, Path path, ClusterHistory first, Terminal terminal)
       throws Failure {
-    List<DaemonEvent> before = seen;
-    while (!terminal.out().checkError()) {
+    Set<String> shown = new HashSet<>(first.entries().stream().map(EventsCommand::keyOf).toList());
+    Optional<String> notice = first.notice();
+    for (long poll = 1; !terminal.out().checkError(); poll++) {
       try {
         Thread.sleep(POLL_MILLIS);
       } catch (InterruptedException e) {
         return;
       }
-      List<DaemonEvent> now = read(path);
-      // Older events may have been dropped from the file meanwhile.
-      int known = before.isEmpty() ? 0 : now.lastIndexOf(before.getLast()) + 1;
-      now.subList(known, now.size()).forEach(event -> terminal.print(line(event, json)));
-      before = now.isEmpty() ? before : now;
+      boolean readsStore = poll % POLLS_PER_STORE_READ == 0;
+      ClusterHistory now = merged(self, path, readsStore ? readShared() : SharedEvents.NONE);
+      if (readsStore && !now.notice().equals(notice)) {
+        notice = now.notice();
+        notice.ifPresent(terminal::printError);
+      }
+      print(now.entries().stream().filter(it -> shown.add(keyOf(it))).toList(), now, terminal);
     }
+  }
+
+  /** Identifies an entry. The time of a gap does not count, because it moves. */
+  private static String keyOf(Entry entry) {
+    return entry.isGap() ? entry.event().message() : EventFile.line(entry.event());
   }
 
   private static Instant since(String text) throws UsageException {

@@ -64,7 +64,7 @@ public final class WatchedRead {
         read, () -> reported(store).flatMap(WatchedRead::outage), store.path(), POLL_INTERVAL);
   }
 
-  private static Optional<StoreReport> reported(LeaseDirectory store) {
+  static Optional<StoreReport> reported(LeaseDirectory store) {
     return Reports.fromDaemon(store, Detail.HOSTS, LeaseQuery.NOTHING).map(Reports.Reported::store);
   }
 

@@ -2,6 +2,7 @@
 package dev.leasehold.cli.view;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import dev.leasehold.cli.local.ClusterHistory;
 import dev.leasehold.cli.local.OwnRuns;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.console.Failure;
@@ -100,7 +101,8 @@ final class ViewJson {
       boolean sinceExact) {}
 
   record Why(
-      @JsonUnwrapped WhyAnswer verdict, Optional<Boolean> inUse, List<Lease> leases) {}
+      @JsonUnwrapped WhyAnswer verdict, Optional<Boolean> inUse, List<Lease> leases,
+      List<ClusterHistory.AsJson> history, Optional<String> historyNotice) {}
 
   static Status status(View view, boolean all) throws Failure {
     return new Status(
@@ -123,8 +125,9 @@ final class ViewJson {
         readAt(view));
   }
 
-  static Why why(Explanation answer) {
-    return new Why(answer.verdict(), answer.certainUse(), answer.leases());
+  static Why why(Explanation answer, ClusterHistory history) {
+    return new Why(answer.verdict(), answer.certainUse(), answer.leases(),
+        history.entries().stream().map(ClusterHistory.Entry::json).toList(), history.notice());
   }
 
   private static Optional<Instant> readAt(View view) {

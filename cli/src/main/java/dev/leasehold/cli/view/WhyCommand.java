@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cli.view;
 
+import dev.leasehold.cli.local.ClusterHistory;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.fault.Problem.Field;
 import dev.leasehold.cluster.fault.ProblemKind;
@@ -42,8 +43,8 @@ import picocli.CommandLine.Parameters;
     description =
         """
         For GUEST, says where it runs, or what keeps it from starting on this host: a
-        problem of this host, or another holder of its disks. It also says whether the
-        guest was stopped here because its leases were lost. For DISK, which is the
+        problem of this host, or another holder of its disks. It also shows the last
+        events of the guest on all hosts, such as a failover. For DISK, which is the
         path of a disk or of a lease file, it says who holds the lease.
 
         The exit code is 0 if the guest runs or can start, or if the disk can be used.
@@ -84,13 +85,21 @@ public final class WhyCommand extends Subcommand {
   public int run(Terminal terminal) throws Failure {
     Explanation answer = explainOperand(terminal);
     if (json) {
-      terminal.print(Json.indented(ViewJson.why(answer)));
+      terminal.print(Json.indented(ViewJson.why(answer, history())));
     } else {
       terminal.printWrapped(answer.verdict().lines());
+      terminal.printWrapped(history().paragraph());
     }
     boolean isYes =
         inUse ? answer.certainUse().orElseThrow(() -> uncertain(answer)) : answer.verdict().isOk();
     return (isYes ? ExitCode.OK : ExitCode.NO).number();
+  }
+
+  /** The last events of the guest, on which neither the answer nor the exit code depends. */
+  private ClusterHistory history() {
+    return inUse || operand.contains("/")
+        ? ClusterHistory.empty()
+        : ClusterHistory.readOfGuest(operand, leaseDir);
   }
 
   private Failure uncertain(Explanation answer) {

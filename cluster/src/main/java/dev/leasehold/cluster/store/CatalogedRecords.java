@@ -142,11 +142,11 @@ final class CatalogedRecords implements Records {
   }
 
   @FunctionalInterface
-  private interface Work<A, T> {
+  interface Work<A, T> {
     T with(A argument) throws LeaseException, IOException;
   }
 
-  private <T> T reading(Work<OpenDevice, T> work) throws IOException {
+  <T> T reading(Work<OpenDevice, T> work) throws IOException {
     try (BlockStore store = host.storage().openReadOnly(path, LeaseStore.TIMEOUT)) {
       return work.with(new OpenDevice(store));
     } catch (StorageException | LeaseException e) {
@@ -154,7 +154,7 @@ final class CatalogedRecords implements Records {
     }
   }
 
-  private <T> T writing(Work<OpenDevice, T> work) throws IOException {
+  <T> T writing(Work<OpenDevice, T> work) throws IOException {
     try (BlockStore store = host.storage().open(path, LeaseStore.TIMEOUT)) {
       return work.with(new OpenDevice(store));
     } catch (StorageException | LeaseException e) {
@@ -163,7 +163,7 @@ final class CatalogedRecords implements Records {
   }
 
   /** The device while it is open for one operation. */
-  private final class OpenDevice {
+  final class OpenDevice {
     private final BlockStore store;
     private final Name lockspace;
     private final long start;
@@ -180,8 +180,19 @@ final class CatalogedRecords implements Records {
     }
 
     RecordCopies catalogCopies() {
-      int pages = RecordCopies.PAGES_PER_STRIPE;
-      return new RecordCopies(store, start, (long) RecordCatalog.CATALOG_STRIPE * pages, pages, 0);
+      return inCatalogStripe(0, RecordCopies.PAGES_PER_STRIPE);
+    }
+
+    RecordCopies inCatalogStripe(int page, int pages) {
+      long first = (long) RecordCatalog.CATALOG_STRIPE * RecordCopies.PAGES_PER_STRIPE + page;
+      return new RecordCopies(store, start, first, pages, 0);
+    }
+
+    /** The first unused page of the catalog's stripe, or its end if the device has no catalog. */
+    int firstPageBehindCatalog() throws LeaseException, IOException {
+      return stripes > RecordCatalog.RECORD_STRIPE
+          ? RecordCopies.pagesFor(catalog().encode().length)
+          : RecordCopies.PAGES_PER_STRIPE;
     }
 
     RecordStamps stamps() {

@@ -328,6 +328,11 @@ final class DeviceStore extends LeaseStore {
   }
 
   @Override
+  public HistoryArea history() {
+    return new DeviceHistory(new CatalogedRecords(host, path(), Claim.Source.NONE), host.clock());
+  }
+
+  @Override
   public Optional<Problem> full() {
     try {
       return full(path(), room() == 0);

@@ -313,6 +313,12 @@ final class DirectoryStore extends LeaseStore {
     return recordsIn("guests");
   }
 
+  /** The history has its own directory, because the kernel locks a directory during a rename. */
+  @Override
+  public HistoryArea history() {
+    return new HistoryArea.InDirectory(recordsIn("history"));
+  }
+
   private void requireLockspace() throws IOException {
     if (!host.exists(address.lockspacePath())) {
       throw new IOException(

@@ -361,6 +361,9 @@ public abstract sealed class LeaseStore permits DirectoryStore, DeviceStore {
    */
   public abstract Records guestRecords(Claim.Source claims);
 
+  /** The area for the events of all hosts. Does not block. */
+  public abstract HistoryArea history();
+
   /** A warning if there is no room for another lease. */
   public abstract Optional<Problem> full();
 

@@ -46,7 +46,7 @@ record RecordCopies(BlockStore device, long start, long firstPage, int pages, lo
   static final long STRIPE = (long) COPIES * DeviceLayout.AREA;
 
   /** The sequence number, the checksum, and the length of the content. */
-  private static final int HEAD = Long.BYTES + 2 * Integer.BYTES;
+  static final int HEAD = Long.BYTES + 2 * Integer.BYTES;
 
   /**
    * The most attempts of a read. A reader that keeps pace with a writer can find every copy torn.

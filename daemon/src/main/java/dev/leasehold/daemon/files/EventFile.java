@@ -53,7 +53,7 @@ public final class EventFile {
   }
 
   private void add(DaemonEvent event) {
-    String line = event.at() + " " + event.line() + "\n";
+    String line = line(event) + "\n";
     lines.addLast(line);
     size += line.length();
   }
@@ -126,6 +126,11 @@ public final class EventFile {
    * @throws IOException if the file is missing, or this user may not read it
    */
   public static List<DaemonEvent> read(Path path) throws IOException {
+    return readLines(path).stream().flatMap(line -> event(line).stream()).toList();
+  }
+
+  /** Like {@link #read}, but returns the lines unparsed. An unfinished line is left out. */
+  public static List<String> readLines(Path path) throws IOException {
     if (Files.exists(path) && !Files.isRegularFile(path)) {
       throw new IOException(path + " is not a file");
     }
@@ -133,11 +138,16 @@ public final class EventFile {
       in.skipNBytes(
           Math.max(0, Files.size(path) - 4L * MAX_CHARS)); // only the end of an oversized file
       String text = new String(in.readNBytes(4 * MAX_CHARS), StandardCharsets.UTF_8);
-      return Arrays.stream(text.split("\n", -1)).flatMap(line -> event(line).stream()).toList();
+      return Arrays.stream(text.split("\n", -1)).filter(line -> line.endsWith("\"")).toList();
     }
   }
 
-  private static Optional<DaemonEvent> event(String line) {
+  /** Returns the line of an event, with its time and without a line break. */
+  public static String line(DaemonEvent event) {
+    return event.at() + " " + event.line();
+  }
+
+  static Optional<DaemonEvent> event(String line) {
     int space = line.indexOf(' ');
     try {
       return space < 0

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+package dev.leasehold.daemon.libvirt;
+
+import dev.leasehold.cluster.Cluster;
+import dev.leasehold.cluster.config.LeaseholdConfig;
+import dev.leasehold.cluster.key.ClusterKey;
+import dev.leasehold.cluster.store.HistoryArea;
+import dev.leasehold.daemon.files.DaemonEvent;
+import dev.leasehold.daemon.files.EventFile;
+import dev.leasehold.daemon.files.SealedHistory;
+import dev.leasehold.daemon.service.DaemonContext;
+import dev.leasehold.daemon.service.Service;
+import dev.leasehold.engine.LockspaceView;
+import dev.leasehold.linux.Threads;
+import dev.leasehold.ondisk.LockspaceIdentity;
+import dev.leasehold.ondisk.Name;
+import dev.leasehold.storage.Reason;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+
+/**
+ * Copies this host's events into the {@link SealedHistory}. It works on a thread of its own, for
+ * which nothing waits, and only while the renewals succeed.
+ */
+public final class HistoryPublisher implements Service {
+
+  /** A burst of events, as in a failover, causes one write in this time. */
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(2);
+
+  /** After so many polls without an event, the record is checked for a loss and for a new key. */
+  private static final int POLLS_PER_CHECK = 15;
+
+  private final DaemonContext context;
+  private final Cluster cluster;
+  private final HistoryArea area;
+  private volatile boolean closed;
+
+  /** The latest events at the last publication that has succeeded, and the record with them. */
+  private List<DaemonEvent> published = List.of();
+
+  private byte[] record = new byte[0];
+
+  /** Creates the publisher for the store of a cluster. */
+  public HistoryPublisher(DaemonContext context, Cluster cluster) {
+    this.context = context;
+    this.cluster = cluster;
+    this.area = cluster.store().history();
+  }
+
+  @Override
+  public String name() {
+    return "history";
+  }
+
+  @Override
+  public void start() {
+    Threads.start("leasehold-history", this::follow);
+  }
+
+  private void follow() {
+    List<DaemonEvent> tried = List.of();
+    int failures = 0;
+    for (long poll = 0; !closed; poll++) {
+      List<DaemonEvent> latest = context.events().last();
+      if (cluster.isHealthy() && (!latest.equals(tried) || poll % POLLS_PER_CHECK == 0)) {
+        tried = latest;
+        try {
+          publish(latest);
+          failures = 0;
+        } catch (IOException | RuntimeException e) {
+          // A single failure is usually the beginning of an outage, which the renewals report.
+          if (++failures == 2) {
+            context
+                .log()
+                .warn(
+                    "other hosts cannot show the events of this host, which cannot publish them in %s: %s"
+                        .formatted(cluster.store().path(), Reason.of(e)));
+          }
+        }
+      }
+      // The other polls also wake at multiples of their intervals, so one wake-up serves all.
+      long late = Math.floorMod(context.clock().bootNanos(), POLL_INTERVAL.toNanos());
+      context.tasks().sleep(POLL_INTERVAL.minusNanos(late));
+    }
+  }
+
+  private void publish(List<DaemonEvent> latest) throws IOException {
+    Optional<ClusterKey> key = ClusterKey.find(ClusterKey.FILE);
+    Optional<UUID> id = key.flatMap(_ -> clusterId());
+    String host = context.manager().config().shownHostName();
+    if (id.isEmpty() || latest.isEmpty()) {
+      return;
+    }
+    if (latest.equals(published)
+        && ClusterKey.idsIn(record).equals(key.orElseThrow().ids())
+        && area.read(SealedHistory.idOf(host)).filter(it -> Arrays.equals(it, record)).isPresent()) {
+      return;
+    }
+    List<String> lines = new ArrayList<>();
+    try {
+      lines.addAll(EventFile.readLines(context.environment().events()));
+    } catch (IOException e) {
+      // If this host's disk fails, the events in memory are still published.
+    }
+    latest.reversed().forEach(event -> lines.add(EventFile.line(event)));
+    record =
+        new SealedHistory(area, key.orElseThrow(), id.get())
+            .publish(host, lines, context.clock().wallTime());
+    published = latest;
+  }
+
+  private Optional<UUID> clusterId() {
+    return context
+        .manager()
+        .lockspaces()
+        .find(Name.of(LeaseholdConfig.LOCKSPACE))
+        .flatMap(LockspaceView::identity)
+        .map(LockspaceIdentity::id);
+  }
+
+  @Override
+  public void close() {
+    closed = true;
+  }
+}
