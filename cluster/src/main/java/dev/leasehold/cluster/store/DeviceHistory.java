@@ -36,7 +36,7 @@ record DeviceHistory(CatalogedRecords records, Clock clock) implements HistoryAr
   private static final int MARGIN_PAGES = 32;
 
   /** If no cell is free, a record that was not written for this long gives up its cell. */
-  static final Duration ABANDONED_AFTER = Duration.ofDays(30);
+  private static final Duration ABANDONED_AFTER = Duration.ofDays(30);
 
   /** The record's id, and the time of the write in seconds since 1970. */
   private static final int HEAD = 3 * Long.BYTES;

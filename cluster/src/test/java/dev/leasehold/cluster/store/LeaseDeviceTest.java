@@ -73,6 +73,7 @@ import java.util.OptionalInt;
 import java.util.Random;
 import java.util.Set;
 import java.util.UUID;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -252,6 +253,76 @@ class LeaseDeviceTest {
       poke(torn.getFirst() + 512, new byte[] {9});
       poke(torn.getFirst(), new byte[] {9});
       assertThat(records.read("host-1").orElseThrow()).containsExactly(2);
+    }
+  }
+
+  // ---- the history ----
+
+  @Test
+  void aFullHistoryWritesNothingButUnusedPagesOfTheCatalog() throws Exception {
+    HistoryArea history = historyOfANewDevice();
+    Gate gate = new Gate();
+    long stripe = catalogStripe();
+    gate.writes = at -> at > stripe && at < stripe + RecordCopies.STRIPE && at % MIB >= MIB / 4;
+    for (int host = 0; host < DeviceHistory.CELLS; host++) { // all prefer the same cell
+      store(gate).history().replace(new UUID(host, 0), bytes(history.maxBytes() - host));
+    }
+
+    assertThatThrownBy(() -> history.replace(new UUID(99, 0), bytes(1)))
+        .hasMessageContaining("no room for the history of another host");
+    assertThat(history.ids()).hasSize(DeviceHistory.CELLS);
+    for (UUID id : history.ids()) {
+      assertThat(history.read(id).orElseThrow())
+          .isEqualTo(bytes(history.maxBytes() - (int) id.getMostSignificantBits()));
+    }
+    history.replace(new UUID(7, 0), bytes(2));
+    assertThat(history.read(new UUID(7, 0)).orElseThrow()).isEqualTo(bytes(2));
+
+    writeInCatalogStripe(250, 6, new byte[24]); // the record 0 was last written in 1970
+    history.replace(new UUID(99, 5), bytes(1));
+    assertThat(history.ids()).contains(new UUID(99, 5)).doesNotContain(new UUID(0, 0));
+  }
+
+  @Test
+  void theHistoryGivesWayToAGrowingCatalog() throws Exception {
+    HistoryArea history = historyOfANewDevice();
+    UUID id = new UUID(1, DeviceHistory.CELLS - 1);
+    Gate gate = new Gate();
+    Stall slow = gate.stallAt(catalogStripe() + MIB / 4);
+    CompletableFuture<String> late =
+        inBackground(() -> store(gate).history().replace(id, bytes(9)));
+    slow.reached.join();
+    TreeMap<String, RecordCatalog.Extent> extents = new TreeMap<>();
+    for (int i = 0; i < 10_000; i++) {
+      extents.put("guest-" + new UUID(0, i), new RecordCatalog.Extent(1, i, 1000 + i, 1));
+    }
+    writeInCatalogStripe(0, 256, new RecordCatalog(extents).encode());
+
+    slow.resume.complete(true);
+
+    assertThat(late.join()).isNotEqualTo(GRANTED);
+    history.replace(id, bytes(8));
+    assertThat(history.read(id).orElseThrow()).isEqualTo(bytes(8));
+    assertThat(store(storage).guestRecords(Claim.Source.NONE).names("")).hasSize(10_000);
+  }
+
+  private HistoryArea historyOfANewDevice() throws Exception {
+    resize(8L * MIB);
+    format(storage);
+    HistoryArea history = store(storage).history();
+    assertThatThrownBy(() -> history.replace(new UUID(1, 1), bytes(1)))
+        .hasMessageContaining("no room");
+    long _ = enlargeBy(3);
+    return history;
+  }
+
+  private long catalogStripe() throws LeaseFailure {
+    return recordStripe() - 2 * RecordCopies.STRIPE;
+  }
+
+  private void writeInCatalogStripe(int page, int pages, byte[] content) throws Exception {
+    try (BlockStore open = storage.open(device(), LONG)) {
+      new RecordCopies(open, catalogStripe(), page, pages, 0).write(content, ValidityCheck.NONE);
     }
   }
 

@@ -51,7 +51,7 @@ class EventsTest {
               notifyCommand(told));
       Cli daemon = host.daemon();
       assertThat(host.start("web1", host.process(), box.disk("a.img"))).isEmpty();
-      Cli follower = box.start("events", "--follow").awaitOut("lockspace_joined");
+      Cli follower = box.start("events", "--local", "--follow").awaitOut("lockspace_joined");
       byte[] lockspace = Files.readAllBytes(box.lockspace());
       try (FileChannel file = FileChannel.open(box.lockspace(), StandardOpenOption.WRITE)) {
         file.truncate(0);
@@ -81,7 +81,7 @@ class EventsTest {
       daemon.awaitErr("event=lockspace_joined_again"); // its log is written by another thread
       daemon.signal("KILL");
       daemon.code();
-      String out = box.start("events").expect(0).out();
+      String out = box.start("events", "--local").expect(0).out();
       assertThat(out)
           .startsWith(follower.out().lines().findFirst().orElseThrow() + "\n")
           .containsPattern(
@@ -134,7 +134,8 @@ class EventsTest {
   void sinceWhen() throws Exception {
     try (Sandbox box = Sandbox.create()) {
       Path file = Path.of(box.environment().get("SANLOCK_RUN_DIR")).resolve("leasehold.events");
-      assertThat(box.start("events").expect(0).err()).contains("no event yet", file.toString());
+      assertThat(box.start("events").expect(0).err())
+          .contains("only the events of this host are shown: ", "no event yet", file.toString());
       Files.createDirectories(file.getParent());
       ZoneId zone = ZoneId.systemDefault();
       LocalDate today = LocalDate.now(zone);

@@ -192,7 +192,10 @@ class StatusVerdictTest {
       Cli why = box.pollUntilResult(out -> out.startsWith("guest web1 was stopped"), ask).expect(0);
       assertThat(why.out())
           .containsPattern("guest web1 was stopped at " + CLOCK + ": no renewal has succeeded for ")
-          .endsWith("; start it on a host where it is defined\n");
+          .containsSubsequence(
+              "; start it on a host where it is defined\n\nlast events:\n",
+              ", because its leases are lost\n",
+              "only the events of this host are shown: ");
       Process again = host.process();
       assertThat(host.start("web1", again, disk)).isEmpty();
       verdict(box, "protected: guest web1");

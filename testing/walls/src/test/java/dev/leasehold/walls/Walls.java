@@ -210,6 +210,35 @@ final class Walls {
                           || inPackage(type, "dev.leasehold.daemon")))
           .because("a view draws the report, whether the daemon or the command has made it");
 
+  private static final Set<String> HISTORY =
+      Set.of("HistoryArea", "DeviceHistory", "SealedHistory", "SharedEvents", "ClusterHistory");
+
+  /** The stores that provide the history, its one writer, and the commands that print it. */
+  private static final Set<String> USERS_OF_HISTORY =
+      Set.of(
+          "LeaseStore",
+          "DirectoryStore",
+          "DeviceStore",
+          "HistoryPublisher",
+          "EventsCommand",
+          "WhyCommand",
+          "ViewJson");
+
+  static final ArchRule NO_DECISION_READS_THE_HISTORY =
+      noClasses()
+          .that(
+              named(
+                  "neither keep nor print the history",
+                  type -> !isPartOf(HISTORY, type) && !isPartOf(USERS_OF_HISTORY, type)))
+          .should()
+          .dependOnClassesThat(named("the history", type -> isPartOf(HISTORY, type)))
+          .because("the history can be outdated or incomplete");
+
+  private static boolean isPartOf(Set<String> classes, JavaClass type) {
+    String name = outermost(type);
+    return classes.contains(name.substring(name.lastIndexOf('.') + 1));
+  }
+
   private static final Set<String> USERS_OF_JACKSON =
       Set.of("Json", "ReportJson", "ReportSocket", "StatusSocket", "DaemonInquiry");
 

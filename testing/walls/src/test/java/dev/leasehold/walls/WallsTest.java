@@ -85,6 +85,13 @@ class WallsTest {
   }
 
   @Test
+  void noDecisionReadsTheHistory() {
+    Walls.NO_DECISION_READS_THE_HISTORY.check(product);
+    assertThat(violates(Walls.NO_DECISION_READS_THE_HISTORY, ViewSamples.ReadsTheHistory.class))
+        .isTrue();
+  }
+
+  @Test
   void onlyStoresKnowTheirKind() {
     Walls.ONLY_STORES_KNOW_THEIR_KIND.check(product);
   }

@@ -96,6 +96,7 @@ class HighAvailabilityTest {
             itIsDrainedToTheOtherHost();
             itOutlivesAnOutageOfTheStorage();
             itFailsOverAfterAPowerCut();
+            theSurvivorTellsWhatBothHostsHaveRecorded();
           });
     }
   }
@@ -211,6 +212,19 @@ class HighAvailabilityTest {
     hasAllThatItWrote("a");
   }
 
+  private void theSurvivorTellsWhatBothHostsHaveRecorded() {
+    assertThat(lab.json("a", "events"))
+        .extracting(it -> it.path("host").asText() + " " + it.path("event").asText())
+        .containsSubsequence(
+            "laba guest_crashed", "labb guest_moved", "laba guest_restarted", "labb history_gap");
+    assertThat(lab.query("a", "why", GUEST).output())
+        .containsSubsequence(
+            "runs on host laba",
+            "labb  guest " + GUEST + " has migrated",
+            "it was lost with host labb, and down for ",
+            "events of host labb after ");
+  }
+
   // ---- what the guest writes ----
 
   private void write(String host, String secret) throws IOException {
@@ -309,7 +323,7 @@ class HighAvailabilityTest {
   }
 
   private List<JsonNode> events(String host) {
-    return lab.json(host, "events");
+    return lab.json(host, "events --local");
   }
 
   private boolean isOfTheGuest(JsonNode event) {
