@@ -147,6 +147,21 @@ class ClusterHistoryTest {
         .endsWith("kvm1  restarted\nonly the events of this host are shown: no key\n");
   }
 
+  @Test
+  void aProblemThatAllHostsRecordIsShownOnceForItsGuest() throws IOException {
+    Map<String, Object> facts = Map.of("guest", "web1", DaemonEvent.ABOUT, "guest_down web1");
+    for (int host = 2; host < 12; host++) {
+      publish(
+          "kvm" + host,
+          new DaemonEvent(START.plusSeconds(host), "guest_down", "LS", facts, "down"),
+          new DaemonEvent(START.plusSeconds(60L + host), DaemonEvent.RESOLVED, "LS", facts, "over"));
+    }
+
+    assertThat(merged().ofGuest("web1").entries())
+        .extracting(it -> it.event().message())
+        .containsExactly("down", "over");
+  }
+
   private static DaemonEvent event(int second) {
     return event(second, EventName.GUEST_MOVED, Map.of(), "" + second);
   }
