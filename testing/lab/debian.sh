@@ -19,6 +19,8 @@ packages='libvirt-daemon-system libvirt-clients' # and what they recommend, as s
 later='sanlock libvirt-sanlock' # a host can install them without a network
 # The suite "trixie-tools" is Debian 13 with programs that use libvirt. libguestfs builds its appliance from the kernel.
 tools='virtnbdbackup guestfish virt-install linux-image-cloud-amd64'
+# The suite "trixie-mail" is Debian 13 with its default mailer, which a host can replace by Postfix.
+mail='exim4-daemon-light bsd-mailx'
 # The suite "trixie-storage" is Debian 13 with the servers and clients of storage.sh, which starts the services that it needs.
 storage='ceph-mon ceph-osd ceph-mds ceph-mgr ceph-fuse ceph-common qemu-block-extra libvirt-daemon-driver-storage-rbd
   libvirt-daemon-driver-storage-iscsi libvirt-daemon-driver-storage-logical glusterfs-server glusterfs-client tgt open-iscsi
@@ -46,6 +48,7 @@ tree() {
   [ ! -e "$tree/made" ] || { echo "$tree"; return; }
   case $suite in
   trixie-tools) extended_tree "$tree" "$tools" ''; return ;;
+  trixie-mail) extended_tree "$tree" "$mail" '' postfix; return ;;
   trixie-storage) extended_tree "$tree" "$storage" "$storage_services"; return ;;
   trixie-stock) extended_tree "$tree" "$stock" "$stock_services" 'sanlock lvm2-lockd'; return ;;
   esac

@@ -4,6 +4,7 @@ package dev.leasehold.cli;
 import dev.leasehold.cli.cluster.CleanupCommand;
 import dev.leasehold.cli.cluster.KeyCommand;
 import dev.leasehold.cli.cluster.MaintenanceCommand;
+import dev.leasehold.cli.cluster.MuteCommand;
 import dev.leasehold.cli.cluster.SettingsCommand;
 import dev.leasehold.cli.cluster.StoresCommand;
 import dev.leasehold.cli.cluster.VirtSanlockCleanup;
@@ -18,6 +19,7 @@ import dev.leasehold.cli.libvirt.GuestsCommand;
 import dev.leasehold.cli.libvirt.HaCommand;
 import dev.leasehold.cli.libvirt.MigrateCommand;
 import dev.leasehold.cli.local.EventsCommand;
+import dev.leasehold.cli.local.TestNotifyCommand;
 import dev.leasehold.cli.setup.SetupCommand;
 import dev.leasehold.cli.verify.VerifyStorageCommand;
 import dev.leasehold.cli.view.StatusCommand;
@@ -79,7 +81,7 @@ public final class Main {
   private static SequencedMap<String, List<Subcommand>> groups() {
     SequencedMap<String, List<Subcommand>> groups = new LinkedHashMap<>();
     groups.put("Guests", List.of(new GuestsCommand(), new HaCommand(), new WhyCommand()));
-    groups.put("Monitoring", List.of(new StatusCommand(), new CheckCommand(), new EventsCommand()));
+    groups.put("Monitoring", List.of(new StatusCommand(), new CheckCommand(), new EventsCommand(), new MuteCommand(), new TestNotifyCommand()));
     groups.put(
         "Maintenance and fencing",
         List.of(

@@ -5,6 +5,7 @@ import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.config.LeaseholdConfig;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.fault.Mute;
 import dev.leasehold.cluster.fault.Problem;
 import dev.leasehold.cluster.host.HostSystem;
 import dev.leasehold.cluster.key.SealedSettings;
@@ -158,6 +159,11 @@ public final class Cluster implements AutoCloseable {
     }
     settings.fault().ifPresent(faults::add);
     return faults;
+  }
+
+  /** The mutes that were accepted last; those of this host's copy until the store is read. */
+  public List<Mute> mutes() {
+    return settings.mutes();
   }
 
   // ---- new settings, and the restart that applies them ----

@@ -4,6 +4,7 @@ package dev.leasehold.cluster;
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
 import dev.leasehold.cluster.fault.LeaseFailure;
+import dev.leasehold.cluster.fault.Mute;
 import dev.leasehold.cluster.host.BoundedCalls;
 import dev.leasehold.cluster.key.SealedSettings;
 import dev.leasehold.cluster.state.DamagedRecordException;
@@ -85,6 +86,11 @@ final class SettingsFollower {
   /** This host's copy of the settings, from which its next daemon starts. */
   ClusterSettings copy() {
     return following.copy();
+  }
+
+  /** See {@link Cluster#mutes}. */
+  List<Mute> mutes() {
+    return following.wanted().mutes();
   }
 
   /** See {@link Cluster#changedSettings}. */

@@ -338,6 +338,10 @@ public final class ProblemText {
                   .formatted(since(problem), cause));
       case CONFIGURATION_PENDING -> new Words("the configuration is valid again: " + cause);
       case JOURNAL_UNWRITABLE -> new Words("no other guest can be started: " + cause);
+      case NOTIFY_FAILS ->
+          new Words(
+              "notify_command has failed (" + cause + "), so alarms may reach nobody",
+              "To see why, run as root: leasehold test-notify");
       case DAEMON_ENDING ->
           new Words(
               "the daemon %s at %s, and keeps running for %s"

@@ -337,7 +337,8 @@ public final class KeyCommand extends Subcommand {
     write(key);
     try {
       store.removeAllBut(before.kept());
-      sealSettings(leaseStore, SettingsCommand.accepted(leaseStore).settings(), key);
+      ClusterSettings settings = SettingsCommand.accepted(leaseStore).settings();
+      sealSettings(leaseStore, settings.withMutes(List.of()), key); // The thief may have muted.
     } catch (IOException e) {
       // Without the old key, a second run cannot read the settings that were to be kept.
       throw new Failure(

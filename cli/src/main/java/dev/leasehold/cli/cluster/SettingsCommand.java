@@ -233,12 +233,12 @@ public final class SettingsCommand extends Subcommand {
   }
 
   @FunctionalInterface
-  private interface Work<T> {
+  interface Work<T> {
     T in(LeaseStore store, LockspaceSnapshot lockspace) throws Failure, IOException;
   }
 
   /** Does some work in the lease store, and converts its errors into messages for the user. */
-  private static <T> T inCluster(LeaseholdConfig config, Work<T> work) throws Failure {
+  static <T> T inCluster(LeaseholdConfig config, Work<T> work) throws Failure {
     LeaseStore store = LeaseStore.at(HostPorts.system(), config.store());
     try {
       return work.in(store, requireCluster(store));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package dev.leasehold.cluster.config;
 
+import dev.leasehold.cluster.fault.Mute;
 import dev.leasehold.cluster.state.DamagedRecordException;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordKind;
@@ -29,9 +30,10 @@ import java.util.regex.Pattern;
  * @param fireTimeoutBeforeFast the {@code watchdog_fire_timeout} in seconds that {@link
  *     #withIsolation} has replaced; empty if that key was unset
  * @param serial rises with each sealed change; 0 for settings that were never sealed
+ * @param mutes the problems that root has muted, oldest first
  */
 public record ClusterSettings(
-    Map<Key, String> values, OptionalInt fireTimeoutBeforeFast, long serial) {
+    Map<Key, String> values, OptionalInt fireTimeoutBeforeFast, long serial, List<Mute> mutes) {
   /** The keys that a cluster can set. */
   public static final List<Key> KEYS =
       List.of(
@@ -62,24 +64,22 @@ public record ClusterSettings(
   public static final RecordKind KIND = new RecordKind("settings", 1);
 
   private static final String SERIAL = "serial";
+  private static final String MUTE = "mute";
   private static final String STORE_FIELD = "primary_store";
   private static final String BEFORE_FAST = "fire_timeout_before_fast_failover";
 
   /** The form of {@code restart_first}, which must fit into a record of a lease device. */
   private static final Pattern GUEST_NAMES = Pattern.compile("[^\\p{Cc}]{0,800}");
 
-  /** Copies the map. */
+  /** Copies the collections. */
   public ClusterSettings {
     values = Collections.unmodifiableMap(new TreeMap<>(values));
+    mutes = List.copyOf(mutes);
   }
 
   /** Creates settings that remember no former watchdog timeout. */
   public ClusterSettings(Map<Key, String> values) {
-    this(values, OptionalInt.empty());
-  }
-
-  private ClusterSettings(Map<Key, String> values, OptionalInt fireTimeoutBeforeFast) {
-    this(values, fireTimeoutBeforeFast, 0);
+    this(values, OptionalInt.empty(), 0, List.of());
   }
 
   /**
@@ -106,7 +106,7 @@ public record ClusterSettings(
             Key.RESTART_FIRST, String.join(" ", config.restarts().first())));
   }
 
-  /** Parses the fields of a record. */
+  /** Parses the fields of a record, except for its mutes: see {@link #withMutesOf}. */
   public static ClusterSettings of(Fields fields) throws DamagedRecordException {
     ClusterSettings settings = NONE;
     try {
@@ -115,7 +115,7 @@ public record ClusterSettings(
       }
       ClusterSettings former = NONE.with(Key.WATCHDOG_FIRE_TIMEOUT, fields.find(BEFORE_FAST));
       return new ClusterSettings(
-          settings.values, former.fireTimeout(), fields.find(SERIAL, Long::parseLong).orElse(0L));
+          settings.values, former.fireTimeout(), fields.find(SERIAL, Long::parseLong).orElse(0L), List.of());
     } catch (ConfException e) {
       throw new DamagedRecordException(e.message());
     }
@@ -131,6 +131,7 @@ public record ClusterSettings(
     Fields fields = new Fields();
     values.forEach((key, value) -> fields.put(key.text(), value));
     fireTimeoutBeforeFast.ifPresent(seconds -> fields.put(BEFORE_FAST, seconds));
+    mutes.forEach(mute -> fields.put(MUTE, mute.text()));
     return serial == 0 ? fields : fields.put(SERIAL, serial);
   }
 
@@ -142,7 +143,7 @@ public record ClusterSettings(
     try {
       Optional<Fields> copy =
           memory.read(RECORD, KIND).filter(it -> it.all(STORE_FIELD).contains(store));
-      return copy.isEmpty() ? NONE : of(copy.get());
+      return copy.isEmpty() ? NONE : of(copy.get()).withMutesOf(copy.get());
     } catch (IOException e) {
       return NONE; // The daemon rewrites the copy, or reports why it cannot.
     }
@@ -157,7 +158,17 @@ public record ClusterSettings(
 
   /** Returns these settings with another serial number. */
   public ClusterSettings withSerial(long number) {
-    return new ClusterSettings(values, fireTimeoutBeforeFast, number);
+    return new ClusterSettings(values, fireTimeoutBeforeFast, number, mutes);
+  }
+
+  /** Returns these settings with other mutes. */
+  public ClusterSettings withMutes(List<Mute> others) {
+    return new ClusterSettings(values, fireTimeoutBeforeFast, serial, others);
+  }
+
+  /** Returns these settings with the mutes of a record, which must be known to be authentic. */
+  public ClusterSettings withMutesOf(Fields record) {
+    return withMutes(record.all(MUTE).stream().map(Mute::parse).flatMap(Optional::stream).toList());
   }
 
   /**
@@ -195,7 +206,7 @@ public record ClusterSettings(
     Map<Key, String> next = new HashMap<>(values);
     next.remove(Key.RESTART_GUESTS);
     other.restartGuests().ifPresent(value -> next.put(Key.RESTART_GUESTS, value));
-    return new ClusterSettings(next, fireTimeoutBeforeFast);
+    return new ClusterSettings(next, fireTimeoutBeforeFast, 0, mutes);
   }
 
   /**
@@ -216,7 +227,7 @@ public record ClusterSettings(
       next.put(key, normalized(key, parsed, value.get()));
     }
     return new ClusterSettings(
-        next, key == Key.WATCHDOG_FIRE_TIMEOUT ? OptionalInt.empty() : fireTimeoutBeforeFast);
+        next, key == Key.WATCHDOG_FIRE_TIMEOUT ? OptionalInt.empty() : fireTimeoutBeforeFast, 0, mutes);
   }
 
   /**
@@ -242,7 +253,7 @@ public record ClusterSettings(
     }
     String shorter = Integer.toString(Math.min(now, fast));
     return new ClusterSettings(
-        next.with(Key.WATCHDOG_FIRE_TIMEOUT, Optional.of(shorter)).values, fireTimeout());
+        next.with(Key.WATCHDOG_FIRE_TIMEOUT, Optional.of(shorter)).values, fireTimeout(), 0, mutes);
   }
 
   /** Whether the cluster sets an {@code isolation_tolerance} that means a fast failover. */

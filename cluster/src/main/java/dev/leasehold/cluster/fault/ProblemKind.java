@@ -16,6 +16,7 @@ import java.util.Map;
  *   <li>Add a row to the table in docs/reference/report.md; a test insists on that.
  *   <li>Report it from the daemon: in {@code Service.report} of the service that knows of it, or
  *       through {@code ProblemRegistry} if it belongs to no service.
+ *   <li>List it in {@link #canBeMuted}, unless it can mean a second writer.
  * </ol>
  *
  * <p>The terminal, {@code --monitor}, {@code --json}, and the status page then show the problem
@@ -238,6 +239,9 @@ public enum ProblemKind {
   /** The journal cannot be written, so no further lease is granted. */
   JOURNAL_UNWRITABLE(Severity.WARNING),
 
+  /** The last run of {@code notify_command} has failed. */
+  NOTIFY_FAILS(Severity.WARNING),
+
   /** The daemon was told to exit, and keeps running while leases are in use. */
   DAEMON_ENDING(Severity.WARNING),
 
@@ -294,6 +298,35 @@ public enum ProblemKind {
   /** Returns the name as it is written, e.g. {@code lease_at_risk}. */
   public String text() {
     return name().toLowerCase(Locale.ROOT);
+  }
+
+  /**
+   * Whether root may mute a problem of this kind. List a kind here only if none of its problems can
+   * mean that a disk has, or could get, a second writer.
+   */
+  public boolean canBeMuted() {
+    return switch (this) {
+      case GUEST_DOWN,
+          GUEST_HALTED,
+          GUESTS_STOPPED,
+          NO_CARRIER,
+          HOST_OFFLINE,
+          HOST_DRAINED,
+          DEFINITION_NOT_KEPT,
+          RECORD_INCOMPLETE,
+          HOST_LOSS_NOT_COVERED,
+          HOST_WITHOUT_HA,
+          FAILOVER_FAILS,
+          STORAGE_NEARLY_FULL,
+          STORAGE_SLOW,
+          NO_ROOM_FOR_LEASES,
+          SERVICE_UNAVAILABLE,
+          NOTIFY_FAILS,
+          CONFIGURATION_PENDING,
+          FOREIGN_FILES ->
+          true;
+      default -> false;
+    };
   }
 
   /** Returns a problem of this kind with the usual severity, and without fields yet. */

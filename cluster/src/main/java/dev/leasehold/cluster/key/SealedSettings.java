@@ -70,8 +70,10 @@ public record SealedSettings(Records records, Optional<ClusterKey> key) {
       return withoutKey(found.withSerial(0), copy);
     }
     boolean isSealed = isAuthentic(record.get(), key.get());
-    if (isSealed && found.serial() > copy.serial()) {
-      return new Accepted(found, Optional.empty());
+    // A copy that version 0.4.0 has made of this very record lacks the mutes.
+    boolean isCopied = found.equals(copy.withMutes(List.of()));
+    if (isSealed && (isCopied || found.serial() > copy.serial())) {
+      return new Accepted(found.withMutesOf(record.get()), Optional.empty());
     }
     if (found.values().equals(copy.values()) && (isSealed || record.get().all(SEAL).isEmpty())) {
       return new Accepted(copy, Optional.empty());

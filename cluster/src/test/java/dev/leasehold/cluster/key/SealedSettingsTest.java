@@ -5,12 +5,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.leasehold.cluster.config.ClusterSettings;
 import dev.leasehold.cluster.config.Key;
+import dev.leasehold.cluster.fault.Mute;
+import dev.leasehold.cluster.fault.Problem.Severity;
+import dev.leasehold.cluster.fault.ProblemKind;
 import dev.leasehold.cluster.state.Fields;
 import dev.leasehold.cluster.state.RecordDirectory;
 import dev.leasehold.cluster.state.Records;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.BeforeEach;
@@ -63,6 +67,27 @@ class SealedSettingsTest {
     assertRefused(copy, "older");
     share.remove(ClusterSettings.RECORD);
     assertThat(host.acceptedOver(copy).settings()).isEqualTo(copy);
+  }
+
+  @Test
+  void aMuteCountsOnlyInTheNewestSealedRecord() throws Exception {
+    List<Mute> mutes = List.of(new Mute(ProblemKind.GUEST_DOWN, "web 1", Severity.CRITICAL, Instant.EPOCH));
+    ClusterSettings muted = host.change(ON, ON.withMutes(mutes), Instant.EPOCH);
+    assertThat(host.acceptedOver(ON).settings().mutes()).isEqualTo(mutes);
+    assertThat(host.acceptedOver(muted.withMutes(List.of())).settings()).as("after an upgrade").isEqualTo(muted);
+    assertThat(new SealedSettings(share, Optional.empty()).acceptedOver(ON).settings().mutes()).isEmpty();
+    assertThat(muted.withIsolation(Optional.of("5")).mutes()).isEqualTo(mutes);
+
+    ClusterSettings ended = host.change(muted, ON, Instant.EPOCH);
+    host.restore(muted);
+    assertThat(host.acceptedOver(ended).settings().mutes()).as("replayed").isEmpty();
+    muted.withSerial(99).write(share);
+    assertThat(host.acceptedOver(ended).settings().mutes()).as("forged").isEmpty();
+    host.sealIfEqual(ended, SealedSettings.read(share));
+    assertThat(host.acceptedOver(ended).settings().mutes()).as("sealed again").isEmpty();
+
+    muted.remember(share, "/store");
+    assertThat(ClusterSettings.remembered(share, "/store")).as("after a restart").isEqualTo(muted);
   }
 
   @Test

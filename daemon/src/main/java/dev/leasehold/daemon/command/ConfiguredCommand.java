@@ -41,7 +41,7 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
    * exit code and its last line of output. systemd reports success for a unit that was stopped, so
    * only the exit code that the command's own shell prints counts. Under systemd the command runs
    * in a unit of its own, since the daemon's unit has few rights. The command is stopped when its
-   * time is up, or when the daemon exits.
+   * time is up.
    *
    * <p>The command may contain a secret, so it reaches its shell in a private file. Every user can
    * read the arguments of a process, and the environment of a unit.
@@ -50,6 +50,20 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
       Scripts.text(ConfiguredCommand.class, "configured-command.sh");
 
   private static final int STOP_SECONDS = 5;
+
+  /** What becomes of the processes that a command has started. */
+  public enum Children {
+    /**
+     * They end with the command, and the command ends with the daemon. A fence agent that acted
+     * later could switch off a host that has come back.
+     */
+    KILLED,
+    /**
+     * They get the command's time limit once more, or any time without systemd, and the daemon's
+     * exit stops nothing. A mailer delivers in the background after {@code mail} has exited.
+     */
+    MAY_FINISH
+  }
 
   /**
    * The result of the command.
@@ -79,13 +93,21 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
    */
   public ConfiguredCommand(String unit, String command, Map<String, String> variables)
       throws IOException {
-    this(start(unit, command, variables));
+    this(unit, command, variables, Children.KILLED);
   }
 
-  static Process start(String unit, String command, Map<String, String> variables)
+  /** Starts the process for a command whose children need not be {@link Children#KILLED}. */
+  public ConfiguredCommand(
+      String unit, String command, Map<String, String> variables, Children children)
       throws IOException {
+    this(start(unit, command, variables, children));
+  }
 
+  private static Process start(
+      String unit, String command, Map<String, String> variables, Children children)
+      throws IOException {
     List<String> line = new ArrayList<>(List.of("/bin/sh", "-c", SCRIPT, "leasehold", unit));
+    line.add(children.name());
     new TreeMap<>(variables).forEach((name, value) -> line.add("--setenv=" + name + "=" + value));
     ProcessBuilder builder =
         new ProcessBuilder(line).redirectError(ProcessBuilder.Redirect.DISCARD);
@@ -147,18 +169,18 @@ public record ConfiguredCommand(Process process) implements AutoCloseable {
 
   private static Result read(BufferedReader from) {
     try {
-      Optional<String> code = Optional.ofNullable(from.readLine());
+      Optional<String> code = Optional.ofNullable(from.readLine()).filter(it -> !it.isEmpty());
       Optional<String> output = Optional.ofNullable(from.readLine());
       return new Result(
-          code.filter(number -> !number.isEmpty()).map(Integer::valueOf),
-          output.filter(message -> !message.isEmpty()).orElse("it was stopped"),
+          code.map(Integer::valueOf),
+          output.filter(message -> !message.isEmpty()).orElse(code.isPresent() ? "no output" : "it was stopped"),
           false);
     } catch (IOException | NumberFormatException e) {
       return new Result(Optional.empty(), "it was killed", false);
     }
   }
 
-  /** Ends the process, and the command if that still runs. */
+  /** Ends the process. {@link Children} says whether that also ends the command. */
   @Override
   public void close() {
     process.destroy();

@@ -3,8 +3,10 @@ package dev.leasehold.daemon.command;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.leasehold.testkit.Waiting;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -54,12 +56,38 @@ class ConfiguredCommandTest {
     assertThat(run("sleep 30", 1).succeeded()).isFalse();
   }
 
+  @Test
+  void aChildOfAFenceCommandDoesNotOutliveIt() throws Exception {
+    String pid = run("trap '' TERM; sleep 600 & echo $!", 300).output();
+    Waiting.until("the end of the child", Duration.ofMinutes(1), () -> ProcessHandle.of(Long.parseLong(pid)).flatMap(it -> it.info().command()).isEmpty());
+  }
+
+  private static ConfiguredCommand.Result runNotification(String command, long seconds) throws Exception {
+    try (ConfiguredCommand process =
+        new ConfiguredCommand(UNIT + seconds, command, Map.of(), ConfiguredCommand.Children.MAY_FINISH)) {
+      return process.run(seconds, () -> false);
+    }
+  }
+
+  @Test
+  void aChildOfANotificationFinishesInTheBackground() throws Exception {
+    String mail = "cd %s; timeout --foreground 300 sh -c 'until [ -e go ]; do sleep 0.1; done; touch sent' &";
+    assertThat(runNotification(mail.formatted(dir), 300).succeeded()).isTrue();
+    Files.createFile(dir.resolve("go"));
+    Waiting.until("the delivery", Duration.ofMinutes(1), () -> Files.exists(dir.resolve("sent")));
+  }
+
+  @Test
+  void aNotificationHasATimeLimit() throws Exception {
+    assertThat(runNotification("sleep 600", 1).failure()).isEqualTo("it was stopped");
+  }
+
   /** Nobody could call it off any more. */
   @Test
   void itEndsWithWhoeverHasStartedIt() throws Exception {
     Path pid = dir.resolve("pid");
     String command = "echo $$ >" + pid + "; exec sleep 600";
-    Process script = ConfiguredCommand.start(UNIT, command, Map.of());
+    Process script = new ConfiguredCommand(UNIT, command, Map.of()).process();
     script.outputWriter().append("600\n").flush();
     while (!Files.exists(pid) || Files.size(pid) == 0) {
       Thread.sleep(20); // nothing else tells

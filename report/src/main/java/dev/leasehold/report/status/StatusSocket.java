@@ -29,7 +29,29 @@ public final class StatusSocket {
    */
   private static final String FORMAT = "5";
 
+  /** The line with which root asks for a test notification, instead of a {@link Question}. */
+  public static final String TEST_NOTIFICATION = "test-notify\n";
+
+  /** This exceeds the time that the daemon gives to {@code notify_command}. */
+  private static final Duration TEST_LIMIT = Duration.ofMinutes(2);
+
   private StatusSocket() {}
+
+  /**
+   * The answer to {@link #TEST_NOTIFICATION}.
+   *
+   * @param failure why no notification was sent; empty if one was
+   */
+  public record TestOutcome(Optional<String> failure) {}
+
+  /** Has the daemon run its {@code notify_command}, and waits for the outcome. */
+  public static TestOutcome testNotification(Path sanlockSocket) throws IOException {
+    String answer = ReportSocket.exchange(beside(sanlockSocket), TEST_NOTIFICATION, TEST_LIMIT);
+    if (answer.isBlank()) {
+      throw new IOException("it has ended, or has an older version");
+    }
+    return Json.parse(answer, TestOutcome.class);
+  }
 
   /**
    * What a command asks of the daemon.
